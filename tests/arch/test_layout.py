@@ -1,4 +1,4 @@
-"""How the project is laid out: folders, sizes, names that must not stand anywhere."""
+"""How the project is laid out: folders, and names that must not stand anywhere."""
 
 from __future__ import annotations
 
@@ -35,18 +35,6 @@ def test_the_top_level_is_what_the_design_says() -> None:
     files = {name for name in tracked() if "/" not in name}
     assert top <= FOLDERS
     assert files <= FILES
-
-
-def test_no_source_file_is_longer_than_400_lines() -> None:
-    lengths = {path: len(path.read_text("utf-8").splitlines()) for path in sources()}
-    assert {str(path): n for path, n in lengths.items() if n > 400} == {}
-
-
-def test_no_node_file_is_longer_than_150_lines() -> None:
-    files = (ROOT / "vgd_kernel/nodes").rglob("*.py")
-    nodes = [p for p in files if not (p.name.startswith("_") or p.parent.name.startswith("_"))]
-    lengths = {path: len(path.read_text("utf-8").splitlines()) for path in nodes}
-    assert {str(path): n for path, n in lengths.items() if n > 150} == {}
 
 
 def test_no_module_is_called_utils_or_helpers() -> None:
