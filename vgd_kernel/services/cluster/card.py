@@ -10,6 +10,13 @@ from typing import Any, Self
 PROTOCOL = 4
 """Grows when servers and workers of before could not understand what is said on links or wires."""
 
+CAPABILITIES: tuple[str, ...] = ()
+"""What workers of this version can do that those of release 0.2.0 cannot.
+
+A server accepts the workers of the previous release. So an addition to the protocol gets a name
+here, and the server checks `WorkerCard.can` before it relies on that addition.
+"""
+
 
 @dataclass(frozen=True, slots=True)
 class WorkerCard:
@@ -32,6 +39,7 @@ class WorkerCard:
         wires_address: Where it takes messages of other workers.
         wires_key: Public key that they must know (CURVE, Z85).
         home: Names the folder where it keeps its orders, the same after a reboot; empty without.
+        capabilities: Its `CAPABILITIES`.
     """
 
     name: str
@@ -49,11 +57,16 @@ class WorkerCard:
     wires_key: str = ""
     protocol: int = 0
     home: str = ""
+    capabilities: tuple[str, ...] = ()
 
     @property
     def address(self) -> str:
         """Where its flow host listens; the identity of the worker's process."""
         return f"{self.host}:{self.port}"
+
+    def can(self, capability: str) -> bool:
+        """Tell whether the worker has one of `CAPABILITIES`."""
+        return capability in self.capabilities
 
     def matches(self, labels: Mapping[str, str]) -> bool:
         """Tell whether the worker has all of these labels."""
@@ -84,7 +97,8 @@ class WorkerCard:
             ValueError: It is not a card.
         """
         try:
-            return cls(**{key: data[key] for key in cls.__dataclass_fields__ if key in data})
+            known = {key: data[key] for key in cls.__dataclass_fields__ if key in data}
+            return cls(**known | {"capabilities": tuple(known.get("capabilities", ()))})
         except (TypeError, KeyError) as error:
             raise ValueError(f"not a worker's card: {error}") from None
 
@@ -94,4 +108,4 @@ def describe_labels(labels: Mapping[str, str]) -> str:
     return ", ".join(f"{key}={value}" for key, value in sorted(labels.items()))
 
 
-__all__ = ("PROTOCOL", "WorkerCard", "describe_labels")
+__all__ = ("CAPABILITIES", "PROTOCOL", "WorkerCard", "describe_labels")

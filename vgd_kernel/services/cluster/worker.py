@@ -29,7 +29,7 @@ from vgd_kernel.model.services import HeavyWork
 from vgd_kernel.services.cluster.addresses import LOOPBACK
 from vgd_kernel.services.cluster.announcing import leave_card
 from vgd_kernel.services.cluster.autonomy import Autonomy
-from vgd_kernel.services.cluster.card import PROTOCOL, WorkerCard
+from vgd_kernel.services.cluster.card import CAPABILITIES, PROTOCOL, WorkerCard
 from vgd_kernel.services.cluster.endpoint import Endpoint
 from vgd_kernel.services.cluster.home import Home
 from vgd_kernel.services.cluster.host import FlowHost
@@ -250,6 +250,7 @@ async def _listening(
         wires_key=host.exchange.public_key.decode(),
         protocol=PROTOCOL,
         home="" if home is None else home.folder.name,
+        capabilities=CAPABILITIES,
     )
     endpoint = Endpoint(
         host,
