@@ -103,9 +103,10 @@ class Settings(BaseModel):
         Raises:
             PlatformError: A value is wrong; names it.
         """
-        data = self.model_dump()
+        data = self.model_dump(exclude_unset=True)  # what is left at its default stays unset
         for table, values in given.items():
-            data[table].update({k: value for k, value in values.items() if value is not None})
+            changes = {key: value for key, value in values.items() if value is not None}
+            data.setdefault(table, {}).update(changes)
         return _validated(data)
 
 
@@ -187,6 +188,11 @@ def tables_file(settings: Settings) -> Path:
     return secrets_folder(settings).parent / "tables.sqlite"
 
 
+def ports_folder(settings: Settings) -> Path:
+    """Return the folder in which the user's servers and runs record their HTTP ports."""
+    return secrets_folder(settings).parent / "http-ports"
+
+
 def models_folder(settings: Settings) -> Path:
     """Return the registry of trained models: the same for all of the user's servers and kernels."""
     return secrets_folder(settings).parent / "models"
@@ -247,6 +253,7 @@ __all__ = (
     "identity_folder",
     "models_folder",
     "palette_folder",
+    "ports_folder",
     "process_environment",
     "read_settings",
     "revisions_file",
