@@ -38,6 +38,7 @@ from vgd_kernel.services.heavy.pool import Pool
 from vgd_kernel.services.heavy.workplace import OwnPlaces
 from vgd_kernel.services.late import Late
 from vgd_kernel.services.network import network_services
+from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.services.sandbox import MiniRacerFactory
 from vgd_kernel.services.telemetry.tracing import make_tracing
 from vgd_kernel.services.vectors.service import SharedVectors
@@ -46,6 +47,7 @@ from vgd_kernel.settings import (
     identity_folder,
     models_folder,
     palette_folder,
+    ports_folder,
     process_environment,
     read_settings,
     secrets_folder,
@@ -105,7 +107,7 @@ def make_services(settings: Settings) -> Mapping[type, Any]:
         Libp2p: Late(partial(js_libp2p, settings)),
         Tracing: make_tracing(settings.telemetry, whole_environment()),
         FlowLimits: settings.flows.limits(),
-        **network_services(settings.network),
+        **network_services(settings.network, PortHolders(ports_folder(settings))),
     }
 
 

@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING
 from vgd_kernel.cli.ending import end_for_certain
 
 if TYPE_CHECKING:
+    from vgd_kernel.services.admin import ServedRuntime
     from vgd_kernel.services.headless import Waiting
     from vgd_kernel.settings import Settings
 from vgd_kernel.cli.terminal import visible
@@ -173,7 +174,9 @@ async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
     sys.path.append(str(files.folder))  # flows may import what lies in the folder
     served = await open_runtime(settings, files, installed(), strict=arguments.strict)
     collector.begin(lambda: served.runtime.queued)
-    beside = None if file else loop.create_task(_keep_platform(settings, folder.resolve(), waiting))
+    beside = None
+    if file is None:
+        beside = loop.create_task(_keep_platform(settings, served, folder.resolve(), waiting))
     try:
         async with metrics_port(
             settings.telemetry, lambda: runtime_samples(files.flows.name, served.runtime)
@@ -212,7 +215,9 @@ async def _join(invitation: str, settings: Settings, folder: Path, *, has_file: 
     logging.getLogger(__name__).info("This is the server %s at %s", seat.name, seat.address)
 
 
-async def _keep_platform(settings: Settings, folder: Path, waiting: list[Waiting]) -> None:
+async def _keep_platform(
+    settings: Settings, served: ServedRuntime, folder: Path, waiting: list[Waiting]
+) -> None:
     """Keep the process of jobs and deployments running, where Jupyter Server is installed."""
     if importlib.util.find_spec("jupyter_server") is None:
         logging.getLogger(__name__).info("Jupyter Server is not installed: flows only, no jobs")
@@ -228,7 +233,10 @@ async def _keep_platform(settings: Settings, folder: Path, waiting: list[Waiting
         tells=True,
         **({} if token is None else {"token": token.get_secret_value()}),
     )
-    await keep_running(lambda: HeadlessServer(order, waiting=waiting.pop() if waiting else None))
+    async with served.as_front(folder):
+        await keep_running(
+            lambda: HeadlessServer(order, waiting=waiting.pop() if waiting else None)
+        )
 
 
 _LEVELS = {"WARNING": "warn", "CRITICAL": "error"}

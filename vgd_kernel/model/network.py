@@ -182,6 +182,10 @@ class HttpServer(Protocol):
         """Where it listens, 0 when it does not."""
 
     @property
+    def detour(self) -> str:
+        """A sentence that says why it is not on the usual port, and where it is; else empty."""
+
+    @property
     def root(self) -> str:
         """What stands before all its paths, such as ``/api``; empty when nothing does."""
 

@@ -31,8 +31,11 @@ class HttpIn(Node):
     - **accept file uploads**: a POST of `multipart/form-data` has its files in `msg.req.files`
     - **do not parse the body**: `msg.payload` is always a buffer
 
-    A body that does not match its content type is answered with 500 and a warning. All http in
-    nodes of a process listen on the same port, see the setting `http_port`.
+    A body that does not match its content type is answered with 500 and a warning.
+
+    All deployments of a server answer at one address, on port 1880 by default (the setting
+    `http_port`); deploying shows the URL. A run uses the same port, or a free one while a server
+    has it, which the node's status then shows.
     """
 
     spec = NodeSpec(
@@ -97,6 +100,10 @@ class HttpIn(Node):
         except FlowError as error:
             ctx.status("red", "ring", str(error).partition(";")[0])
             ctx.error(error)
+            return
+        if server.detour:
+            ctx.status("yellow", "dot", f"on port {server.port}")
+            ctx.log(server.detour, level="warn")
 
 
 __all__ = ("HttpIn",)

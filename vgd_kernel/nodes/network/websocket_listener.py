@@ -56,6 +56,8 @@ class WebsocketListener(Node):
             ctx.error(error)
             return
         ctx.on_close(sockets.close)
+        if server.detour:
+            ctx.log(server.detour, level="warn")
 
 
 __all__ = ("WebsocketListener",)

@@ -5,14 +5,19 @@ from __future__ import annotations
 import ipaddress
 import logging
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import AbstractAsyncContextManager
 from importlib.metadata import version
+from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.admin.access import Access
 from vgd_kernel.services.admin.api import AdminApi
 from vgd_kernel.services.admin.comms import Comms
 from vgd_kernel.services.admin.mount import AdminMount
+from vgd_kernel.services.admin.table import METRICS, ROUTES
+from vgd_kernel.services.network.claims import Claim
 from vgd_kernel.services.network.config import NetworkSettings
+from vgd_kernel.services.network.front import Front
 from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.services.runtime import Runtime, RuntimeFiles
 from vgd_kernel.services.runtime.config import ServeSettings
@@ -99,6 +104,13 @@ class ServedRuntime:
         except BaseException:
             self._unmount()
             raise
+
+    def as_front(self, folder: Path) -> AbstractAsyncContextManager[None]:
+        """Return a context in which the deployments of a folder answer on this port, too."""
+        root = f"/{self._serve.admin_root.strip('/')}".rstrip("/")
+        reserved = [Claim("http", route.method, root + route.url) for route in (*ROUTES, METRICS)]
+        reserved.append(Claim("websocket", "", f"{root}/comms"))
+        return Front(self._server, reserved if self._serve.admin else []).open(folder)
 
     def _refuse_strangers(self) -> None:
         if self._serve.is_guarded or _is_loopback(self._host):

@@ -37,10 +37,11 @@ def listening_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
                 "the flow serves no pages; expected its dashboard to have started. See whether "
                 "its nodes show a problem."
             )
+        host, port = server.direct_address
         return {
             "machine": socket.gethostname(),
-            "host": server.settings.http_host,
-            "port": server.port,
+            "host": host,
+            "port": port,
             "root": server.settings.http_node_root,
         }
 

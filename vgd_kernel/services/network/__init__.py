@@ -11,12 +11,15 @@ from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_client import AiohttpClient
 from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
+from vgd_kernel.services.network.port_holders import PortHolders
 
 
-def network_services(settings: NetworkSettings) -> Mapping[type, Any]:
+def network_services(
+    settings: NetworkSettings, holders: PortHolders | None = None
+) -> Mapping[type, Any]:
     """Return what network nodes ask for: protocol to implementation."""
     return {
-        HttpServer: FlowHttpServer(settings),
+        HttpServer: FlowHttpServer(settings, holders),
         HttpClient: AiohttpClient(settings.http_user_agent),
         MqttConnector: OwnMqttConnector(),
         NetworkTimes: settings.times(),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.network import AsgiApp
@@ -18,6 +18,10 @@ class Apps:
     def __bool__(self) -> bool:
         """Tell whether there is any."""
         return bool(self._apps)
+
+    def __iter__(self) -> Iterator[str]:
+        """Iterate over the prefixes."""
+        return iter(self._apps)
 
     def add(self, prefix: str, app: AsgiApp) -> Callable[[], None]:
         """Add an application; return what removes it.

@@ -10,7 +10,14 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, Protocol
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.network import Body, HttpRequest, HttpResponse, HttpRoute, MessageSocket
+from vgd_kernel.model.network import (
+    AsgiApp,
+    Body,
+    HttpRequest,
+    HttpResponse,
+    HttpRoute,
+    MessageSocket,
+)
 from vgd_kernel.model.streamed_body import StreamedBody
 from vgd_kernel.services.network.answers import Answer, Receive, Send, send_answer, until_gone
 from vgd_kernel.services.network.apps import Apps
@@ -22,6 +29,7 @@ from vgd_kernel.services.network.bodies import (
     is_parsed,
     read_body,
 )
+from vgd_kernel.services.network.claims import Claim
 from vgd_kernel.services.network.cors import CorsSettings, with_headers
 from vgd_kernel.services.network.requests import BODY_METHODS, describe, read_headers
 from vgd_kernel.services.network.routes import (
@@ -73,6 +81,7 @@ class Routes:
     Attributes:
         waiting: What takes the answers of flows that have not answered yet.
         apps: Applications that get what no route takes.
+        elsewhere: Finds what serves a request in another process; asked before the applications.
     """
 
     def __init__(
@@ -104,11 +113,21 @@ class Routes:
         self._sockets: dict[str, Callable[[MessageSocket], Awaitable[None]]] = {}
         self.waiting: set[Deliver] = set()
         self.apps = Apps()
+        self.elsewhere: Callable[[Any], AsgiApp | None] | None = None
 
     @property
     def empty(self) -> bool:
         """There is nothing to serve."""
         return not (self._routes or self._sockets or self.apps) and self._mount is None
+
+    def claims(self) -> list[Claim]:
+        """Return the routes of flows, with their whole paths."""
+        root = self._root
+        return [
+            *(Claim("http", route.method.upper(), root + route.url) for route, _ in self._routes),
+            *(Claim("websocket", "", root + path) for path in self._sockets),
+            *(Claim("app", "", root + prefix) for prefix in self.apps),
+        ]
 
     def mount(self, mount: Mount) -> Callable[[], None]:
         """Ask a mount before the routes of flows; one at a time."""
@@ -193,6 +212,8 @@ class Routes:
                 if params is not None:
                     await self._serve(route, params, path, scope, receive, send)
                     return
+        if await self._by_other_process(scope, receive, send):
+            return
         serve = self._mount.find_last(method, whole) if self._mount is not None else None
         # an application of the whole root must not hide the mount's own pages
         if await self._by_app(scope, receive, send, least="" if serve is None else "/"):
@@ -202,12 +223,20 @@ class Routes:
         else:
             await send_answer(send, self._unserved(method, path, whole))
 
+    async def _by_other_process(self, scope: Any, receive: Receive, send: Send) -> bool:
+        app = self.elsewhere(scope) if self.elsewhere is not None else None
+        if app is not None:
+            await app(scope, receive, send)
+        return app is not None
+
     async def _by_app(self, scope: Any, receive: Receive, send: Send, least: str = "") -> bool:
         """Let the application of a path serve it, if its prefix begins so; tell whether one did."""
         prefix, app = self.apps.find(below(self._root, scope["path"])) or ("", None)
         if app is None or not prefix.startswith(least):
             return False
-        await app({**scope, "root_path": self._root + prefix}, receive, send)
+        outer = scope.get("root_path", "")  # what a gateway has taken off the path
+        paths = {"path": outer + scope["path"], "root_path": outer + self._root + prefix}
+        await app({**scope, **paths}, receive, send)
         return True
 
     async def app(self, scope: Any, receive: Receive, send: Send) -> None:
@@ -339,7 +368,10 @@ class Routes:
         return None
 
     async def _serve_socket(self, scope: Any, receive: Receive, send: Send) -> None:
-        if self._socket_of(scope) is None and await self._by_app(scope, receive, send):
+        if self._socket_of(scope) is None and (
+            await self._by_other_process(scope, receive, send)
+            or await self._by_app(scope, receive, send)
+        ):
             return
         await receive()
         handle = self._socket_of(scope) or await self._later_socket(scope, receive)

@@ -16,7 +16,9 @@ class NetworkSettings(BaseModel):
     http_host: str = "127.0.0.1"
     """Address that http in and WebSocket nodes listen on; ``0.0.0.0`` for all of the machine."""
     http_port: int = Field(default=1880, ge=0, le=65535)
-    """Port that http in and WebSocket nodes listen on; Node-RED has the same."""
+    """Port that http in and WebSocket nodes listen on; Node-RED has the same. All deployments of
+    a server answer there. Where it is taken, and in the spaces of a hub unless it is set, they get
+    another stable port, which ``vgd deploy`` prints."""
     http_node_root: str = "/"
     """Path that all http in and WebSocket nodes are below; ``/`` for none."""
     http_body_limit_bytes: int = Field(default=5 * 1024 * 1024, gt=0)

@@ -11,6 +11,8 @@ from typing import Any
 
 from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol
 
+from vgd_kernel.services.network.requests import without_jupyter_cookies
+
 HEAD_BYTES = 16 * 1024
 """Largest request line with all headers."""
 
@@ -61,12 +63,15 @@ class LimitedHttpProtocol(HttpToolsProtocol):
 
     def on_headers_complete(self) -> None:
         """Look at the size of the head, before anything is made of it."""
-        size = len(self.url)
+        size, has_cookies = len(self.url), False
         for name, value in self.headers:
             size += len(name) + len(value) + _PER_HEADER
+            has_cookies = has_cookies or name == b"cookie"
         if size > HEAD_BYTES:
             self._is_too_large = True
             raise HeadTooLargeError  # the parser hands it on to `send_400_response`
+        if has_cookies:
+            self.headers[:] = without_jupyter_cookies(self.headers)
         self._in_head, self._in_body = False, True
         super().on_headers_complete()
 

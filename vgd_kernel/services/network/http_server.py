@@ -1,12 +1,14 @@
 """The HTTP server of a process: routes and WebSockets of flows on one port, by uvicorn.
 
 The port is bound at once when the first route comes, so that a port in use is an error of that
-node and a client that is early waits; it is given back when the last route goes.
+node and a client that is early waits; it is given back when the last route goes. A run that finds
+a server's deployments on its port moves to a free one, so that both work.
 """
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import socket
 from collections.abc import Awaitable, Callable
@@ -17,6 +19,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.network import AsgiApp, HttpRoute, MessageSocket
 from vgd_kernel.services.network.asgi import Mount, Routes
 from vgd_kernel.services.network.config import NetworkSettings
+from vgd_kernel.services.network.port_holders import Holder, PortHolders, Role
 
 logger = logging.getLogger(__name__)
 
@@ -33,21 +36,56 @@ KEEP_ALIVE_S = 5
 CHECK_S = 5.0
 """How often is looked for requests that take too long; Node.js does it every 30 s."""
 
+LOOPBACK = "127.0.0.1"
+
+_ANY_ADDRESS = {"": LOOPBACK, "0.0.0.0": LOOPBACK, "::": "::1"}  # noqa: S104 - only read
+
+
+def root_of(settings: NetworkSettings) -> str:
+    """Return what precedes all paths of flows, such as ``/api``; empty when nothing does."""
+    return f"/{settings.http_node_root.strip('/')}".rstrip("/")
+
+
+def routes_of(settings: NetworkSettings) -> Routes:
+    """Return empty routes with the root and limits of the settings."""
+    return Routes(
+        settings.http_node_root,
+        body_limit_bytes=settings.http_body_limit_bytes,
+        upload_limit_bytes=settings.http_upload_limit_bytes,
+        cors=settings.http_node_cors,
+        socket_wait_s=settings.inbound_websocket_timeout_s,
+    )
+
+
+def origin_of(host: str, port: int) -> str:
+    """Return the URL at which a listening address is reached from its own machine.
+
+    >>> origin_of("0.0.0.0", 1880), origin_of("::", 80)
+    ('http://127.0.0.1:1880', 'http://[::1]:80')
+    """
+    host = _ANY_ADDRESS.get(host, host)
+    return f"http://[{host}]:{port}" if ":" in host else f"http://{host}:{port}"
+
 
 class FlowHttpServer:
-    """Implements `model.network.HttpServer`. All methods on one event loop."""
+    """Implements `model.network.HttpServer`. All methods on one event loop.
 
-    def __init__(self, settings: NetworkSettings) -> None:
+    Attributes:
+        routes: What it serves.
+        holders: Records who has which port.
+        detour: Why it listens on another port than ``http_port``; empty when it does not.
+        on_change: Called when a route was added or removed.
+    """
+
+    def __init__(self, settings: NetworkSettings, holders: PortHolders | None = None) -> None:
         """Take address and port."""
         self._settings = settings
-        self._routes = Routes(
-            settings.http_node_root,
-            body_limit_bytes=settings.http_body_limit_bytes,
-            upload_limit_bytes=settings.http_upload_limit_bytes,
-            cors=settings.http_node_cors,
-            socket_wait_s=settings.inbound_websocket_timeout_s,
-        )
-        self._listener: _Listener | None = None
+        self.routes = routes_of(settings)
+        self.holders = holders or PortHolders()
+        self.detour = ""
+        self.on_change: Callable[[], None] | None = None
+        self._listener: Listener | None = None
+        self._detour_port = 0
 
     @property
     def settings(self) -> NetworkSettings:
@@ -60,47 +98,79 @@ class FlowHttpServer:
         return self._listener.port if self._listener is not None else 0
 
     @property
+    def direct_address(self) -> tuple[str, int]:
+        """Host and port of its own listener, for proxies; the port is 0 without one."""
+        return self._settings.http_host, self._listener.port if self._listener is not None else 0
+
+    @property
     def root(self) -> str:
         """What stands before all its paths."""
-        return f"/{self._settings.http_node_root.strip('/')}".rstrip("/")
+        return root_of(self._settings)
 
     def add_route(self, route: HttpRoute) -> Callable[[], None]:
         """Serve a route; return what ends that."""
-        return self._listening(self._routes.add(route))
+        return self._listening(self.routes.add(route))
 
     def add_socket(
         self, path: str, handle: Callable[[MessageSocket], Awaitable[None]]
     ) -> Callable[[], None]:
         """Accept WebSockets on a path; return what ends that."""
-        return self._listening(self._routes.add_socket(path, handle))
+        return self._listening(self.routes.add_socket(path, handle))
 
     def add_app(self, prefix: str, app: AsgiApp) -> Callable[[], None]:
         """Hand an application what comes below a path; return what ends that."""
-        return self._listening(self._routes.apps.add(prefix, app))
+        return self._listening(self.routes.apps.add(prefix, app))
 
     def mount(self, mount: Mount) -> Callable[[], None]:
         """Serve other routes on the same port, before those of flows; return what ends that."""
-        return self._listening(self._routes.mount(mount))
+        return self._listening(self.routes.mount(mount), "server")
 
-    def _listening(self, remove: Callable[[], None]) -> Callable[[], None]:
+    def _listening(self, remove: Callable[[], None], role: Role = "run") -> Callable[[], None]:
         try:
-            self._listen()
+            self._listen(role)
         except BaseException:
             remove()
             raise
 
         def release() -> None:
             remove()
-            if self._listener is not None and self._routes.empty:
+            if self._listener is not None and self.routes.empty:
+                self.holders.release(self._listener.port)
                 self._listener.close()
                 self._listener = None
+            if self.on_change is not None:
+                self.on_change()
 
+        if self.on_change is not None:
+            self.on_change()
         return release
 
-    def _listen(self) -> None:
+    def _bind(self, role: Role) -> socket.socket:
+        host, port = self._settings.http_host, self._settings.http_port
+        self.detour = ""
+        try:
+            return bind(host, port)
+        except FlowError:
+            holder = self.holders.of(port)
+            if role != "run" or holder is None or holder.role == "run":
+                raise
+        bound = None
+        with contextlib.suppress(FlowError):  # the same port for each run of a kernel
+            bound = bind(host, self._detour_port)
+        bound = bound or bind(host, 0)
+        self._detour_port = bound.getsockname()[1]
+        self.detour = (
+            f"Port {port} is in use by a server and its deployments, so this run answers at "
+            f"{origin_of(host, self._detour_port)}{self.root}."
+        )
+        return bound
+
+    def _listen(self, role: Role) -> None:
         loop = asyncio.get_running_loop()
         if self._listener is None or self._listener.loop.is_closed():
-            self._listener = _Listener(_bind(self._settings), self._routes, loop)
+            self._listener = Listener(self._bind(role), self.routes)
+            if self._settings.http_port:
+                self.holders.record(Holder(role, self._settings.http_host, self._listener.port))
         elif self._listener.loop is not loop:
             raise FlowError(
                 f"port {self.port} is used by flows in another thread of this process; expected "
@@ -108,17 +178,15 @@ class FlowHttpServer:
             )
 
 
-class _Listener:
+class Listener:
     """Listens on one socket."""
 
-    def __init__(
-        self, bound: socket.socket, routes: Routes, loop: asyncio.AbstractEventLoop
-    ) -> None:
+    def __init__(self, bound: socket.socket, routes: Routes) -> None:
         """Begin to accept connections."""
         import uvicorn  # only flows with HTTP need it
         from uvicorn.server import ServerState
 
-        self.loop = loop
+        self.loop = loop = asyncio.get_running_loop()
         self.port: int = bound.getsockname()[1]
         self._socket = bound
         self._routes = routes
@@ -203,8 +271,12 @@ def _protocol_of(config: Any, routes: Routes) -> Callable[..., Any]:
     return protocol
 
 
-def _bind(settings: NetworkSettings) -> socket.socket:
-    host, port = settings.http_host, settings.http_port
+def bind(host: str, port: int) -> socket.socket:
+    """Return a listening socket.
+
+    Raises:
+        FlowError: The port is in use, or the address is not this machine's.
+    """
     bound = None
     try:
         family, kind, protocol, _, address = socket.getaddrinfo(
@@ -225,4 +297,15 @@ def _bind(settings: NetworkSettings) -> socket.socket:
     return bound
 
 
-__all__ = ("BACKLOG", "KEEP_ALIVE_S", "LARGEST_MESSAGE_BYTES", "FlowHttpServer")
+__all__ = (
+    "BACKLOG",
+    "KEEP_ALIVE_S",
+    "LARGEST_MESSAGE_BYTES",
+    "LOOPBACK",
+    "FlowHttpServer",
+    "Listener",
+    "bind",
+    "origin_of",
+    "root_of",
+    "routes_of",
+)

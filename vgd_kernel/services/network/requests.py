@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 from urllib.parse import unquote
@@ -20,6 +21,24 @@ _ONCE = frozenset(
         "proxy-authorization", "referer", "retry-after", "server", "user-agent",
     }
 )  # fmt: skip
+
+_JUPYTER_COOKIE = re.compile(rb'\s*(jupyterhub-|(username-[^=]*|_xsrf|service-vgd[^=]*)="?2\|)')
+"""The login and XSRF cookies of Jupyter Server and JupyterHub; Tornado's values begin with 2|."""
+
+
+def without_jupyter_cookies(headers: Iterable[tuple[bytes, bytes]]) -> list[tuple[bytes, bytes]]:
+    """Return headers without Jupyter's cookies, which browsers send to every port of its host.
+
+    >>> without_jupyter_cookies([(b"cookie", b'username-localhost-8888="2|1:0|x"; cart=3')])
+    [(b'cookie', b'cart=3')]
+    """
+    result = []
+    for name, value in headers:
+        if name != b"cookie":
+            result.append((name, value))
+        elif rest := [pair for pair in value.split(b";") if not _JUPYTER_COOKIE.match(pair)]:
+            result.append((name, b";".join(rest).lstrip()))
+    return result
 
 
 def read_headers(raw: Iterable[tuple[bytes, bytes]]) -> dict[str, Any]:
@@ -98,4 +117,4 @@ def describe(
     }
 
 
-__all__ = ("BODY_METHODS", "describe", "read_cookies", "read_headers")
+__all__ = ("BODY_METHODS", "describe", "read_cookies", "read_headers", "without_jupyter_cookies")

@@ -183,7 +183,7 @@ class FarServer:
 
     def __init__(self, link: Link, port: int, root: str) -> None:
         """Take the link to the main process."""
-        self.port, self.root = port, root
+        self.port, self.root, self.detour = port, root, ""
         self._link = link
         self._numbers = itertools.count()
         self._routes: dict[int, HttpRoute] = {}

@@ -1,0 +1,167 @@
+"""``vgd serve`` as the front of its deployments: one port for admin API, flows file and webhooks.
+
+Deployments belong to another process, whose gateway cannot listen on the same port. So the gateway
+connects to a control port of the front, and each side reports its routes. The front forwards the
+requests that match the gateway's routes through a tunnel; its own routes always come first.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import hmac
+import secrets
+from collections.abc import AsyncIterator, Callable, Iterable, Sequence
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.model.network import AsgiApp
+from vgd_kernel.services.network.answers import Receive, Send
+from vgd_kernel.services.network.claims import Claim
+from vgd_kernel.services.network.http_server import LOOPBACK, FlowHttpServer
+from vgd_kernel.services.network.port_holders import Holder
+from vgd_kernel.services.network.tunnel import (
+    Streams,
+    Tunnel,
+    UnreachableError,
+    open_tunnel,
+    read_frame,
+    refuse,
+    serve_tunnel,
+    write_frame,
+)
+
+HELLO_LIMIT_S = 5.0
+"""A connection that does not show its token within this time is closed."""
+
+
+@contextlib.asynccontextmanager
+async def _listening(token: str, serve: Callable[[Streams], Any]) -> AsyncIterator[int]:
+    """Serve loopback connections that show a token while the block runs; yield the port."""
+    tasks: set[asyncio.Task[None]] = set()
+
+    async def admit(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with contextlib.closing(writer), contextlib.suppress(TimeoutError):
+            hello = await asyncio.wait_for(read_frame(reader, has_body=False), HELLO_LIMIT_S)
+            shown = str((hello or {}).get("token", "")).encode(errors="replace")
+            if hmac.compare_digest(shown, token.encode()):
+                await serve((reader, writer))
+
+    def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        task = asyncio.ensure_future(admit(reader, writer))
+        tasks.add(task)
+        task.add_done_callback(tasks.discard)
+
+    server = await asyncio.start_server(accept, LOOPBACK, 0)
+    try:
+        yield server.sockets[0].getsockname()[1]
+    finally:
+        server.close()
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+
+
+def _claims(rows: Iterable[Sequence[Any]]) -> list[Claim]:
+    return [Claim(*row) for row in rows]
+
+
+class Front:
+    """The side of ``vgd serve``."""
+
+    def __init__(self, server: FlowHttpServer, reserved: Sequence[Claim]) -> None:
+        """Take the listening server and the routes of its admin API."""
+        self._server = server
+        self._reserved = reserved
+        self._claims: list[Claim] = []
+        self._tunnel: Tunnel | None = None
+
+    @contextlib.asynccontextmanager
+    async def open(self, folder: Path) -> AsyncIterator[None]:
+        """Forward requests to the deployments of a folder while the block runs."""
+        server, token = self._server, secrets.token_urlsafe(24)
+        async with _listening(token, self._follow) as port:
+            host = server.settings.http_host
+            holder = Holder("server", host, server.port, str(folder), port, token)
+            await asyncio.to_thread(server.holders.record, holder)
+            server.routes.elsewhere = self._find
+            try:
+                yield
+            finally:
+                server.routes.elsewhere = None
+
+    async def _follow(self, streams: Streams) -> None:
+        reader, writer = streams
+        routes, tunnel = self._server.routes, None
+
+        def report() -> None:
+            write_frame(writer, {"reserved": self._reserved, "claims": routes.claims()})
+
+        write_frame(writer, {"type": "ready"})
+        report()
+        self._server.on_change = report
+        try:
+            while (frame := await read_frame(reader)) is not None:
+                if tunnel is None:
+                    connect = partial(open_tunnel, LOOPBACK, frame["port"], frame["token"])
+                    tunnel = self._tunnel = Tunnel(connect)
+                self._claims = _claims(frame["claims"])
+        finally:  # the routes stay, so callers get a 503 until the gateway is back
+            if tunnel is not None:
+                tunnel.close()
+            if self._tunnel is tunnel:
+                self._tunnel = self._server.on_change = None
+
+    def _find(self, scope: Any) -> AsgiApp | None:
+        if not any(claim.takes(scope) for claim in self._claims):
+            return None
+        return None if any(claim.takes(scope) for claim in self._reserved) else self._forward
+
+    async def _forward(self, scope: Any, receive: Receive, send: Send) -> None:
+        with contextlib.suppress(UnreachableError):
+            if self._tunnel is not None:
+                return await self._tunnel.forward("", scope, receive, send)
+        return await refuse(scope, send, 503, "The server is restarting.")
+
+
+class FrontLink:
+    """The side of the gateway.
+
+    Attributes:
+        holder: The front's address.
+        reserved: The routes of its admin API.
+        claims: The routes of its flows file.
+    """
+
+    def __init__(self, holder: Holder) -> None:
+        """Prepare; `run` connects."""
+        self.holder = holder
+        self.reserved: list[Claim] = []
+        self.claims: list[Claim] = []
+        self._write: Callable[[Sequence[Claim]], None] = lambda claims: None
+
+    def report(self, claims: Sequence[Claim]) -> None:
+        """Tell the front which requests to forward."""
+        self._write(claims)
+
+    async def run(self, app: AsgiApp, on_change: Callable[[], None]) -> None:
+        """Let an app serve forwarded requests until the front ends.
+
+        Raises:
+            OSError: The front is not there.
+        """
+        token, holder = secrets.token_urlsafe(24), self.holder
+        async with _listening(token, partial(serve_tunnel, find=lambda target: app)) as port:
+            async with asyncio.timeout(HELLO_LIMIT_S):
+                reader, writer = await open_tunnel(LOOPBACK, holder.control_port, holder.token)
+            with contextlib.closing(writer):
+                self._write = lambda claims: write_frame(
+                    writer, {"port": port, "token": token, "claims": claims}
+                )
+                while (frame := await read_frame(reader)) is not None:
+                    self.reserved, self.claims = map(_claims, (frame["reserved"], frame["claims"]))
+                    on_change()
+
+
+__all__ = ("Front", "FrontLink")

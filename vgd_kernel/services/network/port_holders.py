@@ -1,0 +1,89 @@
+"""Which of this user's processes holds an HTTP port, so that the others know what to do about it.
+
+Each holder writes a small file named after the port. A run that finds a server on its port moves
+to another one; a server that finds a run there takes the port when the run ends.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+from dataclasses import asdict, dataclass, field
+from pathlib import Path
+from typing import Literal
+
+Role = Literal["run", "server", "standby"]
+"""``standby`` is a worker that holds its server's port while that server is down."""
+
+
+@dataclass(frozen=True, slots=True)
+class Holder:
+    """A process that listens on a port.
+
+    Attributes:
+        role: Why it listens.
+        host: Its listening address.
+        port: Its port.
+        folder: For ``vgd serve``, the folder whose deployments it forwards requests to.
+        control_port: The loopback port where the gateway of that folder reports its routes.
+        token: Opens the control port.
+        pid: Its process id.
+    """
+
+    role: Role
+    host: str
+    port: int
+    folder: str = ""
+    control_port: int = 0
+    token: str = field(default="", repr=False)
+    pid: int = field(default_factory=os.getpid)
+
+
+class PortHolders:
+    """The files in one folder. They are hints: one that cannot be written or read is skipped."""
+
+    def __init__(self, folder: Path | None = None) -> None:
+        """Use a folder; without one nothing is recorded."""
+        self._folder = folder
+
+    def record(self, holder: Holder) -> None:
+        """Record that this process holds a port."""
+        if self._folder is None:
+            return
+        with contextlib.suppress(OSError):
+            self._folder.mkdir(parents=True, exist_ok=True, mode=0o700)
+            draft = self._folder / f"{holder.port}.{holder.pid}.new"
+            draft.touch(mode=0o600)
+            draft.write_text(json.dumps(asdict(holder)), encoding="utf-8")
+            draft.replace(self._folder / f"{holder.port}.json")
+
+    def release(self, port: int) -> None:
+        """Remove the record of a port; call it before the port is closed."""
+        if self._folder is not None:
+            with contextlib.suppress(OSError):
+                (self._folder / f"{port}.json").unlink()
+
+    def of(self, port: int) -> Holder | None:
+        """Return the living holder of a port, or None when it is free or a foreign program's."""
+        return _read(self._folder / f"{port}.json") if self._folder is not None else None
+
+    def front_of(self, folder: Path) -> Holder | None:
+        """Return the ``vgd serve`` that runs in a folder."""
+        files = self._folder.glob("*.json") if self._folder is not None else ()
+        holders = filter(None, map(_read, files))
+        return next((each for each in holders if each.folder == str(folder)), None)
+
+
+def _read(path: Path) -> Holder | None:
+    import psutil  # type: ignore[import-untyped]  # it has no types
+
+    try:
+        holder = Holder(**json.loads(path.read_bytes()))
+        is_alive = psutil.Process(holder.pid).status() != psutil.STATUS_ZOMBIE
+    except (OSError, ValueError, TypeError, psutil.Error):
+        return None
+    return holder if is_alive else None
+
+
+__all__ = ("Holder", "PortHolders", "Role")

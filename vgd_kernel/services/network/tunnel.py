@@ -1,0 +1,301 @@
+"""HTTP requests and WebSockets carried to an application in another process, as ASGI events.
+
+The application sees the caller's own address and headers, and bodies stream in both directions.
+
+A frame is four bytes of length, a JSON object, and as many bytes as its ``size`` says. A connection
+carries one request at a time: a frame of the type ``open``, then the events of both sides. It is
+used again after a complete HTTP exchange. Closing it means that the caller has left.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import json
+import logging
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from typing import Any
+
+from vgd_kernel.model.network import AsgiApp
+from vgd_kernel.services.network.answers import Receive, Send, send_answer
+
+logger = logging.getLogger(__name__)
+
+Event = dict[str, Any]
+Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
+
+MOST_IDLE = 64
+"""Idle connections that stay open to one process."""
+
+QUEUED_EVENTS = 4
+"""Events that wait for an application; beyond these the caller has to wait."""
+
+LARGEST_HEAD_BYTES = 16 * 1024 * 1024
+"""Largest JSON object of a frame; a list of all routes is the longest one."""
+
+_SCOPE = (
+    "type", "asgi", "http_version", "method", "scheme", "path", "root_path", "client", "server",
+    "subprotocols",
+)  # fmt: skip
+_BYTES = ("raw_path", "query_string")
+_BODIES = ("body", "bytes", "text")
+
+
+class UnreachableError(ConnectionError):
+    """No connection could be opened, so the request was not delivered."""
+
+
+def write_frame(writer: asyncio.StreamWriter, event: Mapping[str, Any]) -> None:
+    """Write an ASGI event, or any other JSON object."""
+    head, data = dict(event), b""
+    for field in _BODIES:
+        if (value := head.pop(field, None)) is not None:
+            data = value.encode("utf-8", "replace") if field == "text" else value
+            head["field"], head["size"] = field, len(data)
+    if "headers" in head:
+        head["headers"] = _as_text(head["headers"])
+    text = json.dumps(head, separators=(",", ":")).encode()
+    if not writer.is_closing():
+        writer.write(len(text).to_bytes(4) + text + data)
+
+
+async def read_frame(reader: asyncio.StreamReader, *, has_body: bool = True) -> Event | None:
+    """Return the next event, or None when the connection has ended or is not a tunnel.
+
+    Args:
+        reader: The connection.
+        has_body: False for a peer that has not shown its token yet.
+    """
+    try:
+        size = int.from_bytes(await reader.readexactly(4))
+        if size > LARGEST_HEAD_BYTES:
+            return None
+        event: Event = dict(json.loads(await reader.readexactly(size)))
+        if has_body and "field" in event:
+            field, data = event.pop("field"), await reader.readexactly(event.pop("size"))
+            event[field] = data.decode() if field == "text" else data
+        if "headers" in event:
+            event["headers"] = [
+                (name.encode("latin-1"), value.encode("latin-1"))
+                for name, value in event["headers"]
+            ]
+    except (asyncio.IncompleteReadError, OSError, ValueError, TypeError, RecursionError):
+        return None
+    return event
+
+
+def _as_text(headers: Iterable[tuple[bytes, bytes]]) -> list[tuple[str, str]]:
+    return [(name.decode("latin-1"), value.decode("latin-1")) for name, value in headers]
+
+
+def _ends_response(event: Mapping[str, Any]) -> bool:
+    if event["type"].endswith("http.response.body"):
+        return not event.get("more_body")
+    return bool(event["type"] == "websocket.close")
+
+
+async def refuse(scope: Mapping[str, Any], send: Send, status: int, reason: str) -> None:
+    """Answer a request with an error in plain text, or reject a WebSocket."""
+    if scope["type"] == "websocket":
+        await send({"type": "websocket.close"})
+        return
+    headers = [("Content-Type", "text/plain; charset=utf-8"), ("X-Content-Type-Options", "nosniff")]
+    if status == 503:
+        headers.append(("Retry-After", "1"))
+    await send_answer(send, (status, headers, f"{reason}\n".encode()))
+
+
+class Tunnel:
+    """The calling side: a pool of connections to one process."""
+
+    def __init__(self, connect: Callable[[], Awaitable[Streams]]) -> None:
+        """Take a function that opens an authenticated connection or raises an `OSError`."""
+        self._connect = connect
+        self._idle: list[Streams] = []
+        self._busy: set[asyncio.StreamWriter] = set()
+
+    def close(self) -> None:
+        """Drop all connections; requests in progress fail."""
+        for writer in (*self._busy, *(writer for _, writer in self._idle)):
+            writer.transport.abort()
+        self._idle.clear()
+        self._busy.clear()
+
+    async def forward(self, target: str, scope: Any, receive: Receive, send: Send) -> None:
+        """Let the application named ``target`` serve a request or a WebSocket.
+
+        Raises:
+            UnreachableError: The request was not delivered and may be sent elsewhere.
+        """
+        reader, writer = await self._acquire()
+        opening = {key: scope[key] for key in _SCOPE if key in scope}
+        opening |= {key: scope[key].decode("latin-1") for key in _BYTES}
+        head = {"type": "open", "target": target, "scope": opening, "headers": scope["headers"]}
+        write_frame(writer, head)
+        is_uploaded = has_left = is_started = is_complete = False
+
+        async def upload() -> None:
+            nonlocal is_uploaded, has_left
+            with contextlib.suppress(OSError):  # the reading side notices it, too
+                while (event := await receive())["type"] != "http.disconnect":
+                    write_frame(writer, event)
+                    if event["type"] == "websocket.disconnect":
+                        break
+                    is_uploaded = event["type"] == "http.request" and not event.get("more_body")
+                    await writer.drain()
+                if not is_complete:
+                    has_left = True
+                    writer.close()
+
+        uploading = asyncio.ensure_future(upload())
+        try:
+            while not is_complete and (event := await read_frame(reader)) and not has_left:
+                is_started, is_complete = True, _ends_response(event)
+                await send(event)
+            if is_complete or has_left:
+                return
+            if not is_started:
+                await refuse(scope, send, 502, "The worker was lost before it answered.")
+            elif scope["type"] == "websocket":
+                await send({"type": "websocket.close", "code": 1012})  # "service restart"
+            # an HTTP response stays incomplete, so the server cuts the caller's connection
+        except OSError:
+            is_complete = False  # the caller has left
+        finally:
+            uploading.cancel()
+            is_reusable = is_complete and is_uploaded and writer in self._busy
+            self._busy.discard(writer)
+            if is_reusable and len(self._idle) < MOST_IDLE:
+                self._idle.append((reader, writer))
+            else:
+                writer.close()
+
+    async def _acquire(self) -> Streams:
+        while self._idle:
+            reader, writer = self._idle.pop()
+            if not reader.at_eof() and not writer.is_closing():
+                break
+            writer.close()
+        else:
+            try:
+                reader, writer = await self._connect()
+            except OSError as error:
+                raise UnreachableError(str(error)) from None
+        self._busy.add(writer)
+        return reader, writer
+
+
+async def open_tunnel(host: str, port: int, token: str, ssl: Any = None) -> Streams:
+    """Connect to a process that serves tunnels, and show its token.
+
+    Raises:
+        OSError: It is not there, or does not accept the token.
+    """
+    reader, writer = await asyncio.open_connection(host, port, ssl=ssl)
+    try:
+        write_frame(writer, {"token": token, "tunnel": True})
+        if await read_frame(reader) is None:
+            raise ConnectionResetError(f"{host}:{port} closed the connection")
+    except BaseException:
+        writer.transport.abort()
+        raise
+    return reader, writer
+
+
+async def serve_tunnel(streams: Streams, find: Callable[[str], AsgiApp | None]) -> None:
+    """Serve an authenticated connection until it ends; ``find`` returns an app by its name."""
+    reader, writer = streams
+    write_frame(writer, {"type": "ready"})
+    request: _Request | None = None
+    try:
+        while (event := await read_frame(reader)) is not None:
+            if event["type"] == "open":
+                request = _Request(writer, event, find(event["target"]))
+            elif request is not None:
+                await request.deliver(event)
+    finally:
+        writer.transport.abort()
+        if request is not None:
+            request.end()
+
+
+class _Request:
+    """One request at the serving side."""
+
+    _running: set[asyncio.Task[None]] = set()  # noqa: RUF012 - the loop holds tasks only weakly
+
+    def __init__(self, writer: asyncio.StreamWriter, opening: Event, app: AsgiApp | None) -> None:
+        self._writer = writer
+        self._events: asyncio.Queue[Event] = asyncio.Queue(QUEUED_EVENTS)
+        self._is_started = self._has_ended = False
+        scope = self._scope = {**opening["scope"], "headers": opening["headers"], "state": {}}
+        scope |= {key: scope[key].encode("latin-1") for key in _BYTES}
+        scope |= {key: tuple(scope[key]) for key in ("client", "server") if scope.get(key)}
+        self._disconnect = {"type": f"{scope['type']}.disconnect", "code": 1006}
+        task = asyncio.ensure_future(self._run(app))
+        self._running.add(task)
+        task.add_done_callback(self._running.discard)
+
+    async def deliver(self, event: Event) -> None:
+        if not self._has_ended:
+            await self._events.put(event)
+
+    def end(self) -> None:
+        """Tell the application that the caller has left, after what it has yet to read."""
+        self._has_ended = True
+        if self._events.empty():
+            self._events.put_nowait(self._disconnect)
+
+    def _finish(self) -> None:
+        while not self._events.empty():  # lets the connection read on
+            self._events.get_nowait()
+        self.end()
+
+    async def _receive(self) -> Event:
+        if self._has_ended and self._events.empty():
+            return self._disconnect
+        event = await self._events.get()
+        if self._has_ended:
+            self.end()  # for a second task that waits
+        return event
+
+    async def _send(self, event: Event) -> None:
+        if self._has_ended:
+            if self._scope["type"] == "websocket":
+                raise ConnectionResetError("the WebSocket is closed")
+            await asyncio.sleep(0)  # a loop that only sends must not block all others
+            return
+        self._is_started = True
+        write_frame(self._writer, event)
+        if _ends_response(event):
+            self._finish()
+        with contextlib.suppress(OSError):  # the reading side notices it, too
+            await self._writer.drain()
+
+    async def _run(self, app: AsgiApp | None) -> None:
+        try:
+            if app is None:
+                await refuse(self._scope, self._send, 503, "The flow is not running.")
+            else:
+                await app(self._scope, self._receive, self._send)
+        except Exception:  # boundary: the caller gets a 500 or a cut response
+            if not self._has_ended:
+                logger.exception("the request for %s failed", self._scope["path"])
+        finally:
+            if not self._has_ended and not self._is_started:
+                await refuse(self._scope, self._send, 500, "Internal Server Error")
+            if not self._has_ended:
+                self._finish()
+                self._writer.close()
+
+
+__all__ = (
+    "Streams",
+    "Tunnel",
+    "UnreachableError",
+    "open_tunnel",
+    "read_frame",
+    "refuse",
+    "serve_tunnel",
+    "write_frame",
+)
