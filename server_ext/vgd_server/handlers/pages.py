@@ -125,6 +125,8 @@ async def deployed_upstream(platform: Platform, body: PageBody) -> Upstream:
     host = listening["host"]
     if listening["machine"] == socket.gethostname():
         return Upstream(_origin(_ANY_ADDRESS.get(host, host), listening["port"]))
+    if _is_loopback(host) and (base := deployments.gateway.base_of(body.deployment)):
+        return Upstream(base)
     if _is_loopback(host):
         raise FlowError(
             f'"{body.deployment}" runs on {listening["machine"]} and listens on {host} only; '

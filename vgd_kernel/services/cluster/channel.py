@@ -22,6 +22,11 @@ class Channel:
         self._reader = reader
         self._writer = writer
 
+    @property
+    def local_host(self) -> str:
+        """The address of this end."""
+        return str((self._writer.get_extra_info("sockname") or ("",))[0])
+
     async def read(self) -> dict[str, Any] | None:
         """Return the next object; None when the other side is gone or talks nonsense."""
         try:

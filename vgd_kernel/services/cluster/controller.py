@@ -71,6 +71,8 @@ class Controller:
         trust: Who this server is; without it only workers of this machine are used.
         leading: Whether this server may give orders; one of several may only while it leads.
         vitals: How the workers are, by address.
+        on_link: Called with a worker's address and its new link, or None when that is lost.
+        on_routes: Called with a worker's address and the HTTP routes of its replicas.
     """
 
     def __init__(
@@ -117,6 +119,8 @@ class Controller:
         self._on_lost = on_lost
         self.trust: Trust | None = None
         self.vitals: dict[str, Vitals] = {}
+        self.on_link: Callable[[str, Link | None], None] = lambda address, link: None
+        self.on_routes: Callable[[str, dict[str, Any]], None] = lambda address, routes: None
         self.give: Callable[[Iterable[Entry]], list[Entry]] = list
         self.models: Registry | None = None
         self._events: asyncio.Queue[tuple[ClusterEvent, asyncio.Event]] = asyncio.Queue()
@@ -203,6 +207,7 @@ class Controller:
             identity = self.trust.identity if self.trust else None
             link = await Link.connect(card, identity, patience_s=self._silent_after_s)
             self.links[card.address] = link
+            self.on_link(card.address, link)
             self.post(
                 Joined(link.card, tuple(link.hosted), link.modules | as_modules(link.packages))
             )
@@ -232,12 +237,15 @@ class Controller:
         )
         beating = asyncio.ensure_future(self.leading.accompany(link, beat))
         try:
-            why = await link.run(self._on_push, silent_after_s=self._silent_after_s)
+            why = await link.run(
+                partial(self._on_push, address), silent_after_s=self._silent_after_s
+            )
         finally:
             beating.cancel()
             await asyncio.gather(beating, return_exceptions=True)
             heard_s = self.vitals.pop(address).heard_s
         del self.links[address]
+        self.on_link(address, None)
         self._on_lost(link.card)
         ended = await has_ended(link.card)
         lost_at = time.monotonic()
@@ -262,7 +270,10 @@ class Controller:
         copies = self.machine.copies_on(address)
         return [c.id for c in copies if self.machine.when_alone(c) != "once"]
 
-    def _on_push(self, data: dict[str, Any]) -> None:
+    def _on_push(self, address: str, data: dict[str, Any]) -> None:
+        if data["push"] == "routes":
+            self.on_routes(address, data["routes"])
+            return
         name, epoch = str(data["name"]), int(data["epoch"])
         if data["push"] == "state":  # the table knows which run is the newest
             self._states.take_up(name, epoch, data["state"])

@@ -19,6 +19,7 @@ from vgd_kernel.services.cluster.scaling import Scaler
 from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.cluster.watching import Frame, Watchers
 from vgd_kernel.services.contexts.config import ContextSettings
+from vgd_kernel.services.gateway.service import Gateway
 from vgd_kernel.services.rollouts.service import Rollouts
 from vgd_kernel.services.store import Store
 
@@ -29,6 +30,7 @@ class Deployments(DeploymentChanges):
     Attributes:
         admit: Raises when a deployment may not have so many copies, or may not start (True).
         remarks: Further keys of a deployment's JSON, each a function of its name.
+        gateway: The one address of their HTTP routes.
         rollouts: Judges new revisions, and knows how each one did.
     """
 
@@ -75,6 +77,8 @@ class Deployments(DeploymentChanges):
             on_lost=cluster.lost,
         )
         self._conversations = Conversations(self._catalogue, self.controller)
+        self.gateway = Gateway(self._catalogue, self.controller, self.revision)
+        self.gateway.on_change = self._post_state
         self.rollouts = Rollouts(store, self._catalogue, self.controller, self._journals, clock)
         self.rollouts.arrange, self.rollouts.show = self._changed, self._post_state
         self.remarks = {
@@ -107,6 +111,7 @@ class Deployments(DeploymentChanges):
 
     async def close(self) -> None:
         """Stop the own workers, keep what is wanted; deployments start again with the server."""
+        await self.gateway.close()
         await self._tasks.close()
         await self.rollouts.write()
         await self.controller.close()
@@ -120,6 +125,7 @@ class Deployments(DeploymentChanges):
 
     def _show(self, name: str) -> None:
         self.rollouts.notice(name)
+        self.gateway.notice(name)
         self._post_state(name)
         if self._watchers.watched(name):
             self._watch_changed(name, True)

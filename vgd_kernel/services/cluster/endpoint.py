@@ -2,7 +2,8 @@
 
 A request is ``{"id", "op", ...}``, its answer ``{"id", "result"}`` or ``{"id", "error"}``.
 Without being asked the worker pushes ``{"push", "name", "epoch", ...}``, where ``push`` is one of
-``records``, ``frame`` and ``state``.
+``records``, ``frame`` and ``state``, and ``{"push": "routes", "routes"}`` to a server that has a
+gateway. A connection whose hello says ``tunnel`` carries HTTP requests instead.
 """
 
 from __future__ import annotations
@@ -30,6 +31,7 @@ from vgd_kernel.services.cluster.packages import Stock
 from vgd_kernel.services.cluster.states import from_rows
 from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.cluster.vitals import OwnVitals
+from vgd_kernel.services.network.tunnel import serve_tunnel
 from vgd_kernel.services.store import StateKey
 from vgd_kernel.services.telemetry.readings import read_worker
 
@@ -142,6 +144,10 @@ class Endpoint:
         if not hmac.compare_digest(token.encode(), self.card.token.encode()):
             await channel.drop()
             return
+        if hello is not None and hello.get("tunnel"):
+            http = self._host.http
+            await serve_tunnel((reader, writer), http.find if http else lambda replica: None)
+            return
         self._channels.add(channel)
         self._lease.connected()
         self._keeper = channel
@@ -172,6 +178,8 @@ class Endpoint:
         except Exception as error:  # boundary: the server gets the error, the worker goes on
             logger.exception("request %s failed", request.get("op"))
             answer["error"] = {"kind": "PlatformError", "text": f"{type(error).__name__}: {error}"}
+        if self._host.http is not None:
+            self._host.http.flush()  # the server knows the routes of a flow when it has started
         channel.write(answer)
 
     async def _carry_out(self, channel: Channel, request: dict[str, Any]) -> Any:
@@ -196,6 +204,8 @@ class Endpoint:
                 self._follow(channel, name, after=seq if epoch >= flow.since_epoch else 0)
                 self._follow_state(channel, name, version=0)
                 return flow.to_json()
+            case "gateway":
+                return self._follow_routes(channel, request["notice"])
             case "bring":
                 return await self._stock.bring(request["packages"])
             case "model":
@@ -283,6 +293,13 @@ class Endpoint:
         flow = self._host.get(name)
         push = {"push": "records", "name": name, "epoch": flow.order.epoch}
         flow.follow(channel, lambda batch: channel.write({**push, "records": batch}), after=after)
+
+    def _follow_routes(self, channel: Channel, notice: dict[str, Any]) -> None:
+        def push(routes: dict[str, Any]) -> None:
+            channel.write({"push": "routes", "routes": routes})
+
+        if self._host.http is not None:
+            self._host.http.follow(channel, push, notice)
 
     def _follow_state(self, channel: Channel, name: str, *, version: int) -> None:
         flow = self._host.get(name)

@@ -17,12 +17,17 @@ class DeploymentStateError(FlowError):
     """Something was asked of a deployment that its state does not allow."""
 
 
+class RouteConflictError(DeploymentStateError):
+    """A deployment claims an HTTP route that something else already serves."""
+
+
 class WorkerRefusedError(WorkerLostError):
     """A worker that is there but cannot be believed, or does not believe us."""
 
 
 __all__ = (
     "DeploymentStateError",
+    "RouteConflictError",
     "UnknownDeploymentError",
     "UnknownWorkerError",
     "WorkerRefusedError",

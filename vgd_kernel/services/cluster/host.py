@@ -17,10 +17,12 @@ from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
 from vgd_kernel.model.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import Message
+from vgd_kernel.model.network import HttpServer
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.wiring import STRUCTURAL_TYPES
 from vgd_kernel.services.cluster.home import Home
 from vgd_kernel.services.cluster.hosted import HostedFlow, Order
+from vgd_kernel.services.cluster.hosted_http import WorkerHttp
 from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.services.wires import Exchange
@@ -45,6 +47,7 @@ class FlowHost:
 
     Attributes:
         exchange: Takes and sends messages of other workers, None without.
+        http: The HTTP routes of its flows; None when its services have no HTTP server.
     """
 
     def __init__(
@@ -67,6 +70,7 @@ class FlowHost:
         """
         self._registry = registry
         self._services = services
+        self.http = WorkerHttp(services[HttpServer]) if HttpServer in services else None
         self._environment = environment
         self._home = home
         self._saving = TaskSet("flow host")
@@ -201,6 +205,9 @@ class FlowHost:
             return flow
 
     async def _launch(self, order: Order, options: RunOptions) -> HostedFlow:
+        if self.http is not None:
+            services = {**options.services, HttpServer: self.http.open(order.name)}
+            options = replace(options, services=services)
         saved = None if self._home is None else self._home.flow(order.name)
         if saved is None or order.resumptions:  # what is resumed is on the disk already
             return await HostedFlow.launch(order, self._registry, options, self.exchange, saved)
@@ -274,6 +281,8 @@ class FlowHost:
                 await flow.stop()
         except TimeoutError:
             logger.warning("%s did not stop within %g s", name, STOP_LIMIT_S)
+        if self.http is not None:
+            self.http.forget(name)
         logger.info("stopped %s, epoch %d", name, flow.order.epoch)
 
     async def bar(self, keys: Iterable[str]) -> None:
@@ -344,6 +353,8 @@ class FlowHost:
         """Forget a server that went away; the flows go on."""
         for flow in self._flows.values():
             flow.leave(key)
+        if self.http is not None:
+            self.http.leave(key)
 
     async def stop_leased(self) -> None:
         """Stop the flows that may only run under a lease."""
@@ -364,6 +375,8 @@ class FlowHost:
         if self._strangers is not None:
             self._strangers.cancel()
         await self.stop_all()
+        if self.http is not None:
+            self.http.close()
         if self.exchange is not None:
             await self.exchange.close()
 

@@ -15,6 +15,7 @@ from vgd_kernel.services.cluster.card import PROTOCOL, WorkerCard
 from vgd_kernel.services.cluster.channel import Channel
 from vgd_kernel.services.cluster.errors import WorkerRefusedError
 from vgd_kernel.services.cluster.pulse import listen_to_pulse
+from vgd_kernel.services.network.tunnel import Streams, open_tunnel
 from vgd_kernel.services.security.reasons import JOIN, tls_reason
 
 if TYPE_CHECKING:
@@ -42,6 +43,7 @@ class Link:
         modules: Python modules that are installed there.
         packages: Versions of its npm packages of community nodes, by name.
         peer: Name in the worker's certificate; None without TLS.
+        local_host: The address from which the server reaches it.
         doom: Why it will be lost soon, when that is known before.
     """
 
@@ -60,6 +62,7 @@ class Link:
         self.modules: frozenset[str] = frozenset()
         self.packages: dict[str, str] = {}
         self.peer = peer
+        self.local_host = channel.local_host
         self.doom = ""
         self._context = context
         self._channel = channel
@@ -180,6 +183,19 @@ class Link:
             ) from None
         finally:
             self._waiting.pop(id, None)
+
+    def notify(self, op: str, **fields: Any) -> None:
+        """Send a request whose answer is of no interest, ahead of all later ones."""
+        self._channel.write({"op": op, **fields})
+
+    async def open_tunnel(self) -> Streams:
+        """Open a connection for HTTP requests, secured like the link itself.
+
+        Raises:
+            OSError: The worker does not answer.
+        """
+        async with asyncio.timeout(LONGEST_CONNECT_S):
+            return await open_tunnel(self.card.host, self.card.port, self.card.token, self._context)
 
     def abort(self) -> None:
         """Close at once; open requests fail."""

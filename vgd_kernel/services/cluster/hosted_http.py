@@ -1,0 +1,266 @@
+"""HTTP on a worker: each replica has its own routes, which the server's gateway reaches by tunnels.
+
+The worker also serves all of them on its own ``http_port``, for callers on its machine or network.
+It leaves that port to a server on the same machine, and holds the server's port in its place while
+that server is down.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.network import AsgiApp, HttpRoute, MessageSocket
+from vgd_kernel.services.network.answers import Receive, Send
+from vgd_kernel.services.network.http_server import (
+    LOOPBACK,
+    FlowHttpServer,
+    Listener,
+    bind,
+    routes_of,
+)
+from vgd_kernel.services.network.port_holders import Holder, Role
+from vgd_kernel.services.network.tunnel import refuse
+
+RETRY_S = 1.0
+"""How often a worker tries to get a port that it wants."""
+
+logger = logging.getLogger(__name__)
+
+Remove = Callable[[], None]
+
+
+@dataclass(frozen=True, slots=True)
+class GatewayNotice:
+    """What a server tells a worker about its gateway.
+
+    Attributes:
+        port: Where the gateway answers on the worker's machine; 0 on other machines.
+        replaces: The gateway answers in place of the worker's own port.
+        standby: The worker takes ``port`` while the server is down.
+    """
+
+    port: int = 0
+    replaces: bool = False
+    standby: bool = False
+
+
+class WorkerHttp:
+    """The HTTP routes of all replicas of one worker.
+
+    Attributes:
+        routes: All routes together, as the worker's own port serves them.
+        notice: The last one of a server; None without a server or with an older one.
+    """
+
+    def __init__(self, server: FlowHttpServer) -> None:
+        """Take the settings of the process's HTTP server, which is not used otherwise."""
+        self.settings = server.settings
+        self.routes = routes_of(server.settings)
+        self.notice: GatewayNotice | None = None
+        self._holders = server.holders
+        self._replicas: dict[str, ReplicaHttp] = {}
+        self._followers: dict[object, Callable[[dict[str, Any]], None]] = {}
+        self._listener: Listener | None = None
+        self._role: Role = "run"
+        self._retry: asyncio.TimerHandle | None = None
+        self._has_warned = self._is_report_due = False
+
+    @property
+    def own_port(self) -> int:
+        """The port where this worker itself answers for all replicas; 0 when it has none."""
+        return self._listener.port if self._listener and self._role != "standby" else 0
+
+    def open(self, replica: str) -> ReplicaHttp:
+        """Return the HTTP server for a new run of a replica."""
+        self._replicas[replica] = ReplicaHttp(self)
+        self._is_report_due = True
+        return self._replicas[replica]
+
+    def forget(self, replica: str) -> None:
+        """Drop a replica that has stopped."""
+        self._replicas.pop(replica, None)
+
+    def find(self, replica: str) -> AsgiApp | None:
+        """Return what serves tunneled requests for a replica."""
+        server = self._replicas.get(replica)
+        return None if server is None or server.routes.empty else server.serve
+
+    def follow(
+        self, key: object, push: Callable[[dict[str, Any]], None], notice: Mapping[str, Any]
+    ) -> None:
+        """Take a server's notice, and push the routes of all replicas now and on every change."""
+        self._followers[key] = push
+        replaces = bool(notice["embedded"] or self.settings.http_port in notice["ports"])
+        self.notice = GatewayNotice(notice["port"], replaces, replaces and notice["standby"])
+        self._settle()
+        push(self._table())
+
+    def leave(self, key: object) -> None:
+        """Forget a server that went away."""
+        if self._followers.pop(key, None) is not None:
+            self._retry_later()
+
+    def close(self) -> None:
+        """Release the port."""
+        if self._retry is not None:
+            self._retry.cancel()
+        self._release()
+
+    def changed(self) -> None:
+        """Follow a change of routes.
+
+        Raises:
+            FlowError: The worker's port is in use, and no gateway makes up for that.
+        """
+        if not self._is_report_due:
+            self._is_report_due = True
+            asyncio.get_running_loop().call_soon(self.flush)
+        self._settle(raises=self.notice is None)
+
+    def flush(self) -> None:
+        """Push the routes if they have changed."""
+        if self._is_report_due:
+            self._is_report_due = False
+            table = self._table()
+            for push in self._followers.values():
+                push(table)
+
+    def _table(self) -> dict[str, Any]:
+        return {name: each.routes.claims() for name, each in self._replicas.items()}
+
+    def _wanted(self) -> tuple[Role, int] | None:
+        notice = self.notice
+        if self.routes.empty:
+            return None
+        if notice is None or not notice.replaces:
+            return "run", self.settings.http_port
+        return ("standby", notice.port) if notice.standby and not self._followers else None
+
+    def _settle(self, *, raises: bool = False) -> None:
+        wanted = self._wanted()
+        if wanted is None or wanted[0] != self._role:
+            self._release()
+        if wanted is None or self._listener is not None:
+            return
+        (self._role, port), host = wanted, self.settings.http_host
+        try:
+            self._listener = Listener(bind(host, port), self.routes)
+        except FlowError as error:
+            if raises:
+                raise
+            if not self._has_warned and self._role != "standby":
+                logger.warning("%s Until then, call the flows at the server's address.", error)
+                self._has_warned = True
+            self._retry_later()
+            return
+        self.routes.elsewhere = self._of_other_worker if self._role == "standby" else None
+        self._holders.record(Holder(self._role, host, self._listener.port))
+
+    def _retry_later(self) -> None:
+        if self._retry is not None:
+            self._retry.cancel()
+        self._retry = asyncio.get_running_loop().call_later(RETRY_S, self._settle)
+
+    def _release(self) -> None:
+        if self._listener is not None:
+            self._holders.release(self._listener.port)
+            self._listener.close()
+            self._listener = None
+
+    def _of_other_worker(self, scope: Any) -> AsgiApp | None:
+        return None if any(claim.takes(scope) for claim in self.routes.claims()) else _server_down
+
+
+async def _server_down(scope: Any, receive: Receive, send: Send) -> None:
+    await refuse(scope, send, 503, "The server is not running.")
+
+
+class ReplicaHttp(FlowHttpServer):
+    """The HTTP server of one replica. It also has a loopback port, for the server's page proxy."""
+
+    def __init__(self, worker: WorkerHttp) -> None:
+        """Serve nothing yet."""
+        super().__init__(worker.settings.model_copy(update={"http_host": LOOPBACK, "http_port": 0}))
+        self._worker = worker
+        self._sockets: set[Send] = set()
+        self._closing: set[asyncio.Future[Any]] = set()
+
+    @property
+    def port(self) -> int:
+        """Where callers on this machine reach it; 0 when it serves nothing."""
+        private, notice = super().port, self._worker.notice
+        return private and (self._worker.own_port or (notice.port if notice else 0) or private)
+
+    @property
+    def direct_address(self) -> tuple[str, int]:
+        """Where a proxy reaches it without the gateway."""
+        worker, notice = self._worker, self._worker.notice
+        if super().port and worker.own_port and not (notice and notice.port):
+            return worker.settings.http_host, worker.own_port
+        return super().direct_address
+
+    def add_route(self, route: HttpRoute) -> Remove:
+        """Serve a route; return what ends that."""
+        return self._share(super().add_route(route), lambda: self._worker.routes.add(route))
+
+    def add_socket(self, path: str, handle: Callable[[MessageSocket], Awaitable[None]]) -> Remove:
+        """Accept WebSockets on a path; return what ends that."""
+        routes = self._worker.routes
+        return self._share(
+            super().add_socket(path, handle), lambda: routes.add_socket(path, handle)
+        )
+
+    def add_app(self, prefix: str, app: AsgiApp) -> Remove:
+        """Hand an application what comes below a path; return what ends that."""
+        apps = self._worker.routes.apps
+        return self._share(super().add_app(prefix, app), lambda: apps.add(prefix, app))
+
+    def _share(self, remove_own: Remove, add_shared: Callable[[], Remove]) -> Remove:
+        """Add a route to the worker's own port, too, unless another replica has it there."""
+        removals = [remove_own]
+
+        def remove() -> None:
+            for each in removals:
+                each()
+            with contextlib.suppress(FlowError):
+                self._worker.changed()
+            if self.routes.empty:
+                self._close_sockets()
+
+        try:
+            try:
+                removals.append(add_shared())
+            except FlowError:
+                if self._worker.notice is None:
+                    raise
+            self._worker.changed()
+        except FlowError:
+            remove()
+            raise
+        return remove
+
+    async def serve(self, scope: Any, receive: Receive, send: Send) -> None:
+        """Serve a request or a WebSocket that came through a tunnel."""
+        if scope["type"] == "websocket":
+            self._sockets.add(send)
+        try:
+            await self.routes.app(scope, receive, send)
+        finally:
+            self._sockets.discard(send)
+
+    def _close_sockets(self) -> None:
+        """End the tunneled WebSockets, as a listener does with its own when it closes."""
+        if self._sockets:
+            events = (send({"type": "websocket.close", "code": 1012}) for send in self._sockets)
+            closing = asyncio.gather(*events, return_exceptions=True)
+            self._closing.add(closing)
+            closing.add_done_callback(self._closing.discard)
+
+
+__all__ = ("GatewayNotice", "ReplicaHttp", "WorkerHttp")

@@ -1,0 +1,102 @@
+"""The routes that a flow will serve, read from its document before it runs; no I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+
+from vgd_kernel.engine.environment import Environment
+from vgd_kernel.model.expand import Expanded, expand
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.offers import address_of_entry
+from vgd_kernel.model.partitions import cut
+from vgd_kernel.model.placement import Placement
+from vgd_kernel.services.network.claims import Claim
+
+_QUESTIONS = ("agent", "ask a person", "langgraph")
+_DASHBOARDS = {"ui-base": "dashboard", "ui_tab": "ui", "worldmap": "worldmap"}
+"""Community node types that serve a page, with its default path."""
+_TYPES = frozenset({"http in", "websocket-listener", "chat in", "offer", *_QUESTIONS, *_DASHBOARDS})
+
+
+@dataclass(frozen=True, slots=True)
+class Route:
+    """A route of a deployment.
+
+    Attributes:
+        claim: The requests that it takes.
+        kind: ``http``, ``websocket``, ``chat``, ``dashboard``, ``offer`` or ``questions``; empty
+            for what a node serves only for its own use.
+        node: Id of its node; empty when only the worker has reported the route.
+        name: Name of that node.
+        labels: What its part of the flow requires of a worker.
+    """
+
+    claim: Claim
+    kind: str
+    node: str = ""
+    name: str = ""
+    labels: Mapping[str, str] = field(default_factory=dict)
+
+
+def declared_routes(
+    flow: list[Entry], placement: Placement, environment: Mapping[str, str], root: str
+) -> list[Route]:
+    """Return the routes of the enabled nodes, except those that need a worker's own variables.
+
+    Args:
+        flow: Entries of the document.
+        placement: What the flow as a whole requires of its workers.
+        environment: The deployment's variables.
+        root: What precedes all paths, such as ``/api``; may be empty.
+    """
+    if not any(entry["type"] in _TYPES for entry in flow):
+        return []
+    routes: dict[Claim, Route] = {}
+    for part in cut(flow, placement).partitions:
+        expanded = expand(part.entries)
+        variables = Environment(expanded, environment)
+        for raw in expanded.nodes.values():
+            if raw["type"] not in _TYPES or _is_disabled(expanded, raw):
+                continue
+            entry = variables.substituted(raw)
+            for kind, claim in _claims(entry):
+                if not claim.path.startswith(("/${", "/$(")):
+                    whole = claim._replace(path=root + claim.path)
+                    node, name = str(entry["id"]), str(entry.get("name") or "")
+                    routes.setdefault(whole, Route(whole, kind, node, name, part.placement.labels))
+    return list(routes.values())
+
+
+def _is_disabled(flow: Expanded, entry: Entry) -> bool:
+    container = flow.containers.get(str(entry.get("z") or ""))
+    while container is not None and not container.disabled:
+        container = flow.containers.get(container.parent or "")
+    return bool(entry.get("d")) or container is not None
+
+
+def _claims(entry: Entry) -> Iterator[tuple[str, Claim]]:
+    def text(name: str) -> str:
+        return str(entry.get(name) or "")
+
+    def prefix(path: str) -> str:
+        return f"/{path.strip().strip('/')}".rstrip("/")
+
+    type = entry["type"]
+    if type == "http in" and text("url"):
+        method = text("method").upper() or "GET"
+        yield "http", Claim("http", method, "/" + text("url").removeprefix("/"))
+    elif type == "websocket-listener":
+        yield "websocket", Claim("websocket", "", "/" + text("path").removeprefix("/"))
+    elif type == "chat in" and text("page").strip():
+        yield "chat", Claim("app", "", prefix(text("page")))
+    elif type == "offer" and (entry.get("mcp", True) or entry.get("a2a") or entry.get("http")):
+        yield "offer", Claim("app", "", f"/offers/{address_of_entry(entry)}")
+    elif type in _QUESTIONS and text("url").strip():
+        yield "questions", Claim("http", "GET", prefix(text("url")) or "/")
+        yield "questions", Claim("http", "POST", f"{prefix(text('url'))}/:id")
+    elif type in _DASHBOARDS:
+        yield "dashboard", Claim("app", "", prefix(text("path") or _DASHBOARDS[type]))
+
+
+__all__ = ("Route", "declared_routes")
