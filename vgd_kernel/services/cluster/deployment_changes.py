@@ -71,7 +71,7 @@ class DeploymentChanges(DeploymentViews):
                 "dots, hyphens or underscores, a letter or digit first. Choose another name."
             )
         entries = FlowDocument(flow).entries()
-        async with self.rollouts.changing(name):
+        async with self.rollouts.changing(name), self.gateway.admitting(name) as admit_routes:
             self.rollouts.refuse_during(name)
             if name in self._catalogue:
                 last = await self.revision(name, self._catalogue.get(name).row.revision)
@@ -81,6 +81,7 @@ class DeploymentChanges(DeploymentViews):
                 name, 0, entries, placement or Placement(), environment or {}, owner, 0.0, strict
             )
             self.admit(name, await self._check_placing(draft), True)
+            await admit_routes(draft)
             await self.rollouts.add(draft, rollout or RolloutPlan(), **(facts or {}))
             # beside a canary, the old revision only gets the nodes that divide the messages
             return await self._changed(name, "nodes" if name in self._catalogue.splits else kind)
@@ -106,7 +107,9 @@ class DeploymentChanges(DeploymentViews):
         known = self._catalogue.get(name)
         if running and known.row.desired != "running":
             self.admit(name, sum(part.placement.replicas for part in known.parts), True)
-        async with self.rollouts.changing(name):
+        async with self.rollouts.changing(name), self.gateway.admitting(name) as admit_routes:
+            if running:
+                await admit_routes(await self.revision(name, known.row.revision))
             await asyncio.to_thread(
                 self._store.deployments.set_desired,
                 name,
@@ -176,8 +179,9 @@ class DeploymentChanges(DeploymentViews):
             DeploymentStateError: A rollout is in progress that began from another revision.
         """
         old = await self.revision(name, number)
-        async with self.rollouts.changing(name):
+        async with self.rollouts.changing(name), self.gateway.admitting(name) as admit_routes:
             self.admit(name, await self._check_placing(old), False)
+            await admit_routes(old)
             await self.rollouts.roll_back(old, owner, reason)
             return await self._changed(name)
 
@@ -193,10 +197,12 @@ class DeploymentChanges(DeploymentViews):
             self._journals.forget(name)
             self.controller.forget(name)
             self._watchers.post(name, REMOVED)
+            await self.gateway.refresh(name)
 
     async def _changed(self, name: str, kind: DeployKind = "nodes") -> dict[str, Any]:
         known = await self._catalogue.refresh(name)
         await self._journals.open(name)
+        await self.gateway.refresh(name)
         row = known.row
         wanted = row.desired == "running"
         if wanted:

@@ -23,6 +23,7 @@ from vgd_kernel.services.cluster.errors import UnknownDeploymentError
 from vgd_kernel.services.cluster.journals import Journal, JournalBook
 from vgd_kernel.services.cluster.vitals import Vitals
 from vgd_kernel.services.cluster.watching import Frame, Watchers
+from vgd_kernel.services.gateway.service import Gateway
 from vgd_kernel.services.store import Revision, Store
 
 REPLAYED = 200
@@ -39,6 +40,7 @@ class DeploymentViews:
 
     cluster: Cluster
     controller: Controller
+    gateway: Gateway
     remarks: dict[str, Callable[[str], Any]]
     _stopped_for: dict[str, str]
     _store: Store
@@ -68,6 +70,8 @@ class DeploymentViews:
         """
         known = self._catalogue.get(name)
         described = describe_deployment(known, self.controller.machine, self.controller.vitals)
+        http = self.gateway.describe(name)
+        described |= {**http, "problems": [*described["problems"], *http["problems"]]}
         if not self.controller.leading.is_held and described["desired"] == "running":
             for each in (described, *described["partitions"]):
                 state = "waiting" if each["state"] == "starting" else each["state"]
