@@ -26,6 +26,7 @@ from vgd_kernel.settings import (
     Settings,
     identity_folder,
     models_folder,
+    ports_folder,
     process_environment,
     read_settings,
     revisions_file,
@@ -202,9 +203,11 @@ class Platform:
         from vgd_kernel.services.cluster.cluster import DaskCluster
         from vgd_kernel.services.cluster.deployments import Deployments
         from vgd_kernel.services.cluster.embedded import EmbeddedCluster
+        from vgd_kernel.services.gateway.ports import Ports
         from vgd_kernel.services.healing.service import Healing
         from vgd_kernel.services.mesh.opening import is_wanted
         from vgd_kernel.services.mesh.survey import Survey
+        from vgd_kernel.services.network.port_holders import PortHolders
         from vgd_kernel.services.rights.standing import Standing
         from vgd_kernel.services.schedule.courier import Courier
         from vgd_kernel.services.schedule.running.cluster_runs import ClusterRuns
@@ -238,6 +241,11 @@ class Platform:
             journal_size=settings.store.journal_size,
             contexts=settings.context,
         )
+        # the spaces of a hub share one machine's ports, unless each is a pod
+        is_pod = "KUBERNETES_SERVICE_HOST" in whole_environment()
+        is_space = bool(settings.schedule.space_name) and not is_pod
+        holders = PortHolders(ports_folder(settings))
+        self._ports = Ports(settings.network, folder, root.resolve(), holders, is_space=is_space)
         self.secrets = SecretStore(secrets_folder(settings), installed(), _external(settings))
         policy = settings.sandbox.policy("deployments")
         self.deployments.controller.give = lambda entries: confined(
@@ -313,6 +321,7 @@ class Platform:
         """Take up what was there before."""
         await self.usage.start()
         await self.deployments.start()
+        await self.deployments.gateway.start(self._ports)
         if self._listens:  # workers of other machines may come
             self.deployments.ensure_cluster()
         await self.schedule.start()
