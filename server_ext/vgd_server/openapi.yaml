@@ -2386,6 +2386,20 @@ components:
             set_aside: {type: integer}
         problems: {type: array, items: {$ref: "#/components/schemas/Problem"}}
         partitions: {type: array, items: {$ref: "#/components/schemas/Partition"}}
+        urls:
+          type: array
+          description: Where its webhooks, WebSockets and pages answer; empty while it is stopped.
+          items:
+            type: object
+            required: [node, name, kind, method, url]
+            additionalProperties: false
+            properties:
+              node: {type: string, description: Id of the node; empty when only its worker knows the route.}
+              name: {type: string, description: Name of the node.}
+              kind: {enum: [http, websocket, chat, dashboard, offer, questions]}
+              method: {type: string, description: Uppercase; empty for WebSockets and offers.}
+              url: {type: string, description: "May contain parameters, such as /orders/:id."}
+        url_notes: {type: array, items: {type: string}, description: Why a URL has another port or path than usual.}
         rollout: {oneOf: [{$ref: "#/components/schemas/Rollout"}, {type: "null"}]}
         verdict: {type: string, description: How its last change ended; empty when that was not judged.}
         health:
