@@ -34,6 +34,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          fetch-depth: 0 # tests start workers of earlier releases
       - uses: actions/setup-node@v5
         with:
           node-version: 20

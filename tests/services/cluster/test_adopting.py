@@ -26,6 +26,9 @@ class NoCluster:
     async def run(self, on_cards):
         on_cards([])
 
+    def refused(self, card, reason):
+        pass
+
     def lost(self, card):
         """Nothing is to be done."""
 

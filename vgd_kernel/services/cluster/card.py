@@ -8,7 +8,7 @@ from dataclasses import asdict, dataclass, field
 from typing import Any, Self
 
 PROTOCOL = 4
-"""Grows when servers and workers of before could not understand what is said on links or wires."""
+"""The version of links and wires. Raising it cuts off all older workers: prefer a capability."""
 
 CAPABILITIES: tuple[str, ...] = ()
 """What workers of this version can do that those of release 0.2.0 cannot.

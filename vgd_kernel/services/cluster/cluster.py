@@ -56,6 +56,9 @@ class Cluster(Protocol):
     def lost(self, card: WorkerCard) -> None:
         """Hear that the link to a worker is lost."""
 
+    def refused(self, card: WorkerCard, reason: str) -> None:
+        """Have a worker log why the server refuses it."""
+
     def grow(self) -> None:
         """Start one worker more, where they are our own."""
 
@@ -183,6 +186,11 @@ class DaskCluster:
         """See `Cluster`."""
         if self._embedded is not None:
             self._embedded.lost(card)
+
+    def refused(self, card: WorkerCard, reason: str) -> None:
+        """See `Cluster`."""
+        if self._directory is not None:
+            self._directory.report_refusal(card, reason)
 
     def grow(self) -> None:
         """See `Cluster`."""

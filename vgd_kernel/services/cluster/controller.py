@@ -85,6 +85,7 @@ class Controller:
         on_frame: Callable[[str, dict[str, Any]], None],
         on_show: Callable[[str], None],
         on_lost: Callable[[WorkerCard], None],
+        on_refused: Callable[[WorkerCard, str], None],
     ) -> None:
         """Prepare; `start` does the work.
 
@@ -98,6 +99,7 @@ class Controller:
             on_frame: Called with the id of a copy and a live frame of it.
             on_show: Called with a deployment's name when its phase may have changed.
             on_lost: Called with the card of a worker whose link is lost.
+            on_refused: Called with the card of a worker that is refused, and the reason.
         """
         self.machine = PlacementMachine(own_workers=own_workers)
         self.links: dict[str, Link] = {}
@@ -115,6 +117,7 @@ class Controller:
         self._on_frame = on_frame
         self._on_show = on_show
         self._on_lost = on_lost
+        self._on_refused = on_refused
         self.trust: Trust | None = None
         self.vitals: dict[str, Vitals] = {}
         self.give: Callable[[Iterable[Entry]], list[Entry]] = list
@@ -212,6 +215,7 @@ class Controller:
             rejected = Rejected(card, str(error))
             if self.machine.rejected.get(card.name) != rejected:  # it is tried again and again
                 logger.warning("%s", error)
+                self._on_refused(card, str(error))
                 await self.post(rejected).wait()
             if card.embedded:  # say one of before an upgrade: another takes its place
                 self._on_lost(card)

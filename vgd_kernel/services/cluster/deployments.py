@@ -73,6 +73,7 @@ class Deployments(DeploymentChanges):
             on_frame=self._on_frame,
             on_show=self._show,
             on_lost=cluster.lost,
+            on_refused=lambda card, reason: cluster.refused(card, reason),
         )
         self._conversations = Conversations(self._catalogue, self.controller)
         self.rollouts = Rollouts(store, self._catalogue, self.controller, self._journals, clock)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+import pickle
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Protocol
 
@@ -106,8 +107,13 @@ class DaskDirectory:
         self._scheduler = scheduler
         self._every_s = every_s
         self._identity = identity
+        self._refusals: list[tuple[WorkerCard, str]] = []
         self.problem = ""
         self.dashboard = ""
+
+    def report_refusal(self, card: WorkerCard, reason: str) -> None:
+        """Have a worker log why the server refuses it."""
+        self._refusals.append((card, reason))
 
     async def run(self, on_cards: OnCards) -> None:
         """See `Directory`. An unreachable scheduler changes nothing: links tell who is lost."""
@@ -134,7 +140,33 @@ class DaskDirectory:
                     self.problem = ""
                     self.dashboard = dashboard_of(self._scheduler, identity)
                     on_cards(read_cards(identity))
+                    refusals, self._refusals = self._refusals, []
+                    await asyncio.gather(*(_log_refusal(scheduler, identity, *r) for r in refusals))
                 await asyncio.sleep(self._every_s)
+
+
+async def _log_refusal(
+    scheduler: Any, identity: Mapping[str, Any], card: WorkerCard, reason: str
+) -> None:
+    """Write into a worker's log as ``distributed.Client.run`` would.
+
+    A refused worker has no link, and may speak any protocol. Every release has Dask and `logging`.
+    """
+    addresses = [
+        address
+        for address, worker in identity.get("workers", {}).items()
+        if worker.get(CARD_KEY, {}).get("token") == card.token
+    ]
+    call = {
+        "op": "run",
+        "function": pickle.dumps(logging.getLogger("vgd_kernel.worker").error),
+        "args": pickle.dumps(("The server refuses this worker: %s", reason)),
+    }
+    try:
+        async with asyncio.timeout(2):
+            await scheduler.broadcast(msg=call, workers=addresses, on_error="ignore")
+    except (OSError, TimeoutError) as error:
+        logger.debug("the refusal did not reach the worker %s: %s", card.name, error)
 
 
 def dashboard_of(scheduler: str, identity: Mapping[str, Any]) -> str:

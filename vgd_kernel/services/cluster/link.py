@@ -197,11 +197,12 @@ class Link:
 
 def _check_protocol(card: WorkerCard) -> None:
     if card.protocol != PROTOCOL:
-        age = "older" if card.protocol < PROTOCOL else "newer"
+        age, outdated = ("old", "worker") if card.protocol < PROTOCOL else ("new", "server")
         raise WorkerRefusedError(
-            f"the worker {card.name} runs VisualGridDev {card.version or 'of an unknown version'}, "
-            f"which is too much {age} than this server ({version('visualgriddev')}); expected the "
-            f"same version. Upgrade the {'worker' if age == 'older' else 'server'}."
+            f"the worker {card.name} runs VisualGridDev {card.version or 'of an unknown version'} "
+            f"(protocol {card.protocol}), which is too {age} for this server "
+            f"({version('visualgriddev')}, protocol {PROTOCOL}). A server accepts workers of its "
+            f"own release and the previous one. Upgrade the {outdated}."
         )
 
 

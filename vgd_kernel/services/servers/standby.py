@@ -32,6 +32,9 @@ class NoCluster:
         """Refuse."""
         raise PlatformError(self.problem)
 
+    def refused(self, card: WorkerCard, reason: str) -> None:
+        """See `Cluster`."""
+
     def lost(self, card: WorkerCard) -> None:
         """There is nobody to lose."""
 

@@ -1,0 +1,56 @@
+"""Workers of earlier releases, run from the repository's history, meet today's server."""
+
+import pytest
+from processes import VGD
+from releases import PREVIOUS, unpack
+from steady import platform, whole_lines
+
+pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
+
+
+def step(id, site, target, code):
+    return {
+        "id": id, "type": "function", "language": "python", "z": "tab", "func": code,
+        "wires": [[target] if target else []], "vgd": {"placement": {"labels": {"site": site}}},
+    }  # fmt: skip
+
+
+async def test_a_worker_of_the_previous_release_works_and_an_older_one_logs_its_refusal(
+    tmp_path, processes, free_port, eventually
+):
+    scheduler, written = f"tcp://127.0.0.1:{free_port}", tmp_path / "written"
+    processes.scheduler(free_port)
+    processes.worker(free_port, "new", "--label", "site=new")
+    for name, release in (("ancient", "0.1.0"), ("old", PREVIOUS)):
+        (tmp_path / name).mkdir()
+        path = f"PYTHONPATH={unpack(release, tmp_path / name)}"
+        options = ("--scheduler", scheduler, "--name", name, "--label", f"site={name}")
+        processes.start("env", path, *VGD, "worker", *options)
+    flow = [
+        {"id": "tab", "type": "tab"},
+        step("add", "new", "double", "msg['payload'] += 1\nreturn msg"),
+        step("double", "old", "write", "msg['payload'] *= 2\nreturn msg"),
+        step(
+            "write",
+            "new",
+            "",
+            f"with open({str(written)!r}, 'a') as f: print(msg['payload'], file=f)",
+        ),
+    ]
+
+    async with platform(tmp_path, scheduler=scheduler) as server:
+        service = server.deployments
+        await service.put("mixed", flow)
+        await eventually(lambda: service.describe("mixed")["state"] == "running")
+        for number in range(3):
+            await service.send("mixed", "add", {"payload": number})
+        await eventually(lambda: len(whole_lines(written)) == 3)
+        assert whole_lines(written) == ["2", "4", "6"]
+        versions = {each["name"]: each["version"] for each in service.workers()["workers"]}
+        assert versions["old"] == PREVIOUS
+
+        refusal = "The server refuses this worker: the worker ancient runs VisualGridDev 0.1.0"
+        logs = sorted(tmp_path.glob("process-*.log"))
+        await eventually(lambda: refusal in logs[2].read_text())
+        assert [log.read_text().count("refuses") for log in logs[1:]] == [0, 1, 0]
+        assert [each["name"] for each in service.workers()["refused"]] == ["ancient"]

@@ -1,0 +1,36 @@
+"""The sources of earlier releases, out of the repository's history."""
+
+import io
+import os
+import subprocess
+import tarfile
+import tomllib
+from pathlib import Path
+
+ROOT = Path(__file__).parents[2]
+
+RELEASES = {"0.1.0": "6cc8c83", "0.2.0": "508be9f9"}
+PREVIOUS = "0.2.0"
+"""The release whose workers a server has to accept."""
+
+
+def unpack(release: str, folder: Path) -> str:
+    """Unpack a release; return the PYTHONPATH under which it takes the installed one's place."""
+    parts = ("vgd_kernel", "server_ext/vgd_server", "pyproject.toml")
+    done = subprocess.run(
+        ["git", "archive", RELEASES[release], *parts], cwd=ROOT, capture_output=True, check=False
+    )
+    assert done.returncode == 0, f"Run `git fetch --unshallow` first: {done.stderr.decode()}"
+    with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
+        archive.extractall(folder, filter="data")
+    groups = tomllib.loads((folder / "pyproject.toml").read_text())["project"]["entry-points"]
+    metadata = folder / f"visualgriddev-{release}.dist-info"
+    metadata.mkdir()
+    (metadata / "METADATA").write_text(f"Name: visualgriddev\nVersion: {release}\n")
+    (metadata / "entry_points.txt").write_text(
+        "".join(
+            f"[{group}]\n" + "".join(f"{name} = {target}\n" for name, target in points.items())
+            for group, points in groups.items()
+        )
+    )
+    return os.pathsep.join((str(folder), str(folder / "server_ext")))
