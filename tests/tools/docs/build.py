@@ -28,6 +28,7 @@ TEXTS = (
     "vgd_kernel/nodes/REVIEW.md",
     "server_ext/deploy/README.md",
     "vgd_kernel/services/exporting/README.md",
+    "vgd_kernel/PUBLIC_API.md",
     "CHANGELOG.md",
     "tests/bench/README.md",
 )
