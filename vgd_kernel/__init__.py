@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.usage import usage
     from vgd_kernel.notebook.vector_store import VectorStore
 
-__version__ = "0.1.0"
+    __version__: str
 
 _HOMES = {
     "Deployment": "deployment",
@@ -48,6 +48,8 @@ _HOMES = {
 
 def __getattr__(name: str) -> Any:
     """Load a public name from its module of `vgd_kernel.notebook`."""
+    if name == "__version__":
+        return importlib.import_module("importlib.metadata").version("visualgriddev")
     home = _HOMES.get(name)
     if home is None:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # push.sh docker://HOST/PATH: pushes what build.sh built as HOST/PATH/visualgriddev-TARGET:VERSION,
 # each name for all of its architectures. Log in first, by `buildah login`.
+# A development build is also pushed as RELEASE-dev, the tag that the chart beside it asks for.
 set -euo pipefail
 destination=${1:?expected where to push, as in: push.sh docker://HOST/PATH}
 pattern='^localhost/visualgriddev-(lab|server|worker|edge):.*-(amd64|arm64)$'
@@ -16,4 +17,8 @@ for list in $(for image in $images; do echo "${image%-*}"; done | sort -u); do
   done
   buildah manifest push --quiet --all --format v2s2 "$list" "$destination/${list#localhost/}"
   echo "$destination/${list#localhost/}"
+  if [[ $list =~ ^localhost/(.*:[0-9.]+)\.dev[0-9]+ ]]; then
+    buildah manifest push --quiet --all --format v2s2 "$list" "$destination/${BASH_REMATCH[1]}-dev"
+    echo "$destination/${BASH_REMATCH[1]}-dev"
+  fi
 done

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from environments import ROOT, call, install, make_environment
 
+from vgd_kernel._source_version import source_version
 from vgd_kernel.services.guide import guide_files
 
 EDGE = {
@@ -39,6 +40,14 @@ def test_pip_install_gives_extensions_kernelspec_widget_and_guide(
     brought = call(installed / "python", "-c", guide, cwd=tmp_path).splitlines()
     assert brought == [*guide_files()]
     assert "No broken requirements" in call(installed / "pip", "check", cwd=tmp_path)
+
+
+def test_the_wheel_has_the_version_of_its_sources(
+    wheel: Path, checkout: Path, installed: Path
+) -> None:
+    version = source_version(checkout)
+    assert wheel.name == f"visualgriddev-{version}-py3-none-any.whl"
+    assert call(installed / "vgd", "--version", cwd=installed).split() == ["vgd", version]
 
 
 def test_flows_run_in_an_environment_without_jupyter(

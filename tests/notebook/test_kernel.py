@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
@@ -59,7 +60,7 @@ def test_the_kernel_speaks_encrypted_where_its_manager_asks_for_it(
 
 def test_the_package_is_there_under_the_name_vgd(kernel: BlockingKernelClient) -> None:
     text, _ = execute(kernel, "print(vgd.__version__, vgd.Flow.__name__)")
-    assert text.split() == ["0.1.0", "Flow"]
+    assert text.split() == [version("visualgriddev"), "Flow"]
 
 
 def test_starting_loads_nothing_heavy_and_no_file_that_has_the_name_of_a_module(

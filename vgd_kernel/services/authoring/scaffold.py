@@ -62,14 +62,16 @@ def package_files(name: str, known_types: Container[str], year: int) -> dict[str
         raise FlowError(f'the node type "{node_type}" exists; expected a new one. Choose another.')
     if find_spec(module) or name == "visualgriddev":
         raise FlowError(f"{name} or its module {module} is installed already. Choose another name.")
-    major, minor = map(int, version("visualgriddev").split(".")[:2])
+    installed = version("visualgriddev")
+    major, minor = map(int, installed.split(".")[:2])
+    oldest = f"{major}.{minor}.0.dev0" if ".dev" in installed else f"{major}.{minor}"
     values = {
         "name": name,
         "module": module,
         "type": node_type,
         "file": file,
         "Class": f"{class_name}Node" if class_name in _TAKEN_CLASSES else class_name,
-        "versions": f">={major}.{minor},<{major + 1}",
+        "versions": f">={oldest},<{major + 1}",
         "year": year,
     }
     templates = files(__package__) / "template"
