@@ -19,6 +19,7 @@ from vgd_kernel.app import Platform
 from vgd_kernel.model import installed
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.cluster.worker import WorkerOptions, serve
+from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.settings import Settings
 from vgd_kernel.testing.nodered.fixtures import free_port
@@ -109,6 +110,7 @@ class Keeper:
             settings = Settings(
                 store=StoreSettings(state_dir=self.folder),
                 cluster=ClusterSettings(silent_after_s=60),  # worker and server share this loop
+                network=NetworkSettings(http_port=0),
             )
             cluster = OneWorker(self.services)
             self.platform = await Platform(settings, self.root, cluster=cluster).start()

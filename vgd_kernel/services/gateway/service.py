@@ -398,17 +398,21 @@ class Gateway:
     def _port_note(self) -> tuple[str, bool] | None:
         """Return why the URLs are not on ``http_port``, and whether that is an error."""
         ports = self._ports
-        if ports is None or not ports.failure or self._front is not None:
+        if ports is None or self._front is not None:
             return None
         port, role = ports.settings.http_port, ports.holder.role if ports.holder else ""
-        if role == "standby":
+        if ports.port and not ports.is_configured and ports.state.uses_default_port is False:
+            taken = f"Another server or program had port {port} first"
+            return f"{taken}, so this server's deployments answer on port {ports.port}.", False
+        if not ports.failure or role == "standby":
             return None
         if not ports.port:
             return f"The server {ports.failure.partition(';')[0]}.", True
         holder = {"run": "a running flow", "server": "another server"}.get(role, "another program")
-        text = f"Port {port} is in use by {holder}, so deployments answer on port {ports.port}."
-        if ports.wants_main:
-            text += f" They also answer on port {port} as soon as it is free."
+        text = (
+            f"Port {port} is in use by {holder}, so deployments answer on port {ports.port}. They "
+            f"also answer on port {port} as soon as it is free."
+        )
         return text, ports.is_configured and not role
 
     # requests
