@@ -59,9 +59,9 @@ def test_webhooks_answer_beside_the_admin_api_through_a_crash_and_a_canary(tmp_p
 
         # 2. the URL outlives the worker
         worker = server.deployment("stock")["worker"]
-        pid = next(w["pid"] for w in server.workers()["workers"] if w["name"] == worker)
+        pid = next(w["pid"] for w in server.workers() if w["name"] == worker)
         os.kill(pid, signal.SIGKILL)
-        wait_until(lambda: pid not in [each["pid"] for each in server.workers()["workers"]])
+        wait_until(lambda: pid not in [each["pid"] for each in server.workers()])
         wait_until(lambda: http.get(stock).text == "old")
 
         # 3. both revisions of a canary answer there
