@@ -237,6 +237,7 @@ class Platform:
             cluster or DaskCluster(settings.cluster, embedded, trust, settings.mesh, cluster_id),
             journal_size=settings.store.journal_size,
             contexts=settings.context,
+            root=root,
         )
         self.secrets = SecretStore(secrets_folder(settings), installed(), _external(settings))
         policy = settings.sandbox.policy("deployments")

@@ -717,7 +717,7 @@ paths:
         "404": {$ref: "#/components/responses/Refused"}
     put:
       summary: Deploy a flow, a new revision, which is started.
-      description: Placement and environment are those of the last revision when they are absent.
+      description: Placement, environment, source and folder are those of the last revision when they are absent.
       operationId: putDeployment
       x-permission: deployments:change
       requestBody:
@@ -735,6 +735,8 @@ paths:
                 strict: {type: boolean, default: false, description: Start nothing when anything is wrong; what runs goes on.}
                 kind: {enum: [nodes, flows, full], default: nodes, description: "What may be restarted of what runs: the nodes that changed, also those that are wired to them, or all."}
                 rollout: {$ref: "#/components/schemas/RolloutPlan"}
+                source: {type: string, description: "The flow file or notebook, relative to the server's root folder or absolute. The deployment follows when the server moves it."}
+                folder: {type: string, description: "Where the flow's relative paths start; the folder of the source by default. If the server does not have the source's folder or an absolute folder, paths start at the worker's working directory."}
       responses:
         "200": {$ref: "#/components/responses/Deployment"}
         "201": {$ref: "#/components/responses/Deployment"}
@@ -2378,6 +2380,8 @@ components:
         owner: {type: string}
         created: {type: number}
         updated: {type: number}
+        source: {type: [string, "null"], description: "Its flow file or notebook, relative to the server's root folder if it is inside it."}
+        folder: {type: [string, "null"], description: "Where its relative paths start; null for the worker's working directory."}
         healing:
           type: object
           properties:

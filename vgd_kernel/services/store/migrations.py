@@ -189,6 +189,7 @@ MIGRATIONS: tuple[str, ...] = (
     ) STRICT, WITHOUT ROWID;
     """,
     "CREATE TABLE cluster (id TEXT PRIMARY KEY) STRICT",
+    "ALTER TABLE revision ADD COLUMN origin TEXT NOT NULL DEFAULT '{}'",
 )
 """One script per schema version; released ones are never changed, only followed by others."""
 
