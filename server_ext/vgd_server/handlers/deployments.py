@@ -27,6 +27,8 @@ class DeploymentBody(Body):
     strict: bool = False
     kind: DeployKind = "nodes"
     rollout: RolloutPlan | None = None
+    source: str | None = None
+    folder: str | None = None
 
 
 class ScaleBody(Body):
@@ -88,6 +90,7 @@ class DeploymentHandler(VGDHandler):
             strict=body.strict,
             kind=body.kind,
             rollout=body.rollout,
+            origin=await platform.deployments.origin_of(body.source, body.folder),
         )
         self.answer(deployed, 201 if deployed["revision"] == 1 else 200)
 

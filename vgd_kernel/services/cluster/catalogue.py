@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.origin import Origin
 from vgd_kernel.model.partitions import Crossing, Cut, check_copies, cut
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.shifting import Split, canary_partition, is_canary_partition, side_by_side
@@ -29,6 +30,7 @@ class Known:
         split: How the messages are divided while there is a canary; then the parts are those of
             both revisions.
         flows: The entries of each partition while there is a canary.
+        origin: The source file and folder of the newest revision.
     """
 
     row: Deployment
@@ -38,6 +40,7 @@ class Known:
     homes: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     split: Split | None = None
     flows: Mapping[str, list[Entry]] = field(default_factory=dict)
+    origin: Origin = field(default_factory=Origin)
 
 
 class Catalogue:
@@ -81,9 +84,10 @@ class Catalogue:
             return None
         split = self.splits.get(name)
         stable = split and self._store.deployments.revision(name, split.stable)
-        return (
+        known = (
             _with_canary(row, stable, revision, split) if split and stable else shape(row, revision)
         )
+        return replace(known, origin=revision.origin)
 
     def partition(self, revision: Revision, name: str) -> tuple[list[Entry], tuple[Crossing, ...]]:
         """Return the flow of a partition of a revision, and all crossings; from any thread.

@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import re
 from collections.abc import Callable, Mapping
+from pathlib import Path
 from typing import Any
 
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.origin import Origin, stored_path
 from vgd_kernel.model.placement import MOST_REPLICAS, Placement
 from vgd_kernel.model.rollouts import RolloutPlan
 from vgd_kernel.services.cluster.catalogue import check_placing
 from vgd_kernel.services.cluster.deployment_views import DeploymentViews
 from vgd_kernel.services.cluster.errors import UnknownWorkerError
-from vgd_kernel.services.cluster.machine_events import Drain, Want
+from vgd_kernel.services.cluster.machine_events import Drain, Restart, Want
 from vgd_kernel.services.cluster.watching import REMOVED
 from vgd_kernel.services.rollouts.service import Rollouts
 from vgd_kernel.services.store import Revision
@@ -30,6 +33,7 @@ class DeploymentChanges(DeploymentViews):
     rollouts: Rollouts
     admit: Callable[[str, int, bool], None]
     _clock: Callable[[], float]
+    _root: Path
 
     async def put(
         self,
@@ -43,6 +47,7 @@ class DeploymentChanges(DeploymentViews):
         kind: DeployKind = "nodes",
         rollout: RolloutPlan | None = None,
         facts: Mapping[str, Any] | None = None,
+        origin: Origin | None = None,
     ) -> dict[str, Any]:
         """Deploy a flow under a name: a new revision, which is started.
 
@@ -60,6 +65,7 @@ class DeploymentChanges(DeploymentViews):
             kind: What may be restarted of what runs.
             rollout: How it takes the place of what runs; at once when absent.
             facts: What the history is to say of it: fields of its ``Outcome``.
+            origin: Its source file and folder, from `origin_of`; as before when absent.
 
         Raises:
             DeploymentStateError: A rollout is in progress.
@@ -77,13 +83,61 @@ class DeploymentChanges(DeploymentViews):
                 last = await self.revision(name, self._catalogue.get(name).row.revision)
                 placement = last.placement if placement is None else placement
                 environment = last.environment if environment is None else environment
+                origin = last.origin if origin is None else origin.after(last.origin)
             draft = Revision(
-                name, 0, entries, placement or Placement(), environment or {}, owner, 0.0, strict
-            )
+                name, 0, entries, placement or Placement(), environment or {}, owner, 0.0, strict,
+                origin or Origin(),
+            )  # fmt: skip
             self.admit(name, await self._check_placing(draft), True)
             await self.rollouts.add(draft, rollout or RolloutPlan(), **(facts or {}))
             # beside a canary, the old revision only gets the nodes that divide the messages
             return await self._changed(name, "nodes" if name in self._catalogue.splits else kind)
+
+    async def origin_of(self, source: str | None, folder: str | None) -> Origin | None:
+        """Return the origin for `put` of the paths in a request; None when it has neither.
+
+        Paths are absolute or relative to the root folder. The folder defaults to that of the
+        source. A flow from another machine or hub space, whose folder this server does not have,
+        gets no origin.
+
+        Raises:
+            FlowError: A path is invalid, or a relative ``folder`` does not exist.
+        """
+        if source is None and folder is None:
+            return None
+        return await asyncio.to_thread(_find_origin, self._root, source or "", folder or "")
+
+    async def follow_move(self, old: Path, new: Path) -> list[str]:
+        """Update the deployments whose source or folder has moved, and return their names.
+
+        All revisions are updated, so a rollback finds its files too. Replicas whose folder changed
+        are restarted there with their state.
+
+        Args:
+            old: The absolute path that a file or folder had.
+            new: The absolute path that it has now.
+        """
+
+        def update() -> dict[str, list[int]]:
+            before, after = _located(self._root, old), _located(self._root, new)
+            return self._store.deployments.change_origins(
+                lambda origin: origin.moved(before, after, self._root)
+            )
+
+        changed = await asyncio.to_thread(update)
+        for name, revisions in changed.items():
+            async with self.rollouts.changing(name):
+                if name not in self._catalogue:
+                    continue
+                folder = (await self._catalogue.refresh(name)).origin.folder
+                item = self.controller.machine.items.get(name)
+                copies = [] if item is None else list(item.wanted())
+                moved = [c.id for c in copies if not {c.runs, c.ordered}.isdisjoint(revisions)]
+                if moved:
+                    self.journal(name).note(f'The flow has moved to the folder "{folder}".')
+                for id in moved:
+                    await self.controller.post(Restart(id)).wait()
+        return list(changed)
 
     async def _check_placing(self, revision: Revision) -> int:
         name = revision.deployment
@@ -207,6 +261,32 @@ class DeploymentChanges(DeploymentViews):
         await handled.wait()
         self.rollouts.notice(name)
         return self.describe(name)
+
+
+def _find_origin(root: Path, source: str, folder: str) -> Origin:
+    if "\0" in source + folder:
+        raise FlowError("The source or folder contains a null character. Remove it.")
+    file = _located(root, Path(source)) if source else None
+    directory = _located(root, Path(folder)) if folder else file and file.parent
+    if directory is not None and os.path.isdir(directory):  # noqa: PTH112 - never raises
+        return Origin(stored_path(file, root) if file else "", stored_path(directory, root))
+    if folder and not Path(folder).is_absolute():
+        raise FlowError(
+            f'The folder "{folder}" does not exist on the server. Give a path that is relative to '
+            "the server's root folder."
+        )
+    return Origin()
+
+
+def _located(root: Path, path: Path) -> Path:
+    """Return an absolute path; symbolic links are resolved only on the way to the root folder."""
+    path = Path(os.path.normpath(root / path))
+    if path.is_relative_to(root):
+        return path
+    for parent in (*reversed(path.parents), path):
+        if (real := Path(os.path.realpath(parent))).is_relative_to(root):
+            return real / path.relative_to(parent)
+    return path
 
 
 __all__ = ("NAME_RULE", "DeploymentChanges")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from pathlib import Path
 
 from vgd_kernel.services.cluster.adapting import adapt
 from vgd_kernel.services.cluster.catalogue import Catalogue
@@ -41,6 +42,7 @@ class Deployments(DeploymentChanges):
         journal_size: int,
         contexts: ContextSettings | None = None,
         clock: Callable[[], float] = time.time,
+        root: Path | None = None,
     ) -> None:
         """Prepare; `start` does the work.
 
@@ -51,8 +53,10 @@ class Deployments(DeploymentChanges):
             journal_size: Records kept per deployment.
             contexts: Context stores of the flows; the usual ones when absent.
             clock: Wall-clock seconds.
+            root: The server's root folder; the working directory when absent.
         """
         self._store = store
+        self._root = (root or Path()).resolve()
         self.admit = lambda name, copies, starts: None
         self._stopped_for = {}
         self.cluster = cluster

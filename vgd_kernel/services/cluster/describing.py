@@ -38,6 +38,8 @@ def describe_deployment(
         "worker": ", ".join(workers) or None,
         "labels": dict(known.placement.labels),
         "placement": known.placement.model_dump(exclude_unset=True),
+        "source": known.origin.source or None,
+        "folder": known.origin.folder or None,
         "owner": row.owner,
         "created": row.created,
         "updated": row.updated,

@@ -141,6 +141,7 @@ class Rollouts(Watching):
             owner=revision.owner,
             now=revision.created,
             strict=revision.strict,
+            origin=revision.origin,
         )
         self._history.append(outcome)
         self._divide(outcome)

@@ -218,6 +218,7 @@ async def promote(
         environment=promotion.environment,
         owner=owner,
         strict=source.strict,
+        origin=source.origin if source.origin.folder else None,
         rollout=plan,
         facts={"stage": promotion.stage, "promoted_from": f"{source.deployment}@{source.number}"},
     )

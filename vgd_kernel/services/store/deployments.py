@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.origin import Origin
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.store.database import Database
 
@@ -17,8 +18,8 @@ _DEPLOYMENTS = (
     "SELECT name, revision, desired, owner, created, updated, epoch, replicas FROM deployment"
 )
 _REVISIONS = (
-    "SELECT deployment, number, flow, labels, environment, owner, created, strict, placement "
-    "FROM revision"
+    "SELECT deployment, number, flow, labels, environment, owner, created, strict, placement, "
+    "origin FROM revision"
 )
 
 
@@ -35,6 +36,7 @@ class Revision:
         owner: Who made it.
         created: Seconds since the epoch.
         strict: Nothing is started when anything is wrong.
+        origin: Its source file and folder. Unlike the other fields, it changes when they move.
     """
 
     deployment: str
@@ -45,6 +47,7 @@ class Revision:
     owner: str
     created: float
     strict: bool = False
+    origin: Origin = field(default_factory=Origin)
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,8 +101,10 @@ class DeploymentTable:
         owner: str,
         now: float,
         strict: bool = False,
+        origin: Origin | None = None,
     ) -> Revision:
         """Add a revision (the first one makes the deployment) and want it running."""
+        origin = origin or Origin()
         with self._database.transaction() as connection:
             row = connection.execute(
                 "SELECT max(number) FROM revision WHERE deployment = ?", (name,)
@@ -114,13 +119,37 @@ class DeploymentTable:
             )
             connection.execute(
                 "INSERT INTO revision (deployment, number, flow, labels, environment, placement, "
-                "owner, created, strict) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                "owner, created, strict, origin) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
                 (name, number, json.dumps(flow), json.dumps(placement.labels),
                  json.dumps(dict(environment)),
                  placement.model_dump_json(exclude={"labels"}, exclude_unset=True),
-                 owner, now, strict),
+                 owner, now, strict, json.dumps(origin.to_json())),
             )  # fmt: skip
-        return Revision(name, number, flow, placement, environment, owner, now, strict)
+        return Revision(name, number, flow, placement, environment, owner, now, strict, origin)
+
+    def change_origins(self, change: Callable[[Origin], Origin]) -> dict[str, list[int]]:
+        """Apply a function to the origin of every revision.
+
+        Returns:
+            For each deployment that changed, the revisions whose relative paths now differ.
+        """
+        rows = self._database.read(
+            "SELECT deployment, number, origin FROM revision WHERE origin != '{}'"
+        )
+        changed: dict[str, list[int]] = {}
+        updates = []
+        for name, number, text in rows:
+            before = Origin.from_json(json.loads(text))
+            if (after := change(before)) != before:
+                updates.append((json.dumps(after.to_json()), name, number))
+                changed.setdefault(name, []).extend(() if after.runs_like(before) else (number,))
+        if updates:
+            with self._database.transaction() as connection:
+                for update in updates:
+                    connection.execute(
+                        "UPDATE revision SET origin = ? WHERE deployment = ? AND number = ?", update
+                    )
+        return changed
 
     def revisions(self, name: str) -> list[Revision]:
         """Return the revisions of a deployment, oldest first."""
@@ -168,11 +197,12 @@ def _deployment(row: tuple[Any, ...]) -> Deployment:
 
 
 def _revision(row: tuple[Any, ...]) -> Revision:
-    name, number, flow, labels, environment, owner, created, strict, placement = row
+    name, number, flow, labels, environment, owner, created, strict, placement, origin = row
     asked = Placement(labels=json.loads(labels), **json.loads(placement))
     return Revision(
-        name, number, json.loads(flow), asked, json.loads(environment), owner, created, bool(strict)
-    )
+        name, number, json.loads(flow), asked, json.loads(environment), owner, created,
+        bool(strict), Origin.from_json(json.loads(origin)),
+    )  # fmt: skip
 
 
 __all__ = ("Deployment", "DeploymentTable", "Desired", "Revision")

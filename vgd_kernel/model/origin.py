@@ -1,0 +1,97 @@
+"""Where a deployed flow came from: its source file and the folder of its relative paths.
+
+Paths are POSIX strings. Those below the server's root folder are relative to it, so they stay
+valid when the whole project is moved or restored elsewhere. Others are absolute.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from pathlib import PurePath, PurePosixPath
+from typing import Any, Self
+
+ROOT = "."
+"""The server's root folder; on a remote worker, that worker's working directory."""
+
+
+@dataclass(frozen=True, slots=True)
+class Origin:
+    """The source and folder of a revision.
+
+    Attributes:
+        source: The flow file or notebook; empty when it is unknown.
+        folder: Where relative paths start. Empty for a revision that names none, such as those of
+            release 0.2.0: its paths start at the worker's working directory.
+        former: Folders where the deployment ran before, newest first. It keeps using files that
+            exist only there.
+        renamed_from: Earlier names of ``folder``, which a remote worker's copy may still have.
+    """
+
+    source: str = ""
+    folder: str = ""
+    former: tuple[str, ...] = ()
+    renamed_from: tuple[str, ...] = ()
+
+    def after(self, previous: Origin) -> Self:
+        """Return this origin for a revision that replaces one with another origin."""
+        if not self.folder:
+            return self
+        if self.folder == previous.folder:
+            return replace(self, former=previous.former, renamed_from=previous.renamed_from)
+        return replace(self, former=(ROOT,)) if not previous.folder else self
+
+    def moved(self, old: PurePath, new: PurePath, root: PurePath) -> Self:
+        """Return the origin after a file or folder has moved; all arguments are absolute.
+
+        When only the source moves, the folder follows it, as it does for a run or a job. Files that
+        stayed behind are still found.
+        """
+
+        def follow(path: str) -> str:
+            if not path or not (root / path).is_relative_to(old):
+                return path
+            return stored_path(new / (root / path).relative_to(old), root)
+
+        source, folder = follow(self.source), follow(self.folder)
+        former, renamed_from = tuple(map(follow, self.former)), self.renamed_from
+        if folder != self.folder:
+            renamed_from = (self.folder, *renamed_from)
+        elif source != self.source and folder == _parent(self.source):
+            folder, former = _parent(source), (folder, *former)
+        return type(self)(source, folder, _others(former, folder), _others(renamed_from, folder))
+
+    def runs_like(self, other: Origin) -> bool:
+        """Tell whether relative paths mean the same with both origins."""
+        return (self.folder, self.former) == (other.folder, other.former)
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the fields that are set."""
+        fields = {name: getattr(self, name) for name in self.__dataclass_fields__}
+        return {name: value for name, value in fields.items() if value}
+
+    @classmethod
+    def from_json(cls, data: Mapping[str, Any]) -> Self:
+        """Read what `to_json` wrote."""
+        return cls(
+            data.get("source", ""),
+            data.get("folder", ""),
+            tuple(data.get("former", ())),
+            tuple(data.get("renamed_from", ())),
+        )
+
+
+def stored_path(path: PurePath, root: PurePath) -> str:
+    """Return an absolute path as an `Origin` holds it."""
+    return (path.relative_to(root) if path.is_relative_to(root) else path).as_posix()
+
+
+def _parent(path: str) -> str:
+    return PurePosixPath(path).parent.as_posix()
+
+
+def _others(folders: tuple[str, ...], folder: str) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(each for each in folders if each != folder))
+
+
+__all__ = ("ROOT", "Origin", "stored_path")
