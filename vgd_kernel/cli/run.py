@@ -55,7 +55,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--strict",
         action="store_true",
         help="start nothing if there is any error; by default, nodes with errors are left out "
-        "and the rest runs",
+        "and the rest runs, and the exit code is 1",
     )
     parser.add_argument(
         "--node-timeout", type=float, default=30.0, metavar="S",
@@ -66,7 +66,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Run the flow; 0, or 1 when a node failed: no catch node took its error.
 
-    So does a message that cannot be written as JSON, or that is for a node that was left out.
+    So does a node that was left out, a source that could not start, and a message that cannot be
+    written as JSON. The rest of the flow runs in any case.
     """
     document = read_flow(arguments.file)
     problems = check_flow(document, installed())
@@ -167,16 +168,23 @@ async def _run(
             else:
                 flow_run.inject(node, msg)
         await _wait(flow_run, stopped, arguments)
+        for fault in flow_run.start_failures():
+            printer.fail(str(fault))
     finally:
         await flow_run.stop()
         end_for_certain(arguments, int(printer.failed))
+
+
+async def _until_idle(flow_run: Run) -> None:
+    await flow_run.wait_started()
+    await flow_run.idle()
 
 
 async def _wait(flow_run: Run, stopped: asyncio.Event, arguments: argparse.Namespace) -> None:
     """Wait for a signal, for the time limit, or (when asked to) until the run is idle."""
     ends: list[asyncio.Task[Any]] = [asyncio.create_task(stopped.wait())]
     if arguments.until_idle:
-        ends.append(asyncio.create_task(flow_run.idle()))
+        ends.append(asyncio.create_task(_until_idle(flow_run)))
     try:
         await asyncio.wait(ends, timeout=arguments.timeout, return_when=asyncio.FIRST_COMPLETED)
     finally:

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from vgd_kernel.engine.ledger import Keeper
 from vgd_kernel.engine.parallel import Gate, Parallel
 from vgd_kernel.engine.people import OpenQuestions
+from vgd_kernel.engine.readiness import Readiness
 from vgd_kernel.model.context import Context
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, Problem
+from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.people import GoOn, Question, UnknownQuestionError
 from vgd_kernel.model.pieces import Follower, Pieces
@@ -34,6 +36,7 @@ class Commons:
         shared: Id of a node to what it shares.
         offers: Id of a node to its questions by name.
         left_out: Id of each node that did not start to the reasons; the starter keeps it.
+        readiness: Which of the nodes that did start do not work.
         people: Id of a node to what it has asked people.
         keeper: Keeps the states of the run; None when nothing does.
         graph_steps: Returns what runs the steps behind a ``langgraph`` node; set by the run.
@@ -45,7 +48,8 @@ class Commons:
         """Begin with nothing."""
         self.shared: dict[str, object] = {}
         self.offers: dict[str, dict[str, Offer]] = {}
-        self.left_out: Mapping[str, Sequence[object]] = {}
+        self.left_out: Mapping[str, tuple[Problem, ...]] = {}
+        self.readiness = Readiness()
         self.people: dict[str, OpenQuestions] = {}
         self.keeper: Keeper | None = None
         self._followers: dict[str, list[Follower]] = {}
@@ -194,6 +198,22 @@ class Cooperating:
         """Keep keys of the node's state now."""
         if self.commons.keeper is not None:
             await self.commons.keeper.flush_state(self._ctx.id, keys)
+
+    def report_starting(self, text: str) -> None:
+        """Report that this node is not ready yet."""
+        self.commons.readiness.starting(self._ctx.id, text)
+
+    def report_ready(self) -> None:
+        """Report that this node works."""
+        self.commons.readiness.ready(self._ctx.id)
+
+    def report_fault(self, cause: str) -> None:
+        """Report that this node does not work."""
+        self.commons.readiness.fault(self._ctx.id, cause)
+
+    def obstacle(self, is_end: Callable[[Mapping[str, Any]], bool]) -> Fault | None:
+        """Return None: without an engine no node is left out."""
+        return None
 
     def _keep_until_stop(self, by_node: dict[str, Any], value: object) -> None:
         id = self._ctx.id

@@ -83,13 +83,26 @@ class Deployer:
                 before,
                 document,
                 differences(self._entries, entries, references, kind),
-                self._starter.left_out,
+                self._to_retry(),
                 self._registry,
                 self._environment,
             )
             if strict:
                 refuse(change.plan.problems, strict=True)
         return PlannedDeployment(before, entries, references, change)
+
+    def _to_retry(self) -> set[str]:
+        """Return the nodes that did not start, and those that use such a config node."""
+        nodes, faults = self._world.nodes, self._world.commons.readiness.faults
+        failed = {each.node for each in faults(nodes) if each.kind == "not-started"}
+        failed |= self._starter.left_out.keys()
+        configs = [id for id in failed if (config := nodes[id].plan.config) and config.spec.config]
+        return failed | {
+            id
+            for config_id in configs
+            for id, node in nodes.items()
+            if config_id in node.plan.entry.values()
+        }
 
     async def deploy(self, planned: PlannedDeployment) -> Deployed:
         """Do what was planned."""

@@ -63,6 +63,15 @@ class Hosts:
         """Return an environment value of a container or a group."""
         return self._world.plan.environment.scope({"z": container, "g": group}).get(name)
 
+    def report_loading(self, id: str, text: str) -> None:
+        """Report that a guest is not started in its host yet."""
+        self._world.commons.readiness.loading(id, text)
+
+    def report_loaded(self, id: str, failure: str = "") -> None:
+        """Report that the host has started a guest, or why the guest does not run."""
+        if (node := self._world.nodes.get(id)) is not None:
+            self._world.commons.readiness.loaded(node, failure)
+
     def log(self, level: LogLevel, text: str) -> None:
         """Write a line that belongs to no node."""
         self._world.reports.log(None, level, text)

@@ -26,7 +26,7 @@ from vgd_kernel.engine.links import Answer, Links, catches_may_return
 from vgd_kernel.engine.order import Order
 from vgd_kernel.engine.ports import Inbox
 from vgd_kernel.engine.readers import Readers
-from vgd_kernel.engine.reports import Reports
+from vgd_kernel.engine.reports import Reports, error_text
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.steps import senders, steps_before
@@ -277,15 +277,19 @@ class NodeContext(Witnessing):
         if self._world.activity.closed:
             work.close()
             return
-        guarded = self._guard(work)
+        if self._node.target is None:
+            self.commons.readiness.observe_task(self._node)
+        guarded = self._guard(work, is_background=source or self._node.target is None)
         task = self._world.activity.spawn(guarded, owner=self._node, source=source)
         if task is not None:  # a task that is cancelled before its first step leaves its work open
             task.add_done_callback(lambda task: work.close())
 
-    async def _guard(self, work: Awaitable[None]) -> None:
+    async def _guard(self, work: Awaitable[None], *, is_background: bool) -> None:
         try:
             await work
         except (Exception, SystemExit) as error:  # noqa: BLE001 - the boundary of a node
+            if is_background:
+                self.commons.readiness.observe_crash(self._node, error_text(error))
             self.error(error)
 
     def on_close(self, call: Closer) -> None:

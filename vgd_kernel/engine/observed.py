@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Iterable, Mapping
 from functools import cached_property
 from typing import Any
 
+from vgd_kernel.engine import diagnosis
 from vgd_kernel.engine.accounting import FlowAccount, account
 from vgd_kernel.engine.barrier import AfterHandled, Barriers
 from vgd_kernel.engine.commons import Commons
@@ -24,6 +26,9 @@ from vgd_kernel.engine.starting import Starter
 from vgd_kernel.engine.tally import Tally
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.events import StatusChanged
+from vgd_kernel.model.faults import Fault
+
+_LOOK_S = 0.02
 
 
 class Observed:
@@ -46,7 +51,31 @@ class Observed:
 
     def reasons(self, node_id: str) -> tuple[Problem, ...]:
         """Return why a node did not start and drops its messages; nothing when it takes them."""
-        return self._starter.left_out.get(node_id, ())
+        if node_id in self._nodes:
+            return self._starter.left_out.get(node_id, ())
+        return diagnosis.left_out(self._world).get(node_id, ())
+
+    def faults(self) -> tuple[Fault, ...]:
+        """Return the nodes that do not work now: left out, failed, or still starting."""
+        return diagnosis.faults(self._world)
+
+    def start_failures(self) -> list[Fault]:
+        """Return the nodes that were left out or could not start; ask before the run stops.
+
+        A run with any has not done all of its work. See `wait_started` for those still starting.
+        """
+        return [fault for fault in self.faults() if fault.kind in ("left-out", "not-started")]
+
+    async def wait_started(self) -> None:
+        """Wait until every node is ready or has failed; at most `START_LIMIT_S`."""
+        while any(fault.kind == "starting" for fault in self.faults()):  # noqa: ASYNC110
+            await asyncio.sleep(_LOOK_S)  # a first message ends a start too, and has no event
+
+    def obstacle(
+        self, node_id: str, is_end: diagnosis.IsEnd, *, is_certain: bool = True
+    ) -> Fault | None:
+        """Return a left-out node between a node and its ends; see `diagnosis.obstacle`."""
+        return diagnosis.obstacle(self._world, node_id, is_end, is_certain=is_certain)
 
     @property
     def node_count(self) -> int:

@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.clock import Clock
+from vgd_kernel.engine.readiness import Readiness
 from vgd_kernel.engine.routing import MOST_CATCHES, Routing
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.model.confinement import CodeError
@@ -51,6 +52,7 @@ class Reports:
     Attributes:
         statuses: The last status of each node that has set one.
         routing: The nodes that listen.
+        readiness: Which nodes do not work.
         completed: Told of the end of each message while there are hooks.
         caught: Told of each error that a catch node took.
         uncaught: Told of each error with a message that no catch node took.
@@ -77,6 +79,7 @@ class Reports:
         self.statuses: dict[str, StatusChanged] = {}
         self.started = False  # status nodes hear nothing of the start, as in Node-RED
         self.routing = routing
+        self.readiness = Readiness(clock.now)
         self.tracer: Tracer | None = None
         self.handled: Callable[[], Message | None] = lambda: None
 
@@ -132,7 +135,9 @@ class Reports:
         if self.completed is not None and msg is not None:
             self.completed(node, msg, error)
         text = error_text(error)
-        if msg is not None:
+        if msg is None:
+            self.readiness.observe_error(node, text, is_starting=node.target is None)
+        else:
             if node.id in self.failing:
                 self.failing[node.id](error, msg)
             shown = error.named if isinstance(error, ThrownError) else text
@@ -163,6 +168,7 @@ class Reports:
         if self.tracer is not None:
             changed = replace(changed, origin=Origin.of(self.handled()))
         self.statuses[node.id] = changed
+        self.readiness.observe_status(node, fill, shape, text)
         self.tell(changed)
         named = {"fill": fill, "shape": shape, "text": text}
         shown = {**{k: v for k, v in named.items() if v}, **details}

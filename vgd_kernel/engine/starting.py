@@ -81,6 +81,7 @@ class Starter:
     def attach(self, world: World, scheduler: Scheduler, interception: Interception) -> None:
         """Take what the nodes share, the run's queue, and what shows messages to hooks."""
         world.commons.left_out = self.left_out
+        world.commons.readiness = world.reports.readiness
         self._interception = interception
         self._world = world
         self._scheduler = scheduler
@@ -142,7 +143,8 @@ class Starter:
             return False
         found = known.get(id(config))
         if found is None:
-            found = known[id(config)] = config.starts_late()
+            # a missing library must be reported at the start, not by the first message
+            found = known[id(config)] = not config.spec.modules and config.starts_late()
         return found and node.id not in self._world.plan.findings
 
     def start_late(self, node: RunningNode) -> None:
@@ -171,6 +173,7 @@ class Starter:
         try:
             node.handler = self._handler(node)
             node.target = self._target(node)
+            self._world.reports.readiness.observe_start(node, has_handler=node.target is not ignore)
         except NodeConfigError as error:
             self._leave_out(node, error.problems)
         except (Exception, SystemExit) as error:  # noqa: BLE001 - the boundary of a node
@@ -298,6 +301,7 @@ class Starter:
         await close_some(self._world, nodes)
         running = self._world.nodes
         for node in nodes:
+            self._world.reports.readiness.forget(node)
             node.disconnect(running)
             self._fanning.discard(node)
             node.handler = node.target = node.fire = None

@@ -6,7 +6,9 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.engine import diagnosis
 from vgd_kernel.engine.commons import Cooperating
+from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.pieces import Pieces
@@ -30,6 +32,10 @@ class Witnessing(Cooperating):
     def failure(self, node: str) -> str:
         """Return why a node did not start; empty when it did."""
         return " ".join(map(str, self.commons.left_out.get(node, ())))
+
+    def obstacle(self, is_end: diagnosis.IsEnd) -> Fault | None:
+        """Return a left-out node that keeps this node's messages from arriving."""
+        return diagnosis.obstacle(self._world, self._ctx.id, is_end)
 
     def offered(self, name: str) -> Mapping[str, Callable[..., Any]]:
         """Return what answers a question, by id of the nodes that do."""

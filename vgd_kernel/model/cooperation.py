@@ -17,10 +17,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from types import TracebackType
 from typing import Any, Protocol
 
+from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.people import GoOn, People, Question
 from vgd_kernel.model.pieces import Follower, Pieces
@@ -123,6 +124,30 @@ class Cooperation(Protocol):
         """Keep these keys of ``ctx.state`` now, or that they are gone, not only at the next look.
 
         Returns at once in a run whose state is not kept.
+        """
+
+    def report_starting(self, text: str) -> None:
+        """Report that this node is not ready yet; ``vgd deploy`` waits for what it reports next.
+
+        Args:
+            text: What it waits for, such as ``connecting to HOST``.
+        """
+
+    def report_ready(self) -> None:
+        """Report that this node works, or works again."""
+
+    def report_fault(self, cause: str) -> None:
+        """Report that this node does not work; its deployment is degraded until `report_ready`.
+
+        Nothing is logged or shown beside the node. Of a node that calls none of these three, a red
+        status or an error at the start is taken as a fault.
+        """
+
+    def obstacle(self, is_end: Callable[[Mapping[str, Any]], bool]) -> Fault | None:
+        """Return a left-out node that keeps this node's messages from arriving, else None.
+
+        Args:
+            is_end: Tells by the entry of a node whether the messages are meant for it.
         """
 
 

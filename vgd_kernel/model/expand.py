@@ -139,7 +139,9 @@ class _Expansion:
             return
         definition = self.definitions.get(id)
         if definition is None or id in inside:
-            self.problems.append(bad_instance(entry, id, known=definition is not None))
+            tab = self.containers.get(str(entry.get("z", "")))
+            if tab is None or not tab.disabled:
+                self.problems.append(bad_instance(entry, id, known=definition is not None))
             del self.nodes[entry["id"]]
             return
         for child in self.instantiate(entry, definition):

@@ -60,6 +60,12 @@ class RunView(Protocol):
     def env(self, container: str, group: str, name: str) -> Any:
         """Return the environment value that nodes see in a container or a group of it."""
 
+    def report_loading(self, id: str, text: str) -> None:
+        """Report that a guest is not started in its host yet, and what it waits for."""
+
+    def report_loaded(self, id: str, failure: str = "") -> None:
+        """Report that the host has started a guest, or why the guest does not run."""
+
     def log(self, level: LogLevel, text: str) -> None:
         """Write a line that belongs to no node."""
 

@@ -43,4 +43,9 @@ def links_of(document: FlowDocument) -> dict[str, set[str]]:
     return found
 
 
-__all__ = ("STRUCTURAL_TYPES", "is_structural", "links_of", "wires_of")
+def returns(entry: Mapping[str, Any]) -> bool:
+    """Tell whether a node gives messages back to their caller."""
+    return bool(entry["type"] == "link out" and entry.get("mode") == "return")
+
+
+__all__ = ("STRUCTURAL_TYPES", "is_structural", "links_of", "returns", "wires_of")

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import itertools
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Literal
 
 from vgd_kernel.engine import Run
 from vgd_kernel.model import FlowDocument, Message, clone
 from vgd_kernel.model.errors import CallError, UnknownNodeError
 from vgd_kernel.model.events import Event, LogRecord
+from vgd_kernel.model.faults import Fault, failures, summarize
 from vgd_kernel.model.message import GIVEN_KEY
 from vgd_kernel.model.pieces import END, Follower, piece_of
+from vgd_kernel.model.wiring import returns
 
 CALLER = "vgd-call"
 """Stands for the caller where a link call node would name itself."""
@@ -58,7 +60,14 @@ class Calls:
         if self._stopped:
             raise CallError(STOPPED)
         target = self._input(input)
-        self._watch(self._output(target, output))
+        end = self._output(target, output)
+
+        def is_end(entry: Mapping[str, Any]) -> bool:
+            return entry["id"] == end or (target["type"] == "link in" and returns(entry))
+
+        if fault := self._run.obstacle(target["id"], is_end):
+            raise CallError(f"The call cannot be answered. {fault}")
+        self._watch(end)
         id = f"{CALLER}-{self._run.id[:8]}-{next(self._numbers)}"
         sent = clone(msg) if isinstance(msg, dict) else {"payload": msg}
         sent |= {"_msgid": id}
@@ -69,26 +78,37 @@ class Calls:
         answer: asyncio.Future[Message] = asyncio.get_running_loop().create_future()
         self._open[id], unclaimed = answer, self._unclaimed
         forget = self._run.commons.follow(id, follower) if follower else None
+        watching = None
         try:
             self._run.send(target["id"], sent)
+            if fault := self._run.obstacle(target["id"], is_end, is_certain=False):
+                watching = asyncio.ensure_future(self._fail_when_idle(answer, fault))
             async with asyncio.timeout(timeout_s):
                 return await answer
         except TimeoutError:
             told = self._unclaimed if self._unclaimed is not unclaimed else None
-            failures = list(self._run.commons.left_out.values())
+            cause = summarize(failures(self._run.faults()))
             raise CallError(
                 f"no answer from node {target['id']!r} within {timeout_s:g} s; expected a message "
                 "that reaches the output, or a link out node in return mode. Check the wires, or "
                 "give a longer timeout_s."
                 + (f' Meanwhile node "{told.node}" reported: {told.text}' if told else "")
-                + (f" A node did not start: {failures[0][0]}" if failures else "")
+                + (f" {cause}" if cause else "")
             ) from None
         finally:
             self._open.pop(id, None)
+            if watching is not None:
+                watching.cancel()
             if forget is not None:
                 forget()
                 if answer.cancelled():
                     self._run.commons.cancel(id)
+
+    async def _fail_when_idle(self, answer: asyncio.Future[Message], fault: Fault) -> None:
+        """End a call whose message may have taken the way through a node that was left out."""
+        await self._run.idle()
+        if not answer.done() and not self._run.commons.open_questions():
+            answer.set_exception(CallError(f"The call was not answered. {fault}"))
 
     def stop(self) -> None:
         """End the open calls with an error, and each that comes: the flow stops."""
@@ -144,8 +164,7 @@ class Calls:
     def _output(self, target: Any, node: str | None) -> str | None:
         if node is not None:
             return str(self.document.find(node)["id"])
-        returns = any(e["type"] == "link out" and e.get("mode") == "return" for e in self.document)
-        if target["type"] == "link in" and returns:
+        if target["type"] == "link in" and any(map(returns, self.document)):
             return None
         return str(self._only(("debug",), "output")["id"])
 

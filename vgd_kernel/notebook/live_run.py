@@ -19,8 +19,9 @@ from vgd_kernel.engine.lineage import Ancestor
 from vgd_kernel.engine.live import FRAMES_PER_SECOND
 from vgd_kernel.engine.newest import Newest
 from vgd_kernel.model import FlowDocument, Message, Registry, clone
-from vgd_kernel.model.errors import MessageError
+from vgd_kernel.model.errors import MessageError, UnknownNodeError
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord
+from vgd_kernel.model.faults import Fault, failures, summarize
 from vgd_kernel.model.message import as_given
 from vgd_kernel.model.parts import Part
 from vgd_kernel.model.pins import Pinned, with_pins
@@ -139,7 +140,7 @@ class LiveRun(Calling, Asking):
                 inject node sends these properties in place of its own.
 
         Raises:
-            UnknownNodeError: No such node.
+            UnknownNodeError: No such node, or it was left out.
             MessageError: The flow was stopped.
         """
         if not self._running:
@@ -147,6 +148,8 @@ class LiveRun(Calling, Asking):
         id = self.document.find(node)["id"]
         if msg is not None and not isinstance(msg, dict):
             msg = {"payload": msg}
+        if reasons := engine_loop().call(self._run.reasons, id):
+            raise UnknownNodeError(str(Fault.of_problem(reasons[0])))
         engine_loop().call(self._run.inject, id, dict(msg or {}))
 
     def wait(self, timeout_s: float | None = 10.0) -> bool:
@@ -381,10 +384,12 @@ class LiveRun(Calling, Asking):
             for id, node in busy[:MOST_ROWS]
             if node.received
         )
-        state = "running" if self._running else "stopped"
+        faults = failures(engine_loop().call(self._run.faults)) if self._running else []
+        state = "degraded" if faults else "running" if self._running else "stopped"
         failed = [line for line in self.logs() if line.level == "error"]
         about = f"{label_of(self.document, failed[-1].node)}: {failed[-1].text}" if failed else ""
         about = about or "\n".join(str(p) for p in self._run.problems if p.severity == "error")
+        about = about or summarize(faults)
         columns = ("node", "received", "errors", "p50")
         name = self._run.options.name or "flow"
         return card(name, state=state, about=about, columns=columns, rows=rows)

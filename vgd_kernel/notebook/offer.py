@@ -107,7 +107,7 @@ def offer_of_flow(flow: Flow, id: str) -> Offer:
         return flow.live
 
     def base() -> str:
-        where = live()._inquire("run.http")
+        where = live()._inquire("run.http", node=id)
         host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(where["host"], where["host"])  # noqa: S104
         origin = f"http://{f'[{host}]' if ':' in host else host}:{where['port']}"
         return "/".join(filter(None, (origin, where["root"].strip("/"), "offers")))
@@ -134,6 +134,7 @@ def offer_of_deployment(deployment: Deployment, name: str | None) -> Offer:
             f"the deployment's offers are: {names}; expected to know which is meant. Name one, or "
             "call flow.offer() and deploy again."
         )
+    deployment._require_node(named[0]["id"])
     base = f"{client.url}vgd/api/offers/{deployment.name}"
     return Offer(named[0]["id"], address_of_entry(named[0]), deployment.ask, lambda: base)
 

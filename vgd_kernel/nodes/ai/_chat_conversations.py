@@ -144,6 +144,8 @@ class Conversations:
     def obstacle(self) -> str:
         """Return the failure of a node that did not start, unless an answer can come without it."""
         ctx, failures = platform(self.ctx), []
+        if fault := ctx.obstacle(lambda entry: entry["type"] in _ANSWERING):
+            return str(fault)
         reached, ahead = {ctx.id}, [ctx.id]
         while ahead:
             for id, config in ctx.receivers(ahead.pop()):

@@ -13,6 +13,7 @@ from vgd_kernel.model.errors import CallError, FlowError
 from vgd_kernel.model.pieces import piece_of
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.tools import Tool, ToolResult, tool_name
+from vgd_kernel.model.wiring import returns
 from vgd_kernel.nodes.ai._declarations import declared
 from vgd_kernel.nodes.ai._signatures import Signature, signature_of
 from vgd_kernel.nodes.ai._turns import is_untrusted, sources_of
@@ -43,6 +44,7 @@ class WiredTool:
         ctx, config = self._ctx, self._config
         receivers = [node for _, node in ctx.receivers(ctx.id)]
         if not receivers:
+            self._refuse_if_blocked(ctx.name or ctx.id)
             raise FlowError(
                 f'the tool "{ctx.name or ctx.id}" is wired to nothing; expected nodes that do its '
                 "work and end in a link out node in return mode."
@@ -67,6 +69,7 @@ class WiredTool:
         """Send a call of the tool that `tools` has returned; the answer returns to the caller."""
         assert self._described is not None, "the caller has the tool"
         _, tool, signature = self._described
+        self._refuse_if_blocked(tool.name)
         msg = signature.to_message(clone_value(arguments))
         self._ctx.send({**properties, **msg, "topic": tool.name})
 
@@ -77,6 +80,7 @@ class WiredTool:
         arguments: dict[str, Any],
         properties: Mapping[str, Any],
     ) -> ToolResult:
+        self._refuse_if_blocked(name)
         ctx, call, timeout_s = self._ctx, self._ctx.new_id(), self._config.timeout_s
         msg = {**properties, **signature.to_message(clone_value(arguments)), "topic": name}
         answer = self._open[call] = asyncio.get_running_loop().create_future()
@@ -96,6 +100,10 @@ class WiredTool:
             raise CallError(f'the tool "{name}" failed: {outcome}')
         is_outside = self._config.untrusted or is_untrusted(outcome)
         return ToolResult(outcome.get("payload"), sources_of(outcome), is_outside)
+
+    def _refuse_if_blocked(self, name: str) -> None:
+        if fault := self._ctx.obstacle(returns):
+            raise CallError(f'the tool "{name}" cannot answer. {fault}')
 
     def _end(self, call: str, outcome: Message | str) -> None:
         answer = self._open.get(call)

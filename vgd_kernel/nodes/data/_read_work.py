@@ -111,8 +111,13 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
             raise TableError("the flow was stopped.")
         doing[0] = text
 
+    def show_progress() -> None:
+        ctx.status("blue", "ring", doing[0])
+        if doing[0] != "reading":  # the file was found; a large one must not hold up a deployment
+            ctx.report_ready()
+
     async def work(msg: Message) -> Message:
-        ticks = ctx.every(_PROGRESS_S, lambda: ctx.status("blue", "ring", doing[0]))
+        ticks = ctx.every(_PROGRESS_S, show_progress)
         try:
             name = "" if _has_content(node, msg) else locate(msg)
             options = replace(options_of(node), progress=progress)
@@ -122,6 +127,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
             raise
         finally:
             ticks.cancel()
+        ctx.report_ready()
         _tell(ctx, reading)
         msg["payload"] = reading.frame
         if name:
@@ -138,13 +144,18 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
         try:
             await receive(msg)
         except FlowError as error:
+            ctx.report_fault(str(error))
             ctx.error(error, msg)  # with a message, so that catch nodes hear it
 
     def begin() -> None:
-        if not platform(ctx).senders:
+        if platform(ctx).senders:
+            ctx.report_ready()
+        else:
             ctx.spawn(unasked({"_msgid": ctx.new_id()}))
 
     if node.at_start and node.path:
+        if not platform(ctx).senders:
+            ctx.report_starting("reading its file")
         ctx.after(START_DELAY_S, begin)
     return receive
 

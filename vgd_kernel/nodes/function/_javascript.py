@@ -77,7 +77,7 @@ class JavaScriptFunction(RunsAhead, Effects):
         self._keeps = self._waits or bool(self._needs.env)
         self._queue: list[Message] = []
         self._ready = not config.initialize.strip()
-        self._failed = False
+        self._failed, self._last_error = False, ""
         self._tokens: dict[int, Message] = {}
         self._timers: dict[int, Timer] = {}
         self._links = LinkCalls(ctx, lambda *answer: self._enter({"answer": list(answer)}))
@@ -102,6 +102,7 @@ class JavaScriptFunction(RunsAhead, Effects):
         self._is_defined = True
         RUNNING[self._key] = self
         if not self._ready:
+            self._ctx.report_starting("running its On Start code")
             self._enter({"init": True})
 
     def _answers(self) -> Answers:
@@ -340,6 +341,10 @@ class JavaScriptFunction(RunsAhead, Effects):
 
     def _started(self, good: bool) -> None:
         self._ready, self._failed = good, not good
+        if good:
+            self._ctx.report_ready()
+        else:
+            self._ctx.report_fault(f"its On Start code failed: {self._last_error}")
         if self._queue and good:
             self._ctx.next(self._flush)
 

@@ -195,7 +195,8 @@ class CompanionFunction(JavaScriptFunction):
         self._tell_again()
         self._known = None
         if is_start_fatal:  # it would end the next process too
-            self._failed = True
+            self._last_error = f"Node.js {reason}"
+            self._started(False)
             ctx.error(self._loss(f"{reason} in the code for the start", ""))
         elif pause_s:
             ctx.after(pause_s, self._start_again)
@@ -215,6 +216,7 @@ class CompanionFunction(JavaScriptFunction):
         try:
             self._begin()
         except (FlowError, PlatformError) as error:
+            self._last_error = str(error)
             self._started(False)
             self._ctx.error(error)
         self._flush()

@@ -26,6 +26,7 @@ class Effects:
     _env: dict[str, Any]
     _env_asked: bool
     _key: str
+    _last_error: str
     _links: LinkCalls
     _own: dict[str, Any]
     _syncs: bool
@@ -48,7 +49,9 @@ class Effects:
                 msg = self._tokens.pop(rest[0], {})
                 self._ctx.error(JavaScriptError(rest[1]), msg if rest[2] is None else rest[2])
             case "e":
-                self._ctx.error(JavaScriptError(rest[1]), rest[2])
+                error = JavaScriptError(rest[1])
+                self._last_error = str(error)
+                self._ctx.error(error, rest[2])
             case "n":
                 self._env[rest[1]] = self._ctx.env(rest[1])
                 self._env_asked = True

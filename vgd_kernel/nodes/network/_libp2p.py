@@ -54,6 +54,12 @@ def join(ctx: Context, id: str) -> Peer | None:
             status = ("red", "ring", peer.problem.partition(";")[0].partition(" (")[0])
         elif not count:
             status = ("yellow", "ring", "no peers" if peer.facts else "starting")
+        if not peer.problem and peer.facts:
+            ctx.report_ready()
+        elif peer.problem:
+            ctx.report_fault(peer.problem)
+        else:
+            ctx.report_starting("its peer is starting")
         if status != last:
             last = status
             ctx.status(*status)

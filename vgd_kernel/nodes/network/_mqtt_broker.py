@@ -74,9 +74,13 @@ class Broker:
         self._pressed: dict[str, Callable[[], None]] = {}
         self._asked: dict[str, int] = {}
         self._first_look: Timer | None = None
+        self._sources: dict[str, tuple[Context, str]] = {}
+        self._answers: dict[str, str] = {}  # by topic: why the broker refused it, empty if not
+        self._failure = ""
         self.is_connected = False
         self.properties: Mapping[str, Any] = {}
         ctx.on_close(self.disconnect)
+        ctx.report_ready()  # its faults are reported at the nodes that subscribe
 
     @property
     def is_local(self) -> bool:
@@ -99,6 +103,24 @@ class Broker:
             self.connect()
             self._first_look = self._ctx.after(0.001, self._look)
 
+    def add_source(self, ctx: Context, topic: str) -> None:
+        """Report for a registered node whether messages can reach it; the topic may be empty."""
+        self._sources[ctx.id] = ctx, topic
+        self._report()
+
+    def _report(self) -> None:
+        for ctx, topic in self._sources.values():
+            if not self.is_connected and self._failure:
+                ctx.report_fault(self._failure)
+            elif not self.is_connected and self._client is not None:
+                ctx.report_starting(f"connecting to {self._name()}")
+            elif self._answers.get(topic):
+                ctx.report_fault(self._answers[topic])
+            elif self.is_connected and topic in self._asked and topic not in self._answers:
+                ctx.report_starting(f"subscribing to {topic}")
+            else:  # subscribed, or it is up to the flow when to connect
+                ctx.report_ready()
+
     def hold(self, node: str, *, room: bool) -> None:
         """Note whether the flow of a node can take more; while one cannot nothing is read."""
         before = bool(self._full)
@@ -118,6 +140,7 @@ class Broker:
                     self._pressed[ctx.id] = platform(ctx).press()
 
     def _leave(self, ctx: Context) -> None:
+        self._sources.pop(ctx.id, None)
         self.hold(ctx.id, room=True)
         if ctx.id in self._pressed:
             self._pressed.pop(ctx.id)()
@@ -157,6 +180,8 @@ class Broker:
             options = options_of(self._values, self._ctx)
         except (FlowError, ValueError) as error:
             self._ctx.error(error)
+            self._failure = str(error)
+            self._report()
             return
         if done is not None:
             self._on_connect.append(done)
@@ -181,6 +206,8 @@ class Broker:
         if self._client is client:
             self._client = None
             self._show(_DISCONNECTED)
+            self._failure = ""
+            self._report()
 
     def _name(self) -> str:
         name = self._values.get("clientid")
@@ -207,6 +234,8 @@ class Broker:
         self._look()
         self.is_connected = True
         self._asked.clear()
+        self._answers.clear()
+        self._failure = ""
         self.properties = properties
         self._identified = self.version == 5 and properties.get(
             "subscriptionIdentifiersAvailable", True
@@ -214,6 +243,7 @@ class Broker:
         self._ctx.log(f"Connected to broker: {self._name()}")
         self._show(_CONNECTED)
         self._announce()
+        self._report()
         calls, self._on_connect = self._on_connect, []
         for call in calls:
             call()
@@ -224,10 +254,14 @@ class Broker:
             self.is_connected = False
             self._ctx.log(f"Disconnected from broker: {self._name()} ({reason})")
             self._show(_DISCONNECTED)
+            self._failure = f"the connection to {self._name()} was lost: {reason}"
+            self._report()
 
     def failed(self, reason: str) -> None:
         """Log a try that failed."""
         self._ctx.log(f"Connection failed to broker: {self._name()} ({reason})")
+        self._failure = f"cannot connect to {self._name()}: {reason}"
+        self._report()
 
     # messages
 
@@ -250,6 +284,8 @@ class Broker:
 
     def _subscribed(self, topic: str, error: BaseException | None) -> None:
         """Tell the nodes that want a topic when the broker does not give it."""
+        self._answers[topic] = "" if error is None else str(error)
+        self._report()
         if error is not None:
             for (other, _), wanted in tuple(self._wanted.items()):
                 if other == topic:
@@ -260,6 +296,8 @@ class Broker:
         self._wanted.pop((topic, node), None)
         others = any(known == topic for known, _ in self._wanted)
         self._asked.pop(topic, None)
+        if not others:
+            self._answers.pop(topic, None)
         if not others and self._client is not None and self.is_connected:
             self._client.unsubscribe(topic)
 

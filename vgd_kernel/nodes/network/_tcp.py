@@ -11,6 +11,7 @@ from weakref import WeakKeyDictionary
 from vgd_kernel.model import Context
 from vgd_kernel.model.context import ContextStore
 from vgd_kernel.model.network import NetworkTimes
+from vgd_kernel.nodes.network._listening import keep_binding
 from vgd_kernel.nodes.network._tls import Tls
 
 QUICK_S = 0.02
@@ -182,15 +183,14 @@ class Server:
     def listen(self, tls: ssl.SSLContext | None) -> None:
         """Listen on all addresses until the node closes; a port in use is an error of the node.
 
-        The port is bound at once, so that a client that is early waits.
+        The port is bound at once, so that a client that is early waits, or else when it is free.
         """
-        ctx = self._ctx
-        try:
-            bound = bound_everywhere(self._port)
-        except OSError as error:
+        if error := keep_binding(self._ctx, self._port, lambda: self._bind(tls)):
             reason = error.strerror or str(error)
-            ctx.error(f"unable to listen on port {self._port}, error: {reason}")
-            return
+            self._ctx.error(f"unable to listen on port {self._port}, error: {reason}")
+
+    def _bind(self, tls: ssl.SSLContext | None) -> None:
+        ctx, bound = self._ctx, bound_everywhere(self._port)
         servers: list[asyncio.Server] = []
 
         async def serve() -> None:

@@ -30,9 +30,15 @@ class TcpClient:
         ended: Callable[[Connection], None],
         opened: Callable[[Connection], None] | None = None,
         pooled: bool = False,
+        is_source: bool = False,
     ) -> None:
-        """Begin to connect; ``pooled`` connections can be answered by session id."""
-        self._ctx = ctx
+        """Begin to connect; ``pooled`` connections can be answered by session id.
+
+        A source has a fault while it cannot connect; a connection that the peer ends is none.
+        """
+        self._ctx, self._is_source = ctx, is_source
+        if is_source:
+            ctx.report_starting(f"connecting to {host}:{port}")
         self._host, self._port, self._tls = host, port, tls
         self._data, self._ended, self._opened_to = data, ended, opened
         self._pool = pool_of(ctx) if pooled else None
@@ -56,6 +62,9 @@ class TcpClient:
                 await made.closed
             except OSError as error:
                 ctx.log(f"error: {error.strerror or error}")
+                if self._is_source:
+                    cause = error.strerror or error
+                    ctx.report_fault(f"cannot connect to {self._host}:{self._port}: {cause}")
                 self._show_lost(made)
             finally:
                 self.connection = None
@@ -81,6 +90,8 @@ class TcpClient:
 
     def _opened(self, connection: Connection) -> None:
         self.connection = connection
+        if self._is_source:
+            self._ctx.report_ready()
         if not self._ctx.has_room:
             connection.read(on=False)
         if self._pool is not None:

@@ -108,20 +108,22 @@ def error_name(error: OSError) -> str:
     return errno.errorcode.get(error.errno or 0, str(error))
 
 
-def join_group(ctx: Context, opened: UdpSocket, group: str, interface: str) -> None:
-    """Join a multicast group; what is wrong is an error of the node."""
+def join_group(ctx: Context, opened: UdpSocket, group: str, interface: str) -> str:
+    """Join a multicast group; what is wrong is an error of the node, and is returned."""
     try:
         opened.join(group, interface)
     except OSError as error:
         if error.errno in (errno.EINVAL, None):
-            ctx.error(f"Bad Multicast Address: {group!r}; expected one such as 239.1.2.3.")
+            text = f"Bad Multicast Address: {group!r}; expected one such as 239.1.2.3."
         elif error.errno == errno.ENODEV:
-            ctx.error(f"Must be ip address of the required interface, saw {interface!r}.")
+            text = f"Must be ip address of the required interface, saw {interface!r}."
         else:
-            ctx.error(f"error: {error_name(error)}")
-    else:
-        if interface:
-            ctx.status(text=interface)
+            text = f"error: {error_name(error)}"
+        ctx.error(text)
+        return text
+    if interface:
+        ctx.status(text=interface)
+    return ""
 
 
 __all__ = ("MULTICAST_HOPS", "UdpSocket", "error_name", "join_group", "sockets_of")

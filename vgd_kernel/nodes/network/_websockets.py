@@ -53,6 +53,10 @@ class Sockets:
         first = not self._senders
         if sends:
             self._senders.append(ctx)
+            if self._is_server or self._open:  # a listener without clients is red, but works
+                ctx.report_ready()
+            else:
+                ctx.report_starting("connecting")
         if first and self._start is not None:
             self._start()
 
@@ -91,13 +95,17 @@ class Sockets:
             self._connects = True
             try:
                 opened = await open_socket()
-            except RequestError:
+            except RequestError as error:
                 self._connects = False
+                for ctx in self._senders:
+                    ctx.report_fault(f"cannot connect: {error}")
                 id = self._ctx.new_id()
                 self._show("error", id)
                 self._show("disconnect", id)
             else:
                 self._connects, self._latest = False, opened
+                for ctx in self._senders:
+                    ctx.report_ready()
                 try:
                     await self.handle(opened)
                 finally:

@@ -87,6 +87,7 @@ class MqttIn(Node):
         """Join the broker and subscribe."""
         if not self.inputs and not can_subscribe(self.topic):
             ctx.log("Invalid topic specified", level="warn")
+            ctx.report_fault(f"{self.topic!r} is not a valid topic filter")
             return None
         config = ctx.config_node(self.broker)
         if config is None:
@@ -105,6 +106,7 @@ class MqttIn(Node):
             wanted = subscription_of(self.topic, {**given, "rh": self.rh})
             take = self._taker(ctx, broker, self.datatype)
             broker.subscribe(wanted, ctx.id, take, refusal_of(ctx))
+        broker.add_source(ctx, "" if self.inputs else self.topic)
 
         def receive(msg: Message) -> None:
             subscriptions.act(msg)

@@ -110,6 +110,7 @@ class TcpIn(Node):
             data=lambda connection, data: pieces[connection.id].feed(data),
             ended=ended,
             pooled=True,
+            is_source=True,
         )
 
     def _serve(self, ctx: Context) -> None:

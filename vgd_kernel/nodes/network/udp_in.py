@@ -12,6 +12,7 @@ from pydantic import Field
 from vgd_kernel.model import ByField, Context, Label, Message, Node, NodeSpec, text_field
 from vgd_kernel.model.fields import Text
 from vgd_kernel.nodes.network._forms import UDP_IN
+from vgd_kernel.nodes.network._listening import keep_binding
 from vgd_kernel.nodes.network._tcp_values import port_of
 from vgd_kernel.nodes.network._udp import UdpSocket, error_name, join_group, sockets_of
 
@@ -61,7 +62,14 @@ class UdpIn(Node):
 
     def start(self, ctx: Context) -> None:
         """Bind the port, or share it with another node of the run."""
-        sockets, port = sockets_of(ctx), port_of(self.port)
+        port = port_of(self.port)
+        if error := keep_binding(ctx, port, lambda: self._bind(ctx, port)):
+            low = error.errno == errno.EACCES and port < 1024
+            rights = "UDP access error, you may need root access for ports below 1024"
+            ctx.error(rights if low else f"error: {error_name(error)}")
+
+    def _bind(self, ctx: Context, port: int) -> str:
+        sockets, cause = sockets_of(ctx), ""
         opened = sockets.get(port)
         if opened is not None:
             ctx.log(f"udp: port {port} already in use")
@@ -69,20 +77,18 @@ class UdpIn(Node):
             opened = UdpSocket(version6=self.ipv == "udp6")
             try:
                 opened.bind(port)
-            except OSError as error:
+            except OSError:
                 opened.close()
-                low = error.errno == errno.EACCES and port < 1024
-                rights = "UDP access error, you may need root access for ports below 1024"
-                ctx.error(rights if low else f"error: {error_name(error)}")
-                return
+                raise
             sockets[port] = opened
             if self.multicast == "true":
                 opened.broadcast()
-                join_group(ctx, opened, self.group, self.iface)
+                cause = join_group(ctx, opened, self.group, self.iface)
             ctx.spawn(opened.receive(), source=True)
             ctx.log(f"udp listener at {'::' if self.ipv == 'udp6' else '0.0.0.0'}:{port}")  # noqa: S104
         opened.takers.append(self._taker(ctx))
         ctx.on_close(lambda: self._close(ctx, port, opened))
+        return cause
 
     def _close(self, ctx: Context, port: int, opened: UdpSocket) -> None:
         opened.close()

@@ -48,6 +48,7 @@ class Watch(Node):
         topic = paths[0] if len(paths) == 1 else json.dumps(paths, separators=(",", ":"))
         state: dict[str, Mark] | None = None
         looking = False
+        absent: list[str] | None = None
 
         def compare(before: dict[str, Mark] | None) -> tuple[dict[str, Mark], list[Found]]:
             after = look([path for path in paths if path], recursive=self.recursive)
@@ -57,11 +58,18 @@ class Watch(Node):
             return [path for path in paths if not path or not Path(path).exists()]
 
         async def work() -> None:
-            nonlocal state, looking
+            nonlocal state, looking, absent
             try:
-                for path in await asyncio.to_thread(missing) if state is None else ():
-                    ctx.error(f"Error: {path} does not exist.", {"payload": ""})
+                if absent is None or absent:  # a path that is deleted later is a change
+                    now_absent = await asyncio.to_thread(missing)
+                    for path in now_absent if absent is None else ():
+                        ctx.error(f"Error: {path} does not exist.", {"payload": ""})
+                    absent = [path for path in now_absent if absent is None or path in absent]
                 state, found = await asyncio.to_thread(compare, state)
+                if absent:
+                    ctx.report_fault(f"{absent[0] or 'the path to watch'} does not exist")
+                else:
+                    ctx.report_ready()
                 for change in found:
                     await ctx.room()  # nobody looks meanwhile: changes come together then
                     ctx.send(_message(change, topic, ctx.new_id()))
@@ -74,6 +82,7 @@ class Watch(Node):
                 looking = True
                 ctx.spawn(work(), source=True)
 
+        ctx.report_starting("taking its first look")
         tick()
         if any(paths):
             ctx.every(LOOK_EVERY_S, tick)

@@ -96,6 +96,7 @@ class ConfinedNode(Supervisor, Pipeline):
         async def keep_busy() -> None:
             await self._loaded.wait()
 
+        self._ctx.report_starting("loading its code in the sandbox")
         self._loaded.clear()
         self._begin()
         self._ctx.spawn(keep_busy())
@@ -123,6 +124,7 @@ class ConfinedNode(Supervisor, Pipeline):
         }
 
     def _opened(self) -> None:
+        self._ctx.report_ready()
         self._loaded.set()
         level = level_of(self.layers)
         if level == "process" and not self._is_marked:
@@ -143,6 +145,8 @@ class ConfinedNode(Supervisor, Pipeline):
         self._loaded.set()
         if self._is_stopping:
             return
+        if not was_open:
+            self._ctx.report_fault(str(error))
         if not is_told:
             self._ctx.error(error, {"_msgid": self._ctx.new_id()})
         self._ctx.status("red", "ring", str(error).partition(" and was killed")[0][:80])

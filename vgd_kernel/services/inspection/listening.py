@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import socket
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.faults import Fault, failures, summarize
 from vgd_kernel.model.network import HttpServer
 from vgd_kernel.services.inspection.questions import Ask
 
@@ -29,6 +30,7 @@ def listening_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
         """Return ``machine``, ``host``, ``port`` and ``root``; a node chooses its partition."""
         server = run().options.services.get(HttpServer)
         for _ in range(round(START_S / _LOOK_S)):
+            _raise_known_cause(run().faults(), node, has_port=bool(server and server.port))
             if server is None or server.port:
                 break
             await asyncio.sleep(_LOOK_S)  # the server has no event for its first route
@@ -45,6 +47,16 @@ def listening_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
         }
 
     return {"run.http": http}
+
+
+def _raise_known_cause(faults: Sequence[Fault], node: str, *, has_port: bool) -> None:
+    """Raise the fault of the node; without a port also of another, once none is starting."""
+    failed = failures(faults)
+    for fault in failed:
+        if fault.node == node and fault.kind != "interrupted":
+            raise FlowError(str(fault))
+    if failed and not has_port and len(failed) == len(faults):
+        raise FlowError(f"The flow serves no pages. {summarize(failed)}")
 
 
 __all__ = ("listening_questions",)

@@ -68,6 +68,7 @@ class Companion:
         ctx.on_close(partial(self._dismiss, seat))
         ctx.on_room(partial(self._on_room, seat))
         ctx.offer("admin", self._ask_admin)
+        self._view.report_loading(ctx.id, "waiting for Node.js")
 
         async def receive(msg: Message) -> None:
             if seat.failure:

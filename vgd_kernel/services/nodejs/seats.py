@@ -132,6 +132,7 @@ class Seats:
     def _fail(self, seat: Seat, reason: str) -> None:
         if seat.failure != reason:
             seat.failure = reason
+            self._view.report_loaded(seat.ctx.id, reason)
             self.show(seat, reason)
         for delivery in self.deliveries.values():
             if delivery.seat is seat:
@@ -166,6 +167,7 @@ class Seats:
         if seat.failure:
             seat.failure = ""
             seat.ctx.status()
+        self._view.report_loaded(seat.ctx.id)
         if unreachable or set(absent).intersection(seat.node.needed_credentials):
             self.show(seat, unreachable or advice)
 

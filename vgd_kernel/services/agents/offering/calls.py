@@ -15,7 +15,7 @@ from typing import Any
 
 from vgd_kernel.model.calls import CallFailedError
 from vgd_kernel.model.context import Context
-from vgd_kernel.model.errors import FlowError, VgdError
+from vgd_kernel.model.errors import CallError, FlowError, VgdError
 from vgd_kernel.model.message import Message, clone_value
 from vgd_kernel.model.offers import CHANGED, LOG, PROGRESS, Terms
 from vgd_kernel.model.people import LASTING, QUESTION, Question
@@ -161,6 +161,8 @@ class Calls:
             back = {"_msgid": call.id, "_linkSource": [{"id": call.id, "node": self._ctx.id}]}
             try:
                 entry.entrance.send(call.arguments, {**clone_value(call.properties), **back})
+            except CallError as error:
+                self._end(call, CallFailedError(str(error), "ENOTOOL"))
             except (VgdError, RecursionError) as error:
                 self._end(call, CallFailedError(f"wrong arguments: {error}", "EINVAL"))
 

@@ -61,6 +61,7 @@ class Front:
         self._gate = Gate(ctx, terms)
         self._apps: dict[str, AsgiApp] = {}
         self._ready = asyncio.Event()
+        ctx.report_starting("loading its protocols")
         ctx.spawn(self._serve(), source=True)
         ctx.on_close(self._ready.set)
         ctx.offer("tools", self._tools, reads=True)
@@ -83,7 +84,11 @@ class Front:
                     module = await asyncio.to_thread(import_module, name)
                     self._apps[protocol] = await stack.enter_async_context(module.serving(offering))
                 self._ready.set()
+                offering.ctx.report_ready()
                 await asyncio.Event().wait()
+        except Exception as error:
+            offering.ctx.report_fault(str(error) or type(error).__name__)
+            raise
         finally:
             self._apps.clear()
             self._ready.set()

@@ -1,0 +1,100 @@
+"""What does not work in a run, and whether a message can get from one node to another."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Mapping
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.engine.readiness import is_source
+from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.faults import Fault
+from vgd_kernel.model.guests import Guest
+from vgd_kernel.model.wiring import wires_of
+
+if TYPE_CHECKING:
+    from vgd_kernel.engine.node_context import World
+
+IsEnd = Callable[[Mapping[str, Any]], bool]
+"""Tells by the entry of a node whether a message has arrived there."""
+
+
+def left_out(world: World) -> dict[str, tuple[Problem, ...]]:
+    """Return the errors of each node that is not in the plan or whose start has raised, by id."""
+    plan, reasons = world.plan, dict[str, tuple[Problem, ...]]()
+    for problem in plan.problems:
+        is_absent = problem.node not in plan.nodes and problem.node not in plan.flow.containers
+        if problem.severity == "error" and is_absent:
+            reasons[problem.node] = (*reasons.get(problem.node, ()), problem)
+    return reasons | dict(world.commons.left_out)
+
+
+def faults(world: World) -> tuple[Fault, ...]:
+    """Return one fault for each node that does not work, or is still starting."""
+    by_node = {id: _left_out_fault(world, id, each) for id, each in left_out(world).items() if each}
+    for id, problems in world.plan.findings.items():
+        # It runs without the wrong field, as in Node-RED; for a source that may be its schedule.
+        node = world.nodes.get(id)
+        errors = [problem for problem in problems if problem.severity == "error"]
+        if (
+            errors
+            and node is not None
+            and is_source(node)
+            and not isinstance(node.plan.config, Guest)
+        ):
+            by_node.setdefault(id, Fault.of_problem(errors[0], "not-started"))
+    for fault in world.commons.readiness.faults(world.nodes):
+        by_node.setdefault(fault.node, fault)
+    return tuple(by_node.values())
+
+
+def _left_out_fault(world: World, id: str, problems: tuple[Problem, ...]) -> Fault:
+    fault = Fault.of_problem(problems[0])
+    name = world.plan.flow.nodes.get(id, {}).get("name") or fault.name
+    return Fault(id, fault.type, str(name), fault.kind, fault.cause)
+
+
+def obstacle(world: World, start: str, is_end: IsEnd, *, is_certain: bool = True) -> Fault | None:
+    """Return a node that was left out and lies between a node and its ends.
+
+    Args:
+        world: Of the run.
+        start: Id of the node that gets the message.
+        is_end: Where the message is meant to arrive.
+        is_certain: Return it only if there is no other way to an end.
+    """
+    if not world.commons.left_out and not world.plan.problems:
+        return None
+    missing, entries = left_out(world), world.plan.flow.nodes
+    if not missing:
+        return None
+    if missing.get(start):
+        return _left_out_fault(world, start, missing[start])
+    if is_certain:
+        # Complete nodes and wires to other workers are ways, too. Catch nodes are not: a node that
+        # was left out drops its messages without an error.
+        listeners = [id for id, node in world.nodes.items() if node.type == "complete"]
+        for id in _reached(entries, [start, *listeners], missing):
+            config = world.nodes[id].plan.config if id in world.nodes else None
+            if id not in missing and (is_end(entries[id]) or (config and config.spec.hidden)):
+                return None
+    for id in _reached(entries, [start], missing):
+        if missing.get(id) and any(is_end(entries[end]) for end in _reached(entries, [id], ())):
+            return _left_out_fault(world, id, missing[id])
+    return None
+
+
+def _reached(
+    entries: Mapping[str, Mapping[str, Any]], starts: Iterable[str], stops: Collection[str]
+) -> list[str]:
+    """Return the ids of the nodes that wires lead to, nearest first; none behind a stop."""
+    ordered = [id for id in starts if id in entries]
+    seen = set(ordered)
+    for id in ordered:
+        for _, target in () if id in stops else wires_of(entries[id]):
+            if target in entries and target not in seen:
+                seen.add(target)
+                ordered.append(target)
+    return ordered
+
+
+__all__ = ("IsEnd", "faults", "left_out", "obstacle")

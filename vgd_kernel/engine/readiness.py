@@ -1,0 +1,204 @@
+"""Whether the nodes that have started really work: connected, listening, loaded.
+
+A node can say so itself, by ``ctx.report_starting``, ``report_ready`` and ``report_fault``. For a
+node that never does, such as one of another package, it is inferred:
+
+- An error without a message is a fault of a source that has not sent anything yet. During the
+  start it is also one of a config node, and of a node that has no handler afterward.
+- A source or config node whose background task raises has a fault.
+- A node without an input has a fault while its status is red. After its first message only a red
+  ring counts, as Node-RED shows "disconnected"; a red dot is often just a value.
+- A source is starting while its status says "connecting", and for `GRACE_S` after it has begun a
+  background task.
+
+An inferred fault ends when the node sends a message or sets a status that is not red or yellow.
+Nothing here runs for a message: counters are compared when somebody asks.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from vgd_kernel.model.faults import START_LIMIT_S, Fault, FaultKind
+from vgd_kernel.model.secrecy import redact
+from vgd_kernel.model.status_texts import shown_status
+
+if TYPE_CHECKING:
+    from vgd_kernel.engine.running_node import RunningNode
+
+GRACE_S = 1.0
+"""Time for a source that does not report its readiness to fail; a refusal takes milliseconds."""
+
+LONGEST_CAUSE = 2000
+"""Characters of a cause; workers send their faults with every heartbeat."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Note:
+    """What is known of a node that is not ready.
+
+    Attributes:
+        sent: For an inferred note, the number of messages that the node had sent; else None.
+        is_grace: The node is assumed to be ready after `GRACE_S`.
+    """
+
+    kind: FaultKind
+    cause: str
+    since_s: float
+    sent: int | None = None
+    is_grace: bool = False
+
+
+class Readiness:
+    """Collects what the nodes of one run report. All calls on its loop."""
+
+    def __init__(self, now: Callable[[], float] = lambda: 0.0) -> None:
+        """Begin with every node ready; ``now`` returns monotonic seconds."""
+        self._now = now
+        self._notes: dict[str, _Note] = {}
+        self._hosted: dict[str, _Note] = {}
+        self._reporting: set[str] = set()
+        self._has_worked: set[str] = set()
+        self._sent_before: dict[str, int] = {}
+
+    # what nodes report
+
+    def starting(self, node: str, text: str) -> None:
+        """Note that a node is starting; a node with a fault keeps it while it tries again."""
+        if node not in self._reporting:
+            self._reporting.add(node)
+            self._notes.pop(node, None)
+        self._notes.setdefault(node, _Note("starting", text, self._now()))
+
+    def ready(self, node: str) -> None:
+        """Note that a node works."""
+        self._reporting.add(node)
+        self._has_worked.add(node)
+        self._notes.pop(node, None)
+
+    def fault(self, node: str, cause: str) -> None:
+        """Note that a node does not work."""
+        self._reporting.add(node)
+        kind: FaultKind = "interrupted" if node in self._has_worked else "not-started"
+        self._notes[node] = _Note(kind, cause, self._now())
+
+    # what the host of a community node reports; the node's own state is inferred beside it
+
+    def loading(self, node: str, text: str) -> None:
+        """Note that a host has yet to start a node."""
+        self._hosted[node] = _Note("starting", text, self._now())
+
+    def loaded(self, node: RunningNode, failure: str) -> None:
+        """Note that a host has started a node, or why it does not run it."""
+        if failure:
+            self._hosted[node.id] = _Note("left-out", failure, self._now())
+        elif self._hosted.pop(node.id, None) is not None and _only_sends(node):
+            self.observe_task(node)
+
+    # what is inferred
+
+    def observe_error(self, node: RunningNode, text: str, *, is_starting: bool) -> None:
+        """Take an error that belongs to no message."""
+        if is_starting or (_only_sends(node) and not self._has_sent(node)):
+            self._infer(node, text)
+
+    def observe_start(self, node: RunningNode, *, has_handler: bool) -> None:
+        """Take the end of a node's ``start``: an error was harmless if it handles messages now."""
+        note = self._notes.get(node.id)
+        is_error = note is not None and note.sent is not None and note.kind != "starting"
+        if is_error and has_handler and not _only_sends(node):
+            del self._notes[node.id]
+
+    def observe_task(self, node: RunningNode) -> None:
+        """Take a background task that a node begins while it starts."""
+        if is_source(node) and node.id not in self._reporting:
+            grace = _Note("starting", "it has just begun", self._now(), _sent(node), is_grace=True)
+            self._notes.setdefault(node.id, grace)
+
+    def observe_crash(self, node: RunningNode, text: str) -> None:
+        """Take the exception that has ended a background task."""
+        config = node.plan.config
+        if config is not None and (config.spec.config or is_source(node)):
+            self._infer(node, text)
+
+    def observe_status(self, node: RunningNode, fill: str, shape: str, text: str) -> None:
+        """Take a new status."""
+        if node.id in self._reporting:
+            return
+        if fill not in ("red", "yellow") and "connecting" not in text.lower():
+            note = self._notes.get(node.id)
+            if note is not None and (fill == "green" or not note.is_grace):
+                del self._notes[node.id]
+            if fill == "green":
+                self._has_worked.add(node.id)
+        elif _only_sends(node):
+            note, shown = self._current(node), shown_status(text)
+            has_fault = note is not None and note.kind != "starting"
+            if fill != "red":
+                if "connecting" in text.lower() and (note is None or note.is_grace):
+                    self._notes[node.id] = _Note("starting", shown, self._now(), _sent(node))
+            elif not has_fault and (shape != "dot" or not self._has_sent(node)):
+                self._infer(node, shown or "its status is red")
+
+    def _infer(self, node: RunningNode, cause: str) -> None:
+        if node.id in self._reporting:
+            return
+        has_worked = node.id in self._has_worked or self._has_sent(node)
+        kind: FaultKind = "interrupted" if has_worked else "not-started"
+        self._notes[node.id] = _Note(kind, cause, self._now(), _sent(node))
+
+    def _has_sent(self, node: RunningNode) -> bool:
+        return _sent(node) > self._sent_before.get(node.id, 0)
+
+    # what others ask
+
+    def forget(self, node: RunningNode) -> None:
+        """Drop what is known of a node that has stopped; its counters go on if it starts again."""
+        self._notes.pop(node.id, None)
+        self._hosted.pop(node.id, None)
+        self._reporting.discard(node.id)
+        self._has_worked.discard(node.id)
+        if sent := _sent(node):
+            self._sent_before[node.id] = sent
+
+    def faults(self, nodes: Mapping[str, RunningNode]) -> Iterator[Fault]:
+        """Yield the faults of running nodes, oldest first."""
+        for id in self._hosted | self._notes:
+            node = nodes.get(id)
+            if node is None or (note := self._hosted.get(id) or self._current(node)) is None:
+                self._notes.pop(id, None)
+                continue
+            kind, cause = note.kind, redact(note.cause)[:LONGEST_CAUSE]
+            if kind == "starting" and self._now() - note.since_s > START_LIMIT_S:
+                kind, cause = "not-started", f"it is not ready after {START_LIMIT_S:g} s ({cause})"
+            yield Fault(id, node.type, node.name, kind, cause)
+
+    def _current(self, node: RunningNode) -> _Note | None:
+        """Return the note about a node, unless a message or the time has refuted it."""
+        note = self._notes.get(node.id)
+        if note is None or (note.sent is not None and _sent(node) > note.sent):
+            return None
+        return None if note.is_grace and self._now() - note.since_s > GRACE_S else note
+
+
+def is_source(node: RunningNode) -> bool:
+    """Tell whether a node brings messages into its flow."""
+    config = node.plan.config
+    return config is not None and bool(node.plan.wires) and config.is_source()
+
+
+def _only_sends(node: RunningNode) -> bool:
+    """Tell whether a node has no input, so that its status and errors are about itself."""
+    config = node.plan.config
+    if config is None or config.spec.inputs or config.spec.hears:
+        return False
+    return not config.spec.config
+
+
+def _sent(node: RunningNode) -> int:
+    return sum(node.sent)
+
+
+__all__ = ("GRACE_S", "Readiness", "is_source")

@@ -1,0 +1,79 @@
+"""Faults: the nodes of a running flow that do not work, and why."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Literal, Self
+
+from vgd_kernel.model.errors import Problem
+
+FaultKind = Literal["left-out", "not-started", "interrupted", "starting"]
+"""The node was left out of the run; could not start; worked and has stopped; is still starting."""
+
+START_LIMIT_S = 30.0
+"""A node that is still starting after this time counts as not started, until it is ready."""
+
+_VERBS: dict[FaultKind, str] = {
+    "left-out": "was left out",
+    "not-started": "could not start",
+    "interrupted": "stopped working",
+    "starting": "is starting",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Fault:
+    """A node that does not work now.
+
+    Attributes:
+        node: Its id.
+        type: Its type.
+        name: Its name; may be empty.
+        kind: See `FaultKind`.
+        cause: Why, and what to do if that is known.
+    """
+
+    node: str
+    type: str
+    name: str
+    kind: FaultKind
+    cause: str
+
+    @classmethod
+    def of_problem(cls, problem: Problem, kind: FaultKind = "left-out") -> Self:
+        """Return the fault of the node that a problem is about."""
+        finding = problem.finding.removeprefix("it did not start: ")
+        cause = f'field "{problem.field}": {finding}' if problem.field else finding
+        return cls(problem.node, problem.type, problem.name, kind, cause)
+
+    @classmethod
+    def from_json(cls, data: Mapping[str, Any]) -> Self:
+        """Read what `to_json` wrote."""
+        return cls(data["node"], data["type"], data["name"], data["kind"], data["cause"])
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the fault as a JSON object, with its sentence under ``text``."""
+        fields = {key: getattr(self, key) for key in self.__dataclass_fields__}
+        return {**fields, "text": str(self)}
+
+    def __str__(self) -> str:
+        """Return the fault as a sentence."""
+        cause = self.cause.strip().rstrip(".")
+        return f'Node "{self.name or self.node}" ({self.type}) {_VERBS[self.kind]}: {cause}.'
+
+
+def failures(faults: Iterable[Fault]) -> list[Fault]:
+    """Return the faults without those of nodes that are only starting."""
+    return [fault for fault in faults if fault.kind != "starting"]
+
+
+def summarize(faults: Sequence[Fault]) -> str:
+    """Return the first fault as a sentence, and how many more there are; empty without faults."""
+    if len(faults) < 2:
+        return "".join(map(str, faults))
+    more = "1 more node is" if len(faults) == 2 else f"{len(faults) - 1} more nodes are"
+    return f"{faults[0]} {more} affected."
+
+
+__all__ = ("START_LIMIT_S", "Fault", "FaultKind", "failures", "summarize")
