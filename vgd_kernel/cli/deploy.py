@@ -69,13 +69,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=float,
         default=10.0,
         metavar="S",
-        help="how long to wait until it runs (default: 10)",
+        help="how long to wait until a worker runs it (default: 10); its sources then get up to 30 "
+        "seconds to start. The exit code is 1 if one cannot, or if a node was left out",
     )
     add_plan(parser)
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Deploy, wait, print the deployment; 1 when this revision does not run in the end."""
+    """Deploy, wait, print the deployment; 1 when this revision does not run, or is degraded."""
     document = read_flow(arguments.file)
     problems = check_flow(document, installed())
     refuse(problems, strict=arguments.strict)

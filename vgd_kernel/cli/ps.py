@@ -8,6 +8,7 @@ from typing import Any
 
 from vgd_kernel.cli.remote import print_rows, server
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.model.faults import shown
 
 NAME = "ps"
 HELP = "list the deployments and their parts, or the workers with --workers"
@@ -32,7 +33,7 @@ def run(arguments: argparse.Namespace) -> int:
             rows = client.deployments()
             columns = ("name", "revision", "state", "worker", "reason")
             if not arguments.json:
-                rows = [row for found in rows for row in (found, *_parts(found))]
+                rows = [shown(row) for found in rows for row in (found, *_parts(found))]
     print_rows(rows, columns, as_json=arguments.json)
     return 0
 

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import argparse
 import time
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.rollout_texts import figure_texts, follow, percent
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.model.faults import shown
 from vgd_kernel.model.rollouts import STRATEGIES
 
 if TYPE_CHECKING:
@@ -74,21 +76,28 @@ def plan_of(arguments: argparse.Namespace) -> dict[str, Any]:
     return {"strategy": arguments.rollout} | {k: v for k, v in fields.items() if v is not None}
 
 
+def print_deployment(deployment: dict[str, Any], columns: Sequence[str], *, as_json: bool) -> None:
+    """Print a deployment with its condition, and on standard error the faults after the first."""
+    print_rows([deployment if as_json else shown(deployment)], columns, as_json=as_json)
+    for fault in shown(deployment)["faults"][1:]:
+        say(f"vgd: {fault['text']}", error=True)
+
+
 def report(client: Client, deployment: dict[str, Any], arguments: argparse.Namespace) -> int:
-    """Follow and print a deployment that has a new revision; 1 unless that runs, or is to."""
+    """Follow and print a deployment that has a new revision; 1 unless that works, or is to run."""
     name, number, rollout = deployment["name"], deployment["revision"], deployment["rollout"]
     if rollout is not None and rollout["note"]:
         say(f"vgd: {rollout['note']}", error=True)
     if rollout is not None and not arguments.detach:
         follow(client, name)
     now = client.settle(name, timeout_s=arguments.wait)
-    print_rows([now], ("name", "revision", "state", "worker", "reason"), as_json=arguments.json)
+    print_deployment(now, ("name", "revision", "state", "worker", "reason"), as_json=arguments.json)
     if arguments.rollout != "at-once":
         outcome = client.history(name)["revisions"][number - 1]
         say(now["rollout"]["text"] if now["rollout"] else outcome["text"], error=arguments.json)
     if now["rollout"] is not None:
         return 0 if arguments.detach else 1
-    return 0 if now["state"] == "running" and now["running"] == number else 1
+    return 0 if shown(now)["state"] == "running" and now["running"] == number else 1
 
 
 def run(arguments: argparse.Namespace) -> int:
@@ -140,4 +149,14 @@ def _print_history(history: dict[str, Any], as_json: bool) -> None:
         say(f"  {name:<20} {text}")
 
 
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "add_plan", "plan_of", "report", "run")
+__all__ = (
+    "HELP",
+    "NAME",
+    "PERMISSION",
+    "add_arguments",
+    "add_plan",
+    "plan_of",
+    "print_deployment",
+    "report",
+    "run",
+)

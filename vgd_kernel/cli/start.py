@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import argparse
 
-from vgd_kernel.cli.remote import print_rows, server
+from vgd_kernel.cli.remote import server
+from vgd_kernel.cli.rollout import print_deployment
+from vgd_kernel.model.faults import shown
 
 NAME = "start"
 HELP = "restart a stopped deployment from its last revision"
@@ -14,14 +16,19 @@ PERMISSION = "deployments:run"
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
     parser.add_argument("name", metavar="NAME", help="name of the deployment")
+    parser.add_argument(
+        "--wait", type=float, default=10.0, metavar="S",
+        help="how long to wait until a worker runs it (default: 10); 0 returns at once",
+    )  # fmt: skip
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Start it and print how it is."""
+    """Start it, wait, and print how it is; 1 when it has failed or is degraded."""
     with server() as client:
-        found = client.start(arguments.name)
-    print_rows([found], ("name", "revision", "state", "reason"), as_json=arguments.json)
-    return 0
+        client.start(arguments.name)
+        deployment = client.settle(arguments.name, timeout_s=arguments.wait)
+    print_deployment(deployment, ("name", "revision", "state", "reason"), as_json=arguments.json)
+    return int(shown(deployment)["state"] in ("degraded", "failed"))
 
 
 __all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

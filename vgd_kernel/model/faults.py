@@ -14,6 +14,9 @@ FaultKind = Literal["left-out", "not-started", "interrupted", "starting"]
 START_LIMIT_S = 30.0
 """A node that is still starting after this time counts as not started, until it is ready."""
 
+SOURCES_S = START_LIMIT_S + 5.0
+"""Longest wait of a client for the sources of a running deployment; a report takes a heartbeat."""
+
 _VERBS: dict[FaultKind, str] = {
     "left-out": "was left out",
     "not-started": "could not start",
@@ -27,7 +30,7 @@ class Fault:
     """A node that does not work now.
 
     Attributes:
-        node: Its id.
+        node: Its id; empty for a fault of the whole flow.
         type: Its type.
         name: Its name; may be empty.
         kind: See `FaultKind`.
@@ -60,7 +63,17 @@ class Fault:
     def __str__(self) -> str:
         """Return the fault as a sentence."""
         cause = self.cause.strip().rstrip(".")
+        if not self.node:
+            return f"{cause}."
         return f'Node "{self.name or self.node}" ({self.type}) {_VERBS[self.kind]}: {cause}.'
+
+
+def shown(status: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the JSON of a deployment or partition with the state and reason of its condition.
+
+    That is what people are shown. A server of release 0.2.0 has no conditions.
+    """
+    return {"faults": [], **status, **status.get("condition", {})}
 
 
 def failures(faults: Iterable[Fault]) -> list[Fault]:
@@ -76,4 +89,4 @@ def summarize(faults: Sequence[Fault]) -> str:
     return f"{faults[0]} {more} affected."
 
 
-__all__ = ("START_LIMIT_S", "Fault", "FaultKind", "failures", "summarize")
+__all__ = ("SOURCES_S", "START_LIMIT_S", "Fault", "FaultKind", "failures", "shown", "summarize")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import time
 import warnings
 from collections.abc import Mapping
@@ -12,7 +13,8 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.cli.progress import Progress
 from vgd_kernel.cli.rollout_texts import follow
 from vgd_kernel.model import FlowDocument, Message
-from vgd_kernel.model.errors import ServerError
+from vgd_kernel.model.errors import FlowError, ServerError
+from vgd_kernel.model.faults import shown
 from vgd_kernel.model.rollouts import Rollout
 from vgd_kernel.model.serialise import to_jsonable
 from vgd_kernel.model.sharing import Level
@@ -34,6 +36,8 @@ if TYPE_CHECKING:
 
     from vgd_kernel.notebook.chat import Chat
     from vgd_kernel.services.client import Client
+
+logger = logging.getLogger(__name__)
 
 
 class Deployment(Answering):
@@ -68,21 +72,45 @@ class Deployment(Answering):
         return str(self.status()["state"])
 
     @property
+    def condition(self) -> dict[str, Any]:
+        """Whether it works: ``state``, ``reason``, and the ``faults`` of single nodes.
+
+        Unlike `state`, this is ``degraded`` while a node was left out or a source does not work,
+        and ``starting`` until every source has connected or failed.
+        """
+        status = shown(self.status())
+        return {key: status[key] for key in ("state", "reason", "faults")}
+
+    def _require_node(self, id: str) -> None:
+        """Raise the fault of a node that could not start."""
+        for fault in self.condition["faults"]:
+            if fault["node"] == id and fault["kind"] in ("left-out", "not-started"):
+                raise FlowError(fault["text"])
+
+    def _log_trouble(self, status: Mapping[str, Any]) -> None:
+        if status["state"] in ("degraded", "failed"):
+            logger.warning('Deployment "%s": %s. %s', self.name, status["state"], status["reason"])
+
+    @property
     def healing(self) -> Healing:
         """Its incidents and remedies, and the messages that were set aside."""
         return Healing(self.name, self.space)
 
     def wait(self, timeout_s: float = 30.0) -> Deployment:
-        """Wait while it is starting, or no worker has come yet, and return it."""
+        """Wait while it or a source of it is starting, or no worker has come yet; return it.
+
+        A warning is logged when it has failed or is degraded; see `condition`.
+        """
         deadline = time.monotonic() + timeout_s
         with Progress(self.name, unit="parts") as show:
             while time.monotonic() < deadline:
                 workers = self._has_workers()  # before: one that joins now changes the state
-                status = self.status()
+                status = shown(self.status())
                 state = status["state"]
-                states = [part["state"] for part in status["partitions"]]
+                states = [shown(part)["state"] for part in status["partitions"]]
                 show(states.count("running"), of=len(states), text=state)
                 if state != "starting" and (state != "waiting" or workers):
+                    self._log_trouble(status)
                     break
                 time.sleep(0.05)
         return self
@@ -172,8 +200,9 @@ class Deployment(Answering):
         """Return the messages; who called the public method is warned of what is cut."""
         deadline = time.monotonic() + timeout_s
         arrived, cuts, after = ShownMessages(), list[str](), 0
+        is_checked = False
         while True:
-            left = max(0.0, deadline - time.monotonic()) if len(arrived) < count else 0.0
+            left = max(0.0, deadline - time.monotonic()) if is_checked else 0.0
             answer = self._server().messages(
                 self.name, node, after=after, wait_s=min(left, 5.0), exact=True
             )
@@ -181,6 +210,9 @@ class Deployment(Answering):
             after = answer["next"]
             if len(arrived) >= count or time.monotonic() >= deadline:
                 break
+            if not is_checked:
+                is_checked = True
+                self._log_trouble(self.condition)
         if cuts:
             warnings.warn(
                 f"The server keeps only the beginning of large values, so {cuts[0]}"
@@ -296,7 +328,7 @@ class Deployment(Answering):
     def __repr__(self) -> str:
         """Say name, state and worker."""
         try:
-            status = self.status()
+            status = shown(self.status())
         except ServerError as error:
             return f'<Deployment "{self.name}": {error}>'
         where = f" on {status['worker']}" if status.get("worker") else ""
@@ -326,15 +358,17 @@ class Deployment(Answering):
 
     def _repr_html_(self) -> str:
         try:
-            status = self.status()
+            status = shown(self.status())
         except ServerError as error:
             return card(self.name, about=str(error))
-        parts = status["partitions"]
+        parts = [shown(part) for part in status["partitions"]]
+        is_degraded = status["state"] == "degraded"
         return card(
             self.name,
             state=status["state"],
-            about=self._news(status),
-            facts={key: status.get(key) for key in ("revision", "worker", "labels", "reason")},
+            about=status["reason"] if is_degraded else self._news(status),  # a fact would be cut
+            facts={key: status.get(key) for key in ("revision", "worker", "labels")}
+            | {"reason": "" if is_degraded else status["reason"]},
             columns=("part", "state", "worker", ""),
             rows=map(_part_row, parts if len(parts) > 1 else ()),
         )

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.model.faults import shown
 from vgd_kernel.notebook.cards import COLORS, PENDING
 
 if TYPE_CHECKING:
@@ -82,7 +83,7 @@ def _map(go: Any, partitions: Iterable[Mapping[str, Any]]) -> go.Scatter:
         marker={
             "size": 16,
             "symbol": "square",
-            "color": [COLORS.get(part["state"], PENDING) for part in parts],
+            "color": [COLORS.get(shown(part)["state"], PENDING) for part in parts],
         },
         text=[part_name(part) for part in parts],
         textposition="middle right",

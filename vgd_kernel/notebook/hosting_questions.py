@@ -18,6 +18,7 @@ from urllib.parse import quote
 from weakref import WeakValueDictionary
 
 from vgd_kernel.model.errors import FlowError, FlowInvalidError, ServerError, VgdError
+from vgd_kernel.model.faults import shown
 from vgd_kernel.model.flow import Change
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.finding import path_on_server
@@ -187,6 +188,7 @@ class Hosting(Questions):
         status = self._status
         if status is None or self._flow.live is not None:
             return
+        is_degraded = (status := shown(status))["state"] == "degraded"
         about = [status["state"].capitalize(), f"revision {status['revision']}"]
         about += [f"in {self._space}"] if self._space else []
         about += [f"on {status['worker']}"] if status["worker"] else []
@@ -196,6 +198,7 @@ class Hosting(Questions):
             {
                 "kind": "state", "where": "deployment", "running": wanted,
                 "waits": wanted and status["state"] in ("waiting", "failed"),
+                "degraded": is_degraded,
                 "problems": status["problems"], "message": " · ".join(about),
                 "edited": wanted and self._edited,
                 "rollout": status.get("rollout"), "verdict": status.get("verdict", ""),

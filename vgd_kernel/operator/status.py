@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from vgd_kernel.model.faults import shown
 from vgd_kernel.model.homes import MAIN
 from vgd_kernel.operator.manifests import FLOW_LABEL, reference_to
 from vgd_kernel.services.kubernetes.api import Json
@@ -87,6 +88,8 @@ def _ready(seen: Observation) -> Condition:
         return Condition(False, "Failed", deployment["reason"])
     if deployment["rollout"]:
         return Condition(False, "RollingOut", deployment["rollout"]["text"])
+    if deployment["state"] == "running" and (condition := shown(deployment))["state"] != "running":
+        return Condition(False, condition["state"].capitalize(), condition["reason"])
     workers = seen.workers or {"metadata": {}}
     pods = workers.get("status", {})
     if seen.joined != target or pods.get("replicas") != target:

@@ -14,6 +14,7 @@ import httpx
 
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.model.errors import ServerError
+from vgd_kernel.model.faults import SOURCES_S, shown
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.rollouts import Rollout
 from vgd_kernel.model.well_formed import well_formed
@@ -276,16 +277,23 @@ class Client(
         return self._call("GET", _path(name, "status"))
 
     def settle(self, name: str, *, timeout_s: float = 30.0) -> Json:
-        """Wait until a deployment runs, has failed or is stopped; after the time, however it is."""
+        """Wait until a deployment runs, has failed or is stopped; after the time, however it is.
+
+        Once it runs, sources that are still starting are waited for too, unless the time is 0.
+        They have a limit of their own.
+        """
         deadline = time.monotonic() + timeout_s
-        after = 0
+        after, is_extended = 0, timeout_s <= 0
         while True:
             found = self.deployment(name)
+            runs = found["state"] == "running"
+            if runs and not is_extended:
+                deadline, is_extended = max(deadline, time.monotonic() + SOURCES_S), True
             left_s = deadline - time.monotonic()
-            if found["state"] in ("running", "failed", "stopped") or left_s <= 0:
+            if shown(found)["state"] not in ("starting", "waiting") or left_s <= 0:
                 return found
-            # every change of state is a line of the log
-            after = self.logs(name, after=after, wait_s=min(1.0, left_s))["next"]
+            # every change of state is a line of the log; a source that is ready is none
+            after = self.logs(name, after=after, wait_s=min(0.1 if runs else 1.0, left_s))["next"]
 
     def start(self, name: str) -> Json:
         """Want a deployment running."""

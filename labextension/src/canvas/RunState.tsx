@@ -6,7 +6,7 @@ import { useEditor, useLive } from './context.js';
 
 export function RunState(): JSX.Element | null {
   const { live, ui } = useEditor();
-  const { running, waits, where, message, problems, edited } = useLive(
+  const { running, waits, degraded, where, message, problems, edited } = useLive(
     live,
     store => store.state(),
     'state'
@@ -14,7 +14,7 @@ export function RunState(): JSX.Element | null {
   const errors = causesOf(problems).filter(({ severity }) => severity === 'error').length;
   const place = where === 'deployment' ? 'Deployed' : 'Running';
   // a refusal repeats the problems, which the list tells once
-  const refused = problems.some(problem => message.includes(problem.text));
+  const refused = !degraded && problems.some(problem => message.includes(problem.text));
   const said = refused ? 'Not started' : message;
   const text = [said || (running ? place : ''), running && edited ? 'edited since' : '']
     .filter(Boolean)
@@ -23,7 +23,7 @@ export function RunState(): JSX.Element | null {
   return (
     <span
       className="vgd-run-state"
-      data-running={waits ? 'waiting' : running}
+      data-running={waits ? 'waiting' : degraded ? 'degraded' : running}
       data-testid="run-state"
       role="status"
       title={said}

@@ -252,7 +252,8 @@ export class DeploymentHost implements Host {
       const waits = found.wanted && (found.state === 'waiting' || found.state === 'failed');
       const state = stateFrame(found.wanted, describe(found, this.space), problems);
       const edited = this.options.isEdited();
-      this.options.live.take({ ...state, waits, edited, ...rolloutOf(deployment) });
+      const degraded = found.state === 'degraded';
+      this.options.live.take({ ...state, waits, degraded, edited, ...rolloutOf(deployment) });
     }
     this.open(found.name);
     this.deployed = found;

@@ -2,7 +2,8 @@
 
 import { isObject, numberOf, objectsOf, textOf, type JsonObject } from './entry.js';
 
-const STATES = ['starting', 'running', 'waiting', 'stopped', 'failed'] as const;
+const STATES = ['starting', 'running', 'degraded', 'waiting', 'stopped', 'failed'] as const;
+/** The state of the `condition`: a running flow is degraded while a node of it does not work. */
 export type DeploymentState = (typeof STATES)[number];
 
 /** A run of a partition; with replicas one of several. */
@@ -76,8 +77,7 @@ export function parseDeployment(item: Readonly<Record<string, unknown>>): Deploy
     name: textOf(item['name']),
     revision: numberOf(item['revision']),
     wanted: item['desired'] === 'running',
-    state: stateOf(item['state']),
-    reason: textOf(item['reason']),
+    ...conditionOf(item),
     worker: textOf(item['worker']),
     owner: ownerOf(item['owner']),
     placement: (isObject(item['placement']) ? item['placement'] : {}) as JsonObject,
@@ -95,8 +95,7 @@ function parseCopy(item: Readonly<Record<string, unknown>>): Copy {
   return {
     partition: textOf(item['name']),
     replica: numberOf(item['replica']),
-    state: stateOf(item['state']),
-    reason: textOf(item['reason']),
+    ...conditionOf(item),
     worker: textOf(item['worker']),
     rate: numberOf(item['rate']),
     queued: numberOf(item['queued']),
@@ -104,8 +103,20 @@ function parseCopy(item: Readonly<Record<string, unknown>>): Copy {
   };
 }
 
-function stateOf(value: unknown): DeploymentState {
-  return STATES.find(state => state === value) ?? 'stopped';
+/** A server of release 0.2.0 sends no condition. */
+function conditionOf(
+  item: Readonly<Record<string, unknown>>
+): Pick<Deployment, 'state' | 'reason'> {
+  const condition = isObject(item['condition']) ? item['condition'] : item;
+  return {
+    state: STATES.find(state => state === condition['state']) ?? 'stopped',
+    reason: textOf(condition['reason'])
+  };
+}
+
+/** Whether messages flow, if not through all nodes. */
+export function isRunning(state: DeploymentState): boolean {
+  return state === 'running' || state === 'degraded';
 }
 
 export function parseWorkers(data: unknown): Workers {

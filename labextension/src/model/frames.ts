@@ -104,6 +104,8 @@ export interface StateFrame {
   readonly running: boolean;
   /** It is to run, but nothing of it can; the message says why. */
   readonly waits?: boolean;
+  /** It runs, but a node was left out or a source does not work; the message says which. */
+  readonly degraded?: boolean;
   /** The flow was edited since it was started. */
   readonly edited?: boolean;
   /** Of a deployment, while one is in progress. */
@@ -154,6 +156,7 @@ export function parseFrame(data: unknown): Frame | null {
         kind: 'state',
         running: data['running'] === true,
         waits: data['waits'] === true,
+        ...(data['degraded'] === true ? { degraded: true } : {}),
         where: data['where'] === 'deployment' ? 'deployment' : 'kernel',
         problems: parseProblems(data['problems']),
         message: textOf(data['message']),

@@ -21,6 +21,7 @@ from vgd_kernel.services.cluster.errors import WorkerRefusedError
 from vgd_kernel.services.cluster.journals import JournalBook
 from vgd_kernel.services.cluster.leading import Leading
 from vgd_kernel.services.cluster.lease import LEASE_CHECK_S, LEASE_S
+from vgd_kernel.services.cluster.legacy_faults import watch_legacy, with_faults
 from vgd_kernel.services.cluster.link import Link
 from vgd_kernel.services.cluster.machine import PlacementMachine
 from vgd_kernel.services.cluster.machine_events import (
@@ -36,6 +37,7 @@ from vgd_kernel.services.cluster.machine_events import (
     Place,
     Refused,
     Rejected,
+    Reported,
     Settled,
     Show,
     StartOn,
@@ -203,9 +205,8 @@ class Controller:
             identity = self.trust.identity if self.trust else None
             link = await Link.connect(card, identity, patience_s=self._silent_after_s)
             self.links[card.address] = link
-            self.post(
-                Joined(link.card, tuple(link.hosted), link.modules | as_modules(link.packages))
-            )
+            hosted = tuple(map(with_faults, link.hosted))
+            self.post(Joined(link.card, hosted, link.modules | as_modules(link.packages)))
             attempted.set()
             await self._use(link)
         except WorkerRefusedError as error:
@@ -230,12 +231,15 @@ class Controller:
         beat = partial(
             keep_beating, link, partial(self._free_on, address), partial(self._hear, address)
         )
-        beating = asyncio.ensure_future(self.leading.accompany(link, beat))
+        tasks = [asyncio.ensure_future(self.leading.accompany(link, beat))]
+        if not link.card.can("faults"):
+            tasks.append(asyncio.ensure_future(watch_legacy(link, self, self._store)))
         try:
             why = await link.run(self._on_push, silent_after_s=self._silent_after_s)
         finally:
-            beating.cancel()
-            await asyncio.gather(beating, return_exceptions=True)
+            for task in tasks:
+                task.cancel()
+            await asyncio.gather(*tasks, return_exceptions=True)
             heard_s = self.vitals.pop(address).heard_s
         del self.links[address]
         self._on_lost(link.card)
@@ -256,6 +260,10 @@ class Controller:
             link = self.links[address]
             self.post(Joined(link.card, (), link.modules | as_modules(vitals.packages)))
         self.vitals[address] = vitals
+        for id, (epoch, faults) in vitals.faults.items():
+            copy = self.machine.copy(id)
+            if copy is not None and copy.address == address and copy.faults != faults:
+                self.post(Reported(id, epoch, faults))
 
     def _free_on(self, address: str) -> list[str]:
         """Return the copies on a worker that need not pause when we cannot reach it."""

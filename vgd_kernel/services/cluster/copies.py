@@ -13,6 +13,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
+from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.homes import MAIN
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.shifting import is_canary_partition
@@ -93,6 +94,7 @@ class Copy:
         refused: Revision that could not be taken in place of the one that runs, else 0.
         refusal: Why not.
         problems: What was left out of the run.
+        faults: The nodes of the run that do not work now.
         losses: Times when a worker was lost under it.
     """
 
@@ -110,6 +112,7 @@ class Copy:
     refused: int = 0
     refusal: str = ""
     problems: tuple[Mapping[str, Any], ...] = ()
+    faults: tuple[Fault, ...] = ()
     losses: list[float] = field(default_factory=list)
 
     @property

@@ -12,6 +12,7 @@ from vgd_kernel.model.message import Message
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.catalogue import Catalogue
 from vgd_kernel.services.cluster.cluster import Cluster
+from vgd_kernel.services.cluster.condition import condition_of
 from vgd_kernel.services.cluster.controller import Controller
 from vgd_kernel.services.cluster.conversing import Conversations
 from vgd_kernel.services.cluster.describing import (
@@ -72,8 +73,9 @@ class DeploymentViews:
             for each in (described, *described["partitions"]):
                 state = "waiting" if each["state"] == "starting" else each["state"]
                 each.update(state=state, reason=NO_LEADER)
+                each["condition"] = condition_of(state, NO_LEADER, ())
         if described["desired"] == "stopped" and name in self._stopped_for:
-            described["reason"] = self._stopped_for[name]
+            described["reason"] = described["condition"]["reason"] = self._stopped_for[name]
         return described | {key: remark(name) for key, remark in self.remarks.items()}
 
     def workers(self) -> dict[str, Any]:

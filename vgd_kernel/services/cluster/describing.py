@@ -7,6 +7,7 @@ from typing import Any
 
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.catalogue import Known
+from vgd_kernel.services.cluster.condition import condition_of
 from vgd_kernel.services.cluster.copies import Copy, Phase, partition_of
 from vgd_kernel.services.cluster.machine import PlacementMachine
 from vgd_kernel.services.cluster.vitals import Vitals
@@ -26,15 +27,19 @@ def describe_deployment(
     )
     runs = [copy.runs if copy.address else 0 for copy in copies]
     problems = {str(problem): problem for copy in copies for problem in copy.problems}
+    if item is not None:
+        state = _state(item.phase)
+    else:
+        state = "stopped" if row.desired == "stopped" else "starting"
+    condition = condition_of(state, item.reason if item is not None else "", copies, item)
     return {
         "name": row.name,
         "revision": row.revision,
         "running": min(runs, default=0) or None,
         "desired": row.desired,
-        "state": _state(item.phase)
-        if item is not None
-        else ("stopped" if row.desired == "stopped" else "starting"),
-        "reason": item.reason if item is not None else "",
+        "state": state,
+        "reason": _reason(condition, item.reason if item is not None else ""),
+        "condition": condition,
         "worker": ", ".join(workers) or None,
         "labels": dict(known.placement.labels),
         "placement": known.placement.model_dump(exclude_unset=True),
@@ -49,11 +54,13 @@ def describe_deployment(
 def _partition(copy: Copy, machine: PlacementMachine, vitals: Mapping[str, Vitals]) -> Json:
     card = machine.workers.get(copy.address)
     of_worker = vitals.get(copy.address, Vitals())
+    condition = condition_of(_state(copy.phase), copy.reason, [copy])
     return {
         "name": partition_of(copy.id),
         "replica": copy.replica,
         "state": _state(copy.phase),
-        "reason": copy.reason,
+        "reason": _reason(condition, copy.reason),
+        "condition": condition,
         "worker": card.name if card is not None else None,
         "running": copy.runs if copy.address and copy.runs else None,
         "rate": of_worker.rates.get(copy.id, 0.0),
@@ -84,7 +91,7 @@ def describe_worker(card: WorkerCard, machine: PlacementMachine, vitals: Vitals)
 def state_frame(described: Json) -> Json:
     """Return what canvases are told of a deployment, of its JSON object."""
     running = described["state"] == "running"
-    message = described["reason"] or (
+    message = described["condition"]["reason"] or (
         f"running on {described['worker']}" if running else described["state"]
     )
     return {
@@ -92,9 +99,15 @@ def state_frame(described: Json) -> Json:
         "running": running,
         "where": "deployment",
         "state": described["state"],
+        "condition": described["condition"],
         "problems": described["problems"],
         "message": message,
     }
+
+
+def _reason(condition: Json, reason: str) -> str:
+    """Return the ``reason`` beside ``state``: programs that know no condition read it, too."""
+    return str(condition["reason"]) if condition["state"] == "degraded" else reason
 
 
 def _state(phase: Phase) -> str:

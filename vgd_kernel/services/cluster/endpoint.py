@@ -260,7 +260,12 @@ class Endpoint:
             self._free = free
             self._host.hold(free, on=self._lease.is_out)
         counts = {"copies": self._host.counts(), "packages": self._stock.versions()}
-        return {**self._vitals.read(), **counts, "clock": boot_clock()}
+        return {
+            **self._vitals.read(),
+            **counts,
+            "faults": self._host.faults(),
+            "clock": boot_clock(),
+        }
 
     def _trusted(self) -> Identity:
         if self._identity is None:

@@ -340,6 +340,13 @@ class FlowHost:
         """Return how many messages each flow has handled, and how many wait."""
         return {name: flow.counts() for name, flow in self._flows.items()}
 
+    def faults(self) -> dict[str, dict[str, Any]]:
+        """Return the epoch of each flow, and its nodes that do not work."""
+        return {
+            name: {"epoch": flow.order.epoch, "faults": flow.faults()}
+            for name, flow in self._flows.items()
+        }
+
     def leave(self, key: object) -> None:
         """Forget a server that went away; the flows go on."""
         for flow in self._flows.values():

@@ -29,6 +29,9 @@ from vgd_kernel.services.wires import Exchange
 
 PushFrame = Callable[[dict[str, Any]], None]
 
+MOST_FAULTS = 100
+"""Faults of one flow that a worker reports; they travel with every heartbeat."""
+
 
 class HostedFlow:
     """A run with its records. All calls on the loop that started it.
@@ -186,6 +189,11 @@ class HostedFlow:
         sent_away = 0 if self.wires is None else self.wires.wires.taken
         return {"handled": self.run.handled - sent_away, "queued": self.run.queued}
 
+    def faults(self) -> list[dict[str, Any]]:
+        """Return the nodes that do not work as JSON, those that have failed first."""
+        faults = sorted(self.run.faults(), key=lambda fault: fault.kind == "starting")
+        return [fault.to_json() for fault in faults[:MOST_FAULTS]]
+
     def hold(self, *, on: bool) -> None:
         """Let the run stand still, or go on; what a person has paused stays as it is."""
         if on and not self.run.debugger.paused:
@@ -202,6 +210,7 @@ class HostedFlow:
             "epoch": self.order.epoch,
             "revision": self.order.revision,
             "problems": [problem.to_json() for problem in self.run.problems],
+            "faults": self.faults(),
             "refused": self.refused,
         }
 

@@ -44,9 +44,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
+from vgd_kernel.model.faults import failures, summarize
 from vgd_kernel.model.placement import WhenAlone
 from vgd_kernel.services.cluster.arrangement import Arrangement
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.condition import faults_of
 from vgd_kernel.services.cluster.copies import Copy, Item, deployment_of
 from vgd_kernel.services.cluster.machine_events import (
     NEVER_HEARD,
@@ -63,6 +65,7 @@ from vgd_kernel.services.cluster.machine_events import (
     Move,
     Refused,
     Rejected,
+    Reported,
     Restart,
     Settled,
     Show,
@@ -139,6 +142,8 @@ class PlacementMachine(Arrangement):
                 return self._expire(event)
             case Started():
                 return self._started(event)
+            case Reported():
+                return self._report(event)
             case Refused():
                 return self._refuse(event)
             case Kept():
@@ -230,7 +235,7 @@ class PlacementMachine(Arrangement):
         item = self.items[deployment_of(id)]
         copy.phase, copy.reason, copy.address = "running", "", card.address
         copy.runs = copy.ordered = int(hosted["revision"])
-        copy.problems = tuple(hosted.get("problems", ()))
+        copy.problems, copy.faults = tuple(hosted.get("problems", ())), faults_of(hosted)
         self._pinning.adopt(copy, card, hosted.get("when_alone"))
         effects: list[Effect] = [FollowOn(card.address, id, epoch)] if epoch == copy.epoch else []
         effects.append(Show(item.name, item.about(copy, f"found running on {card.name}")))
@@ -315,10 +320,21 @@ class PlacementMachine(Arrangement):
         item = self.items[deployment_of(copy.id)]
         copy.runs = copy.startable(copy.ordered)
         copy.phase, copy.problems = "running", event.problems
-        copy.reason = copy.shortcoming
+        copy.faults, copy.reason = event.faults, copy.shortcoming
         note = f"running on {self.workers[copy.address].name}, revision {copy.runs}"
         self._pinning.confirm(copy)
         return [Show(item.name, item.about(copy, note)), *self._order_again([copy])]
+
+    def _report(self, event: Reported) -> list[Effect]:
+        copy = self.copy(event.name)
+        if copy is None or copy.epoch != event.epoch or copy.phase != "running":
+            return []
+        item = self.items[deployment_of(copy.id)]
+        before, now = failures(copy.faults), failures(event.faults)
+        copy.faults = event.faults
+        note = f"degraded: {summarize(now)}" if now else "all nodes work again"
+        has_changed = [fault.node for fault in now] != [fault.node for fault in before]
+        return [Show(item.name, item.about(copy, note) if has_changed else "")]
 
     def _refuse(self, event: Refused) -> list[Effect]:
         copy = self._awaited(event.name, event.epoch)
@@ -335,7 +351,7 @@ class PlacementMachine(Arrangement):
             return []
         item = self.items[deployment_of(copy.id)]
         copy.phase, copy.problems = "running", event.problems
-        copy.runs, copy.refused = event.revision, copy.ordered
+        copy.runs, copy.refused, copy.faults = event.revision, copy.ordered, event.faults
         self._pinning.confirm(copy)
         copy.reason = copy.refusal = (
             f"revision {copy.ordered} cannot be taken, and revision {copy.runs} goes on: "

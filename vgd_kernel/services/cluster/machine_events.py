@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.placement import WhenAlone
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.copies import Part
@@ -140,6 +141,16 @@ class Started:
     name: str
     epoch: int
     problems: tuple[Mapping[str, Any], ...] = ()
+    faults: tuple[Fault, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Reported:
+    """Other nodes of a running copy have faults than before."""
+
+    name: str
+    epoch: int
+    faults: tuple[Fault, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -160,6 +171,7 @@ class Kept:
     revision: int
     why: str
     problems: tuple[Mapping[str, Any], ...] = ()
+    faults: tuple[Fault, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -200,6 +212,7 @@ ClusterEvent = (
     | Lost
     | Expired
     | Started
+    | Reported
     | Refused
     | Kept
     | Drain
@@ -274,6 +287,7 @@ __all__ = (
     "Place",
     "Refused",
     "Rejected",
+    "Reported",
     "Restart",
     "Settled",
     "Show",

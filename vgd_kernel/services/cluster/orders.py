@@ -11,8 +11,10 @@ from vgd_kernel.model.errors import VgdError, WorkerLostError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.partitions import Crossing
 from vgd_kernel.model.replicated import is_declared
+from vgd_kernel.services.cluster.condition import faults_of
 from vgd_kernel.services.cluster.copies import deployment_of, partition_of
 from vgd_kernel.services.cluster.journals import JournalBook
+from vgd_kernel.services.cluster.legacy_faults import with_faults
 from vgd_kernel.services.cluster.link import Link
 from vgd_kernel.services.cluster.machine import PlacementMachine
 from vgd_kernel.services.cluster.machine_events import (
@@ -157,11 +159,13 @@ class Orders:
             self._controller.post(Refused(order.name, order.epoch, str(error)))
         else:
             problems = tuple(answer["problems"])
+            faults = faults_of(with_faults(answer))
             if answer["refused"]:
                 revision_kept, why = int(answer["revision"]), str(answer["refused"])
-                self._controller.post(Kept(order.name, order.epoch, revision_kept, why, problems))
+                kept = Kept(order.name, order.epoch, revision_kept, why, problems, faults)
+                self._controller.post(kept)
             else:
-                self._controller.post(Started(order.name, order.epoch, problems))
+                self._controller.post(Started(order.name, order.epoch, problems, faults))
 
     async def _flow_or_stop(
         self, order: StartOn, revision: Revision, link: Link

@@ -12,6 +12,8 @@ from typing import Any
 import psutil  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.faults import Fault
+from vgd_kernel.services.cluster.condition import faults_of
 from vgd_kernel.services.cluster.lease import LEASE_S
 from vgd_kernel.services.cluster.link import Link
 
@@ -49,6 +51,7 @@ class Vitals:
         queued: Messages that wait in each copy.
         heard_s: Monotonic time of the answer.
         packages: Versions of its npm packages, which may be installed while it runs.
+        faults: The epoch of each copy, and its nodes that do not work.
     """
 
     load: float = 0.0
@@ -58,6 +61,7 @@ class Vitals:
     queued: Mapping[str, int] = field(default_factory=dict)
     heard_s: float = 0.0
     packages: Mapping[str, str] = field(default_factory=dict)
+    faults: Mapping[str, tuple[int, tuple[Fault, ...]]] = field(default_factory=dict)
 
 
 async def keep_beating(
@@ -85,6 +89,7 @@ async def keep_beating(
         since = float(answer["clock"])
         passed_s, last_s = max(now_s - last_s, 1e-3), now_s
         counts = {copy: int(of["handled"]) for copy, of in answer["copies"].items()}
+        reports = answer.get("faults", {})
         tell(
             Vitals(
                 load=answer["load"],
@@ -94,6 +99,7 @@ async def keep_beating(
                 queued={copy: int(of["queued"]) for copy, of in answer["copies"].items()},
                 heard_s=now_s,
                 packages=answer.get("packages", {}),
+                faults={c: (of["epoch"], faults_of(of)) for c, of in reports.items()},
             )
         )
         handled = counts

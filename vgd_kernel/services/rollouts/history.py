@@ -19,6 +19,7 @@ class _Watch:
     at_s: float
     counts: bool = False
     is_up: bool = False
+    is_degraded: bool = False
     is_healthy: bool = True
     down_s: float = 0.0
 
@@ -69,7 +70,14 @@ class History:
         self._unwritten = {key: o for key, o in self._unwritten.items() if key[0] != name}
 
     def watch(
-        self, name: str, *, is_wanted: bool, is_up: bool, has_failed: bool, is_healthy: bool
+        self,
+        name: str,
+        *,
+        is_wanted: bool,
+        is_up: bool,
+        has_failed: bool,
+        is_healthy: bool,
+        is_degraded: bool = False,
     ) -> None:
         """Take note of how a deployment is now; the time until now counts as it was before."""
         watch = self._spend(name)
@@ -78,8 +86,8 @@ class History:
                 self.of(name)[-1].recover(self._clock(), watch.down_s)
             watch.down_s = 0.0
         # the way from a start to the first message is no outage
-        watch.counts = is_wanted and (watch.counts or is_up or has_failed)
-        watch.is_up, watch.is_healthy = is_up, is_healthy
+        watch.counts = is_wanted and (watch.counts or is_up or is_degraded or has_failed)
+        watch.is_up, watch.is_degraded, watch.is_healthy = is_up, is_degraded, is_healthy
 
     def end_failed(self, outcome: Outcome) -> None:
         """Count the life of a failed revision as an incident, unless its outage is one."""
@@ -93,7 +101,13 @@ class History:
         seconds, watch.at_s = now_s - watch.at_s, now_s
         if watch.counts:
             outcome = self.of(name)[-1]
-            outcome.spend(self._clock(), seconds, is_up=watch.is_up, is_healthy=watch.is_healthy)
+            outcome.spend(
+                self._clock(),
+                seconds,
+                is_up=watch.is_up,
+                is_healthy=watch.is_healthy,
+                is_degraded=watch.is_degraded,
+            )
             watch.down_s += 0.0 if watch.is_up else seconds
             self.touch(outcome)
         return watch

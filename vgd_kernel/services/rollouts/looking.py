@@ -26,7 +26,12 @@ def split_of(course: Course | None, revision: int) -> Split | None:
 
 def left_out(copy: Copy) -> dict[str, str]:
     """Return why nodes of a copy do not run, by their ids."""
-    return {
+    failed = {
+        fault.node: str(fault).rstrip(".")
+        for fault in copy.faults
+        if fault.kind in ("left-out", "not-started")
+    }
+    return failed | {
         str(problem["node"]): f'the node "{problem.get("name") or problem["node"]}" does not run: '
         f"{problem['seen']}"
         for problem in copy.problems

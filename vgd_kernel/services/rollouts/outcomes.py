@@ -3,8 +3,8 @@
 The figures are those of DORA. A *deployment* is a revision that is no rollback; it has *failed*
 when it could not run or was rolled back. An *incident* is a time in which a flow that had run did
 not, or the life of a failed revision; MTTR is their mean length. *Availability* is the share of the
-watched time in which every partition had a running copy. Time in which a flow is stopped, or no
-server watches, does not count.
+watched time in which every partition had a running replica that was not degraded. Time in which a
+flow is stopped, or no server watches, does not count.
 """
 
 from __future__ import annotations
@@ -28,10 +28,14 @@ MOST_INCIDENTS = 1000
 
 
 class Day(BaseModel):
-    """Seconds of one day (UTC) in which a revision was watched, was down, and broke a limit."""
+    """Seconds of one day (UTC) in which a revision was watched, was down, and broke a limit.
+
+    ``degraded_s`` is the part of ``down_s`` in which it ran with nodes that did not work.
+    """
 
     watched_s: float = 0.0
     down_s: float = 0.0
+    degraded_s: float = 0.0
     unhealthy_s: float = 0.0
 
 
@@ -82,11 +86,20 @@ class Outcome(BaseModel):
         """For how long it was the newest revision and was to run."""
         return sum(day.watched_s for day in self.days.values())
 
-    def spend(self, now: float, seconds: float, *, is_up: bool, is_healthy: bool) -> None:
+    def spend(
+        self,
+        now: float,
+        seconds: float,
+        *,
+        is_up: bool,
+        is_healthy: bool,
+        is_degraded: bool = False,
+    ) -> None:
         """Count time in which it was to run."""
         day = self.days.setdefault(int(now // DAY_S), Day())
         day.watched_s += seconds
         day.down_s += 0.0 if is_up else seconds
+        day.degraded_s += seconds if is_degraded else 0.0
         day.unhealthy_s += 0.0 if is_healthy else seconds
         if len(self.days) > MOST_DAYS:
             del self.days[min(self.days)]
@@ -135,7 +148,10 @@ def figures(outcomes: Iterable[Outcome], now: float, days: float) -> dict[str, A
 
 
 def last_good(outcomes: Sequence[Outcome]) -> int | None:
-    """Return the newest earlier revision that ran, did not fail, and differs from the newest."""
+    """Return the newest earlier revision that ran, did not fail, and differs from the newest.
+
+    One that was degraded all the time is taken only when there is no other.
+    """
 
     def origin(outcome: Outcome) -> int:
         while outcome.restores is not None:
@@ -144,11 +160,10 @@ def last_good(outcomes: Sequence[Outcome]) -> int | None:
 
     shunned = {origin(o) for o in outcomes if o.has_failed or o.verdict == "aborted"}
     shunned.add(origin(outcomes[-1]))
-    for outcome in reversed(outcomes):
-        was_up = outcome.watched_s > sum(day.down_s for day in outcome.days.values())
-        if was_up and origin(outcome) not in shunned:
-            return outcome.revision
-    return None
+    earlier = [outcome for outcome in reversed(outcomes) if origin(outcome) not in shunned]
+    up = (o for o in earlier if any(day.watched_s > day.down_s for day in o.days.values()))
+    degraded = (o for o in earlier if any(day.degraded_s for day in o.days.values()))
+    return next((outcome.revision for outcome in (*up, *degraded)), None)
 
 
 __all__ = ("DAY_S", "MOST_DAYS", "Day", "Outcome", "figures", "last_good")

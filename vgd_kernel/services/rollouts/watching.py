@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.events import LogLevel
+from vgd_kernel.model.faults import failures
 from vgd_kernel.services.cluster.catalogue import Catalogue
 from vgd_kernel.services.cluster.copies import is_canary, partition_of
 from vgd_kernel.services.cluster.journals import JournalBook
@@ -144,14 +145,17 @@ class Watching:
             outcome.text = f"Revision {number} failed: {failed.reason}"
             self._history.touch(outcome)
         followed = self._follow(name)
-        served = {partition_of(c.id) for c in copies if c.phase in ("running", "updating")}
-        is_up = all(partition_of(copy.id) in served for copy in copies)
-        if not is_up:
+        partitions = {partition_of(copy.id) for copy in copies}
+        running = [copy for copy in copies if copy.phase in ("running", "updating")]
+        is_running = partitions <= {partition_of(copy.id) for copy in running}
+        is_up = partitions <= {partition_of(c.id) for c in running if not failures(c.faults)}
+        if not is_running:
             followed.checks = []
         self._history.watch(
             name,
             is_wanted=self._catalogue.get(name).row.desired == "running",
             is_up=is_up,
+            is_degraded=is_running and not is_up,
             has_failed=failed is not None,
             is_healthy=all(check.verdict != "worse" for check in followed.checks),
         )

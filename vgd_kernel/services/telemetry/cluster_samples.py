@@ -44,6 +44,8 @@ class ClusterSamples:
             running = {copy.id for copy in copies if copy.phase in ("running", "updating")}
             yield Sample("vgd_flow_wanted", flow, int(deployment["desired"] == "running"))
             yield Sample("vgd_flow_up", flow, int(0 < len(running) == len(copies)))
+            faults = deployment["condition"]["faults"]
+            yield Sample("vgd_flow_faults", flow, sum(it["kind"] != "starting" for it in faults))
             yield Sample("vgd_flow_state", {**flow, "state": state}, 1)
             yield Sample("vgd_flow_revision", flow, deployment["revision"])
             if (health := deployment["health"]["state"]) != "unknown":

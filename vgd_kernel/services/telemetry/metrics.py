@@ -44,6 +44,7 @@ _WORKER = ("worker",)
 
 _TABLE = (
     Metric("vgd_flow_wanted", "gauge", "", _FLOW, "1 when the flow is to run, 0 when stopped."),
+    Metric("vgd_flow_faults", "gauge", "", _FLOW, "Nodes that were left out or do not work."),
     Metric("vgd_flow_up", "gauge", "", _FLOW, "1 when every copy of the flow runs."),
     Metric("vgd_flow_healthy", "gauge", "", _FLOW,
            "1 while it keeps the limits of its fitness nodes, 0 when not; absent while unknown."),

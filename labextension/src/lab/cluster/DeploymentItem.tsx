@@ -2,7 +2,7 @@
 
 import type { JSX } from 'react';
 import { rateText } from '../../canvas/overlay/figures.js';
-import { rateOf, type Deployment } from '../../model/cluster.js';
+import { isRunning, rateOf, type Deployment } from '../../model/cluster.js';
 import { Item } from '../sidebar/Item.js';
 import { Pages } from '../sidebar/Pages.js';
 import { Removing } from '../sidebar/Removing.js';
@@ -35,7 +35,7 @@ export function DeploymentItem({ deployment }: { readonly deployment: Deployment
     <Item
       name={name}
       state={state}
-      figure={state === 'running' ? rateText(rateOf(deployment)) : ''}
+      figure={isRunning(state) ? rateText(rateOf(deployment)) : ''}
       about={about
         .filter(Boolean)
         .map(text => ` · ${text}`)

@@ -3,7 +3,7 @@
 import type { JSX } from 'react';
 import { Icon } from '../../canvas/icons.js';
 import { rateText } from '../../canvas/overlay/figures.js';
-import { partitionsOf, type Copy } from '../../model/cluster.js';
+import { isRunning, partitionsOf, type Copy } from '../../model/cluster.js';
 import { WHEN_ALONE } from '../../model/placement.js';
 import type { PageProps } from './DeploymentItem.js';
 import { useCluster } from './store.js';
@@ -60,7 +60,7 @@ function CopyRow(props: { readonly copy: Copy; readonly reason: string }): JSX.E
         {state}
         {worker ? ` on ${worker}` : ''}
       </span>
-      {state === 'running' ? (
+      {isRunning(state) ? (
         <span className="vgd-side-figure">
           {queued > 0 ? `${queued} waiting · ` : ''}
           {rateText(rate)}

@@ -26,6 +26,7 @@ FLOW_SERIES = {
     "memory_bytes": "vgd_flow_memory_bytes",
     "up": "vgd_flow_up",
     "revision": "vgd_flow_revision",
+    "faults": "vgd_flow_faults",
 }
 """Short name to series. Memory is that of the flow's workers; a stopped flow has no ``up``."""
 
@@ -57,6 +58,7 @@ def flow_levels(snapshot: Snapshot, flow: str) -> dict[str, float]:
         levels["up"] = min((snapshot.total("vgd_flow_up", **of) or 0) / wanted, 1.0)
     if of:
         levels["revision"] = snapshot.total("vgd_flow_revision", **of)
+        levels["faults"] = snapshot.total("vgd_flow_faults", **of) or None
     return {short: value for short, value in levels.items() if value is not None}
 
 

@@ -10,6 +10,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from vgd_kernel.model.faults import shown
 from vgd_kernel.services.telemetry.series.levels import ALL_FLOWS, FLOW_SERIES, flow_levels
 from vgd_kernel.services.telemetry.series.store import SeriesStore
 from vgd_kernel.services.telemetry.snapshot import Snapshot
@@ -47,6 +48,8 @@ def overview_now(
             *_by_services(deployment),
             *(("degraded", alert["summary"]) for alert in firing[name]),
         ]
+        if shown(deployment)["state"] == "degraded":
+            verdicts = verdicts[:1]  # the cause, not the errors that follow from it
         rows.append(_row(name, levels, verdicts))
     return _overview(snapshot.time_s, rows, flow_levels(snapshot, ALL_FLOWS), is_live=True)
 
@@ -72,6 +75,8 @@ def overview_at(store: SeriesStore, time_s: float, *, within_s: float) -> Json:
             verdicts = [("stopped", "")]
         elif levels["up"] < 1:
             verdicts.insert(0, ("failing", "It did not run."))
+        elif levels.get("faults"):
+            verdicts.insert(0, ("degraded", "Some of its nodes did not work."))
         rows.append(_row(name, levels, verdicts))
     return _overview(time_s, rows, total, is_live=False)
 
@@ -81,12 +86,14 @@ Verdict = tuple[str, str]
 
 
 def _by_state(deployment: Mapping[str, Any]) -> list[Verdict]:
-    state, reason = deployment["state"], deployment["reason"]
+    condition = shown(deployment)
+    state, reason = condition["state"], condition["reason"]
     if deployment["desired"] != "running":
         return [("stopped", "")]
     if state == "running":
         return []
-    return [("degraded" if state == "starting" else "failing", reason or f"It is {state}.")]
+    health = "degraded" if state in ("starting", "degraded") else "failing"
+    return [(health, reason or f"It is {state}.")]
 
 
 def _by_errors(levels: Mapping[str, float], node: str) -> list[Verdict]:
