@@ -2151,6 +2151,7 @@ components:
         cpu: {type: [number, "null"], description: Cores that its nodes keep busy.}
         memory_bytes: {type: [number, "null"], description: Of the workers that it runs on.}
         up: {type: [number, "null"], description: 1 while it runs; null while it is stopped.}
+        faults: {type: [number, "null"], description: Nodes that were left out or do not work; null without any.}
         revision: {type: [number, "null"]}
     Error:
       type: object
@@ -2347,6 +2348,30 @@ components:
         when_alone:
           enum: [here, once, anywhere, "run here, always", "run once, wait for the lease", run wherever there is room, null]
           description: What it does when nobody can be reached, in short or in words. Absent, anywhere with replicas, here if one machine alone has its labels and resources, else once.
+    Condition:
+      type: object
+      description: Whether a flow works; what people are shown in place of state and reason.
+      required: [state, reason, faults]
+      additionalProperties: false
+      properties:
+        state:
+          enum: [starting, running, degraded, waiting, stopped, failed]
+          description: The state; but a running flow is degraded while a node was left out or a source does not work, and starting until every source has connected or failed.
+        reason: {type: string}
+        faults:
+          type: array
+          description: At most 100 of each replica.
+          items:
+            type: object
+            required: [node, type, name, kind, cause, text]
+            additionalProperties: false
+            properties:
+              node: {type: string}
+              type: {type: string}
+              name: {type: string}
+              kind: {enum: [left-out, not-started, interrupted, starting]}
+              cause: {type: string}
+              text: {type: string, description: The fault as a sentence.}
     Partition:
       type: object
       description: A part of a flow on its worker; with replicas one of several copies.
@@ -2357,6 +2382,7 @@ components:
         replica: {type: integer, minimum: 0}
         state: {enum: [starting, running, waiting, stopped, failed]}
         reason: {type: string}
+        condition: {$ref: "#/components/schemas/Condition"}
         worker: {type: [string, "null"]}
         running: {type: [integer, "null"], description: Revision that runs.}
         rate: {type: number, description: Messages that its nodes handle per second.}
@@ -2371,7 +2397,8 @@ components:
         running: {type: [integer, "null"], minimum: 1, description: Revision that its worker runs; an older one when the newest cannot be taken.}
         desired: {enum: [running, stopped]}
         state: {enum: [starting, running, waiting, stopped, failed]}
-        reason: {type: string, description: Why it is in this state; empty when that is plain.}
+        reason: {type: string, description: "Why it is in this state, or degraded; empty when that is plain."}
+        condition: {$ref: "#/components/schemas/Condition"}
         worker: {type: [string, "null"], description: "Name of its worker; of several, all, separated by commas."}
         labels: {$ref: "#/components/schemas/Texts"}
         placement: {$ref: "#/components/schemas/Placement"}
@@ -2882,6 +2909,7 @@ components:
             running: {type: boolean}
             where: {const: deployment}
             state: {enum: [starting, running, waiting, stopped, failed]}
+            condition: {$ref: "#/components/schemas/Condition"}
             problems: {type: array, items: {$ref: "#/components/schemas/Problem"}}
             message: {type: string}
         - type: object
