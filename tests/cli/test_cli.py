@@ -115,7 +115,7 @@ def test_an_unknown_type_is_named_and_left_out_while_the_rest_runs(
 ) -> None:
     text = json.dumps([*FLOW, ALIEN])
     flow.write_text(text, "utf-8")
-    assert main(["run", str(flow), "--inject", "set=1", "--until-idle", "--json"]) == 0
+    assert main(["run", str(flow), "--inject", "set=1", "--until-idle", "--json"]) == 1
     captured = capsys.readouterr()
     assert len(lines(captured.out)) == 1
     assert 'node "al" (alien), field "type": unknown node type "alien"' in captured.err

@@ -37,6 +37,9 @@ UNFINISHED: dict[str, dict[str, Any]] = {
     "wires": {"type": "debug", "wires": "none"},
 }  # fmt: skip
 
+TOLERATED = ("regular expression", "number", "choice", "list", "wires")
+"""These nodes run despite their problem, as in Node-RED, and are no sources."""
+
 
 def write(path: Path, *entries: dict[str, Any]) -> Path:
     path.write_text(json.dumps([*HEATING, *entries]), "utf-8")
@@ -49,7 +52,7 @@ def test_the_rest_runs_and_the_node_is_named(
 ) -> None:
     entry = {"id": "draft", "z": "t2", "wires": [], **UNFINISHED[kind]}
     flow = str(write(tmp_path / "flow.json", entry))
-    assert main(["run", flow, "--inject", "go", "--until-idle"]) == 0
+    assert main(["run", flow, "--inject", "go", "--until-idle"]) == int(kind not in TOLERATED)
     captured = capsys.readouterr()
     assert captured.out == "[heating] payload: 21\n"
     assert 'node "draft"' in captured.err

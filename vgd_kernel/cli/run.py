@@ -7,7 +7,7 @@ import asyncio
 import contextlib
 import json
 import signal
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +19,7 @@ from vgd_kernel.engine import Run, RunOptions
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowSyntaxError, MessageError
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord
+from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.serialise import to_jsonable, to_line
@@ -105,7 +106,8 @@ class Printer:
     """Prints the events of a run: debug messages to standard output, logs to standard error.
 
     Attributes:
-        failed: A message made a node fail, was taken by none, or could not be written without loss.
+        failed: A node did not start, or a message made a node fail, was taken by none, or could
+            not be written without loss.
     """
 
     def __init__(self, *, as_json: bool) -> None:
@@ -126,6 +128,14 @@ class Printer:
         """Print why the command does not do all that it was asked for."""
         self.failed = True
         say(f"vgd: error: {redact(text)}", error=True)
+
+    def conclude(self, faults: Sequence[Fault]) -> None:
+        """Print which nodes did not run; why one was left out has been printed at the start."""
+        for fault in faults:
+            if fault.kind != "left-out":
+                self.fail(str(fault))
+        if names := [f'"{each.name or each.node}"' for each in faults if each.kind == "left-out"]:
+            self.fail(f"The flow ran without these nodes, which were left out: {', '.join(names)}.")
 
     def _debug(self, event: DebugMessage) -> None:
         try:
@@ -168,8 +178,7 @@ async def _run(
             else:
                 flow_run.inject(node, msg)
         await _wait(flow_run, stopped, arguments)
-        for fault in flow_run.start_failures():
-            printer.fail(str(fault))
+        printer.conclude(flow_run.start_failures())
     finally:
         await flow_run.stop()
         end_for_certain(arguments, int(printer.failed))

@@ -148,7 +148,7 @@ async def test_a_newer_revision_is_taken_while_what_did_not_change_goes_on(host)
     assert await run.idle(60)
     assert flow.run is run
     assert flow.to_json() | {"problems": []} == {
-        "name": "f", "epoch": 2, "revision": 1, "problems": [], "refused": "",
+        "name": "f", "epoch": 2, "revision": 1, "problems": [], "faults": [], "refused": "",
     }  # fmt: skip
     found = await records(flow, 2)
     assert [(record["seq"], record["body"]["value"]) for record in found] == [(1, 1), (2, 2)]

@@ -297,3 +297,41 @@ async def test_a_revision_with_a_node_that_does_not_start_gets_no_message(site):
     assert 'the node "work" does not run' in outcome["text"]
     assert "no_such_module" in outcome["text"]
     assert (await site.account()).doubled == 0
+
+
+def watcher(folder):
+    return [{"id": "w", "type": "watch", "name": "inbox", "files": str(folder), "wires": [[]]}]
+
+
+async def test_a_source_that_cannot_start_degrades_the_deployment_until_it_works(site):
+    def is_(state):
+        return lambda: site.plant["condition"]["state"] == state
+
+    await site.service.put("plant", watcher(site.folder / "inbox"), placement=Placement(replicas=2))
+    await until(
+        lambda: all(p["condition"]["state"] == "degraded" for p in site.plant["partitions"])
+    )
+    reason = f'Node "inbox" (watch) could not start: {site.folder / "inbox"} does not exist.'
+    assert (site.plant["state"], site.plant["reason"]) == ("running", reason)
+    assert site.service.rollouts.history("plant")["figures"]["availability"] == 0
+
+    await site.stop()
+    await site.start()
+    await until(is_("degraded"))
+    assert site.plant["condition"]["reason"] == reason
+
+    (site.folder / "inbox").mkdir()
+    await until(is_("running"))
+    assert site.plant["reason"] == ""
+    figures = site.service.rollouts.history("plant")["figures"]
+    assert 0 < figures["availability"] < 1
+    assert figures["incidents"] == 1
+
+
+async def test_a_judged_revision_whose_source_cannot_start_is_rolled_back(site):
+    await site.deploy(watcher(site.folder))
+    await site.ended()
+    await site.deploy(watcher(site.folder / "inbox"), "judged", duration_s=HOUR_S)
+    revision = (await site.ended())["revisions"][1]
+    assert revision["verdict"] == "rolled back"
+    assert "inbox does not exist" in revision["text"]

@@ -64,6 +64,7 @@ class HttpIn(Node):
         """Listen."""
         if not self.url:
             ctx.log("missing path", level="warn")
+            ctx.report_fault("it has no URL. Enter the path that it should answer.")
             return
         send, body = ctx.send, self.method != "get"
 
@@ -73,6 +74,10 @@ class HttpIn(Node):
         def handle(request: HttpRequest, response: HttpResponse) -> None:
             if not ctx.has_room:
                 response.answer(503, [("Retry-After", "1")], b"the queue of the flow is full")
+                return
+            if fault := ctx.obstacle(_responds):  # the caller would wait for its timeout
+                warn(f"A request was refused with 503. {fault}")
+                response.answer(503, [], b"a node of the flow is not running; see the flow's log")
                 return
             response.warn = warn
             msg: dict[str, Any] = {"_msgid": ctx.new_id(), "req": request, "res": response}
@@ -97,6 +102,10 @@ class HttpIn(Node):
         except FlowError as error:
             ctx.status("red", "ring", str(error).partition(";")[0])
             ctx.error(error)
+
+
+def _responds(entry: Mapping[str, Any]) -> bool:
+    return bool(entry["type"] == "http response")
 
 
 __all__ = ("HttpIn",)
