@@ -10,7 +10,7 @@ from typing import Any, Self
 PROTOCOL = 4
 """The version of links and wires. Raising it cuts off all older workers: prefer a capability."""
 
-CAPABILITIES: tuple[str, ...] = ()
+CAPABILITIES: tuple[str, ...] = ("faults",)
 """What workers of this version can do that those of release 0.2.0 cannot.
 
 A server accepts the workers of the previous release. So an addition to the protocol gets a name
