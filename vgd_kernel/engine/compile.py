@@ -103,7 +103,7 @@ def compile_flow(
     configs = Configs()
     findings: dict[str, tuple[Problem, ...]] = {}
     configured: dict[str, tuple[Entry, Node | None]] = {}
-    off = {id: _disabled(flow, id) for id in flow.containers}
+    off = {id: flow.is_disabled(id) for id in flow.containers}
     for id, entry in flow.nodes.items():
         if entry.get("d") or off.get(str(entry.get("z") or "")):
             continue
@@ -215,7 +215,7 @@ def _is_single(plan: Plan, entry: Mapping[str, Any], registry: Registry) -> bool
 
 
 def _is_disabled(flow: Expanded, entry: Entry) -> bool:
-    return bool(entry.get("d")) or _disabled(flow, str(entry.get("z") or ""))
+    return bool(entry.get("d")) or flow.is_disabled(str(entry.get("z") or ""))
 
 
 def _configured(
@@ -248,13 +248,6 @@ def _missing_targets(entries: Iterable[Mapping[str, Any]], ids: Container[str]) 
         for port, target in wires_of(entry)
         if target not in ids
     ]
-
-
-def _disabled(flow: Expanded, id: str) -> bool:
-    container = flow.containers.get(id)
-    if container is None:
-        return False
-    return container.disabled or _disabled(flow, container.parent or "")
 
 
 def _wires(

@@ -68,6 +68,13 @@ class Expanded:
     problems: tuple[Problem, ...]
     graphs: Mapping[str, Any] = field(default_factory=dict)
 
+    def is_disabled(self, container_id: str) -> bool:
+        """Tell whether a tab or instance is disabled, or is inside one that is."""
+        container = self.containers.get(container_id)
+        if container is None:
+            return False
+        return container.disabled or self.is_disabled(container.parent or "")
+
 
 def expand(entries: Iterable[Mapping[str, Any]]) -> Expanded:
     """Return the nodes of a document with subflow instances and links resolved.
