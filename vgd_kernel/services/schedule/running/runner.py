@@ -17,6 +17,8 @@ from vgd_kernel.model.tracing import TRACE_VARIABLE
 from vgd_kernel.services.schedule.config import KERNEL_START_S
 from vgd_kernel.services.schedule.running import Outcome, Tell
 from vgd_kernel.services.schedule.running.cluster_runs import ClusterRuns
+from vgd_kernel.services.schedule.running.empty_flows import refuse_empty
+from vgd_kernel.services.schedule.running.flow_parameters import read_flow
 from vgd_kernel.services.schedule.running.folder import (
     KERNEL_START_VARIABLE,
     NOTEBOOK_VARIABLE,
@@ -167,6 +169,8 @@ def _prepare(
         kernel_of(target, kernel)
         output = folder / target.name
         environment[NOTEBOOK_VARIABLE] = str(target)
+    else:
+        refuse_empty(read_flow(target), target.name)
     started = time.time()
     since = _begun_first(folder, resume) if resume else None
     if since is not None:
