@@ -148,6 +148,12 @@ class RevisionStore:
                     "UPDATE flow_revision SET path = ? WHERE path = ?", (after, before)
                 )
 
+    def follow_move(self, before: Path, after: Path) -> None:
+        """Do the same as `move` for a file, or for every file below a folder."""
+        for path in map(Path, self.paths()):
+            if path.is_relative_to(before):
+                self.move(str(path), str(after / path.relative_to(before)))
+
     def paths(self) -> tuple[str, ...]:
         """Return the paths of all files that have revisions."""
         return tuple(

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import sqlite3
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 from vgd_kernel.model.job import JobRun, Keep, Notice
 from vgd_kernel.services.store.database import Database
@@ -107,6 +108,20 @@ class RunTable:
                 "WHERE id = ?",
                 (run.state, ready, run.model_dump_json(), run.id),
             )
+
+    def rewrite(self, text: str, change: Callable[[JobRun], JobRun]) -> None:
+        """Replace each run that mentions a text with what a function makes of it."""
+        quoted = json.dumps(text, ensure_ascii=False)[1:-1]
+        with self._database.transaction() as connection:
+            rows = connection.execute(
+                "SELECT body FROM scheduled_run WHERE instr(body, ?)", (quoted,)
+            ).fetchall()
+            for run in (JobRun.model_validate_json(body) for (body,) in rows):
+                if (changed := change(run)) != run:
+                    connection.execute(
+                        "UPDATE scheduled_run SET body = ? WHERE id = ?",
+                        (changed.model_dump_json(), run.id),
+                    )
 
     def end(
         self,
