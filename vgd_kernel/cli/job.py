@@ -166,6 +166,9 @@ def _report(client: Client, arguments: argparse.Namespace) -> int:
 
 def _show_jobs(arguments: argparse.Namespace, jobs: list[dict[str, Any]]) -> int:
     print_rows(jobs if arguments.json else map(_job_row, jobs), _JOB, as_json=arguments.json)
+    for job in jobs:
+        if job.get("problem") and not arguments.json and arguments.verb != "rm":
+            say(f"vgd: warning: job {job['name']}: {job['problem']}", error=True)
     return 0
 
 
@@ -173,6 +176,7 @@ def _job_row(job: dict[str, Any]) -> dict[str, Any]:
     last = job["last_run"]
     return {
         **job,
+        "target": f"{job['target']} (missing)" if job.get("problem") else job["target"],
         "when": trigger_text(job["trigger"]),
         "next": "paused" if job["paused"] else _moment(job["next_run"]),
         "last": last and f"{last['state']} {_moment(last['scheduled'])}",

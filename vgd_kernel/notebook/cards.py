@@ -17,6 +17,7 @@ COLORS = {
     "cancelled": "#757575",
     "skipped": "#757575",
     "failed": "#c62828",
+    "missing": "#c62828",
 }
 """Of states; all others are `PENDING`."""
 

@@ -45,7 +45,10 @@ class Job:
         return connect(space=self.space) if self.space else connect()
 
     def status(self) -> dict[str, Any]:
-        """Return the job as JSON: name, target, trigger, next_run, last_run and so on."""
+        """Return the job as JSON: name, target, trigger, next_run, last_run and so on.
+
+        ``problem`` says why it cannot run, such as a missing file; it is empty otherwise.
+        """
         return self._server().job(self.id)
 
     def run(
@@ -157,8 +160,9 @@ class Job:
     def __repr__(self) -> str:
         """Say target, schedule and next run."""
         status = self.status()
+        target = status["target"] + (" (missing)" if status.get("problem") else "")
         return (
-            f"<Job {status['name']}: {status['target']} {trigger_text(status['trigger'])}, "
+            f"<Job {status['name']}: {target} {trigger_text(status['trigger'])}, "
             f"next {_moment(status['next_run'])}>"
         )
 
@@ -166,7 +170,8 @@ class Job:
         status, runs = self.status(), self._server().runs(self.id)[:SHOWN_RUNS]
         return card(
             status["name"],
-            state="paused" if status["paused"] else "",
+            state="missing" if status.get("problem") else "paused" if status["paused"] else "",
+            about=status.get("problem", ""),
             facts={
                 "runs": status["target"],
                 "schedule": trigger_text(status["trigger"]),

@@ -38,6 +38,8 @@ export interface Job {
   readonly name: string;
   /** The notebook or flow that it runs. */
   readonly target: string;
+  /** Why it cannot run, such as a missing file; empty when it can. */
+  readonly problem: string;
   readonly owner: string;
   readonly paused: boolean;
   /** When it runs, in words. */
@@ -57,7 +59,7 @@ export interface Coming {
 }
 
 /** Fields of a job that the server sets. */
-const GIVEN = new Set(['id', 'owner', 'created', 'when', 'next_run', 'last_run']);
+const GIVEN = new Set(['id', 'owner', 'created', 'when', 'problem', 'next_run', 'last_run']);
 
 export function parseJobs(data: unknown): Job[] {
   return objectsOf(isObject(data) ? data['jobs'] : null).map(parseJob);
@@ -69,6 +71,7 @@ export function parseJob(item: Readonly<Record<string, unknown>>): Job {
     id: textOf(item['id']),
     name: textOf(item['name']),
     target: textOf(item['target']),
+    problem: textOf(item['problem']),
     owner: ownerOf(item['owner']),
     paused: item['paused'] === true,
     when: textOf(item['when']),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
@@ -23,6 +24,7 @@ from vgd_kernel.services.schedule.errors import FieldError
 from vgd_kernel.services.schedule.running.kernels import check_kernel, kernel_of
 from vgd_kernel.services.schedule.running.parameters import ParameterError, TargetError
 from vgd_kernel.services.schedule.running.targets import (
+    FLOW,
     kind_of,
     read_parameters,
     typed_values,
@@ -192,6 +194,17 @@ class Checks:
                 for each in known.values()
             ]
         return {"target": target, "kind": kind, "parameters": parameters}
+
+    def problem(self, target: str) -> str:
+        """Return why a job cannot run its target, without reading it; empty when it is there."""
+        if not os.path.isfile(os.path.join(self.root, target)):  # noqa: PTH113, PTH118 - polled often
+            return f"The file {target} is missing. Restore it, or choose another file for the job."
+        try:
+            if target.startswith("../") or not target.endswith((".ipynb", FLOW)):
+                kind_of(self.path(target))  # a rename has put it out of reach
+        except TargetError as error:
+            return str(error)
+        return ""
 
     def path(self, target: str) -> Path:
         """Return where a target lies.

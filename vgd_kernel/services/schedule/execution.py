@@ -22,6 +22,8 @@ T = TypeVar("T")
 
 STOPPED = "the server stopped while it ran"
 
+MOVED = "The folder of this run was moved or renamed while it ran. Run the job again."
+
 MOST_RESTARTS = 3
 """So many further tries a run gets when servers stop in the middle of it: it may be why they do."""
 
@@ -219,6 +221,11 @@ class Execution:
             going.cancel()
         is_deposed = await self._follow(going)
         del self._going[run.id]
+        stored = await asyncio.to_thread(self._store.runs.get, run.id)
+        if stored is not None and stored.folder != run.folder:
+            run = stored
+            if not going.cancelled() and going.exception() is not None:
+                return await self._failed(job, run, MOVED)
         if going.cancelled():
             if self._closing.is_set():
                 return None  # the next server finds it as it is

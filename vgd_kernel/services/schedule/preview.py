@@ -150,11 +150,12 @@ def count_coming(jobs: Iterable[Job], begin: float, end: float) -> int:
     return count
 
 
-def describe(found: DueJob, last: JobRun | None) -> dict[str, Any]:
-    """Return a job as JSON, with its next due time and its last run."""
+def describe(found: DueJob, last: JobRun | None, problem: str = "") -> dict[str, Any]:
+    """Return a job as JSON, with its next due time, its last run, and why it cannot run."""
     return {
         **found.job.model_dump(mode="json"),
         "when": in_words(found.job.trigger),
+        "problem": problem,
         "next_run": found.due,
         "last_run": None if last is None else last.model_dump(mode="json"),
     }

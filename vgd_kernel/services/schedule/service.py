@@ -11,6 +11,8 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.job import Job, JobRun, JobTrigger
+from vgd_kernel.services.moves import Move
+from vgd_kernel.services.moves.jobs import move_jobs
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
 from vgd_kernel.services.schedule.calendar import Calendar
 from vgd_kernel.services.schedule.calling import Calls
@@ -71,7 +73,7 @@ class Schedule:
         """
         settings = settings or ScheduleSettings()
         self._store = store
-        self._told: tuple[int, str] | None = None
+        self._told: tuple[int, dict[str, str], str] | None = None
         self._checks = Checks(root)
         self._clock = clock
         self._limits = Limits(settings.late_limit_s, settings.caught_up_runs, settings.waiting_runs)
@@ -162,6 +164,11 @@ class Schedule:
             await asyncio.to_thread(self._store.jobs.put, job, due=due)
             await self._jobs_changed()
 
+    async def follow_move(self, move: Move) -> None:
+        """Update the paths that jobs and their runs hold after a file or folder has moved."""
+        await asyncio.to_thread(move_jobs, self._store, move, self._checks.root)
+        await self._jobs_changed()
+
     async def _jobs_changed(self) -> None:
         self._execution.changed.set()
         self._files.refresh()
@@ -227,22 +234,28 @@ class Schedule:
     async def describe(self, id: str) -> dict[str, Any]:
         """Return a job as JSON, with its next due time and its last run."""
         found = await self._found(id)
-        return describe(found, await asyncio.to_thread(self._store.runs.last_of, id))
+        problem = await asyncio.to_thread(self._checks.problem, found.job.target)
+        return describe(found, await asyncio.to_thread(self._store.runs.last_of, id), problem)
 
     async def describe_all(self) -> str:
         """Return all jobs as the text of a JSON array, oldest first.
 
-        Every open panel asks for it again and again, so it is made once for what is written.
+        Every open panel polls it, so it is cached until the store or a job's problem changes.
         """
-        written = self._store.written
-        if self._told is None or self._told[0] != written:
-            self._told = written, await asyncio.to_thread(self._tell_all)
-        return self._told[1]
+        return await asyncio.to_thread(self._tell_all)
 
     def _tell_all(self) -> str:
+        written, check = self._store.written, self._checks.problem
+        if self._told is not None:
+            version, problems, text = self._told
+            if version == written and all(check(path) == was for path, was in problems.items()):
+                return text
         last = self._store.runs.last()
-        found = self._store.jobs.all()
-        return json.dumps([describe(each, last.get(each.job.id)) for each in found])
+        rows = self._store.jobs.all()
+        problems = {target: check(target) for target in {row.job.target for row in rows}}
+        text = json.dumps([describe(r, last.get(r.job.id), problems[r.job.target]) for r in rows])
+        self._told = written, problems, text
+        return text
 
     async def preview(self, fields: Mapping[str, Any]) -> Preview:
         """Return what can be told of a job that is being written; nothing is kept."""

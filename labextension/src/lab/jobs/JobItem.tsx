@@ -17,7 +17,7 @@ import { Runs } from './Runs.js';
 import { useJobs, useJobsStore } from './store.js';
 
 export function JobItem({ job }: { readonly job: Job }): JSX.Element {
-  const { name, target, when, paused, nextRun, lastRun, owner } = job;
+  const { name, target, problem, when, paused, nextRun, lastRun, owner } = job;
   const store = useJobsStore();
   const change = useChange(store);
   const { jobs, permissions } = useJobs();
@@ -28,13 +28,13 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
   return (
     <Item
       name={name}
-      state={lastRun?.state ?? 'new'}
+      state={problem ? 'missing' : (lastRun?.state ?? 'new')}
       figure={!paused && nextRun > 0 ? comingText(nextRun * 1000) : ''}
       about={about
         .filter(Boolean)
         .map(text => ` · ${text}`)
         .join('')}
-      reason={lastRun?.state === 'failed' ? lastRun.error : ''}
+      reason={problem || (lastRun?.state === 'failed' ? lastRun.error : '')}
       below={lastRun?.progress ? <Bar progress={lastRun.progress} of={name} /> : null}
       testId={`job-${name}`}
     >
