@@ -38,6 +38,7 @@ from vgd_kernel.settings import (
 if TYPE_CHECKING:
     from vgd_kernel.services.cluster.cluster import Cluster
     from vgd_kernel.services.cluster.trust import Trust
+    from vgd_kernel.services.moves import Move
     from vgd_kernel.services.schedule.running.on_worker import Delivery, Order
     from vgd_kernel.services.store.recording import Sequencer
 
@@ -162,6 +163,7 @@ class Platform:
     """Deployments and schedule over one state folder, in whichever process it is started.
 
     Attributes:
+        root: The folder that notebooks and flows are below, resolved.
         store: What survives.
         deployments: Keeps flows running on workers.
         schedule: Runs notebooks by the clock.
@@ -221,6 +223,7 @@ class Platform:
         from vgd_kernel.services.usage.meter import Meter
         from vgd_kernel.services.usage.service import Usage
 
+        self.root = root.resolve()
         folder = state_folder(settings, root)
         settle(folder, root, revisions_file(settings))
         self.store = Store(folder, settings.store, sequencer=sequencer)
@@ -322,6 +325,11 @@ class Platform:
         self.collector.start()
         self.survey.start()
         return self
+
+    async def follow_move(self, move: Move) -> None:
+        """Update the jobs, revisions and deployments that name a file or folder that has moved."""
+        await self.schedule.follow_move(move)
+        await asyncio.to_thread(self.revisions.follow_move, move.old, move.new)
 
     def has_work(self) -> bool:
         """Tell whether somebody counts on this process: a deployment runs, a job runs or waits."""
