@@ -665,6 +665,40 @@ paths:
         "204": {description: Moved.}
         "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Refused"}
+  /moves:
+    post:
+      summary: Let jobs, revisions, deployments and shares follow a file or folder that has moved.
+      description: >-
+        The server does this itself for renames through Jupyter's contents API. Call it after moving
+        a file by other means. It moves and changes no file. If `path` exists again, the request
+        also needs `jobs:change` and `deployments:change`.
+      operationId: followMove
+      x-permission: flows:change
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [path, to]
+              additionalProperties: false
+              properties:
+                path: {type: string, minLength: 1, description: "Where it was: absolute, or relative to the server's folder."}
+                to: {type: [string, "null"], minLength: 1, description: "Where it is now; null if it was deleted, which withdraws its shares."}
+      responses:
+        "200":
+          description: Both paths relative to the server's folder; null for one outside it.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [path, to]
+                additionalProperties: false
+                properties:
+                  path: {type: [string, "null"]}
+                  to: {type: [string, "null"]}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
   /flow-revisions/{number}:
     parameters:
       - {name: number, in: path, required: true, schema: {type: integer, minimum: 1}, description: As the list of revisions tells it.}
@@ -2213,6 +2247,7 @@ components:
         title: {type: string, description: The name of a job when it was shared; else as `name`.}
         to: {type: string}
         may: {enum: [look, run, edit]}
+        deployment: {type: string, description: "Only for a flow that was renamed after it was shared: the deployment that the share still opens."}
         by: {type: string}
         created: {type: number}
         permissions: {type: array, items: {type: string}, description: "For its receiver: what it gives within their role."}
@@ -2829,6 +2864,7 @@ components:
         owner: {type: string}
         created: {type: number}
         when: {type: string, description: "When it runs, in words."}
+        problem: {type: string, description: "Why it cannot run, such as a missing file; empty when its file is there."}
         next_run: {type: [number, "null"], description: Seconds since the epoch.}
         warnings: &warnings
           type: array
