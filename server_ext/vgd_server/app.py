@@ -21,6 +21,7 @@ from vgd_server.forwarding import Forwarder
 from vgd_server.handlers.metrics import ServerMetricsHandler
 from vgd_server.headless_app import HeadlessApp
 from vgd_server.keeper import PlatformKeeper
+from vgd_server.moves import MoveFollower
 from vgd_server.page_proxy import ROUTE, PageProxy
 from vgd_server.people import HUB_SCOPE
 from vgd_server.routes import routes
@@ -56,6 +57,8 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         self.settings["vgd_settings"] = settings
         self.settings[SETTING] = PlatformKeeper(self.serverapp, environment, settings)
         self.settings["vgd_forwarder"] = Forwarder()
+        hub_token = environment.get("JUPYTERHUB_API_TOKEN", "")
+        self.settings["vgd_moves"] = MoveFollower(self.serverapp, hub_token)
         self.settings["vgd_audit"] = cache(lambda: AuditLog(state_folder(settings(), self._root)))
 
     def _log_with_the_server(self, settings: Callable[[], Settings]) -> None:
@@ -100,6 +103,7 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
 
     async def stop_extension(self) -> None:
         """Stop with the server."""
+        await self.settings["vgd_moves"].close()
         await self.settings[SETTING].stop()
         await self.settings["vgd_forwarder"].close()
 

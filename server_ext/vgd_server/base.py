@@ -84,6 +84,7 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
 
     async def platform(self) -> Platform:
         """Return the running platform of this server."""
+        await self.settings["vgd_moves"].settled()
         platform: Platform = await self.settings["vgd_platform"].get()
         person = person_of(self)
         # a space asks itself under its account's name, which may be that of a person without rights

@@ -65,7 +65,7 @@ class Forwarder:
         headers: Mapping[str, str],
         *,
         url: URL | None = None,
-        on_success: Callable[[], Awaitable[None]] | None = None,
+        on_success: Callable[[bytes], Awaitable[None]] | None = None,
     ) -> None:
         """Let another server answer a request.
 
@@ -74,7 +74,7 @@ class Forwarder:
             place: The server.
             headers: That tell it who asks.
             url: What is asked for; by default the same as here.
-            on_success: Is done before the one who asks hears that it went well.
+            on_success: Gets the body of a successful response before the client does.
 
         Raises:
             PeerError: It does not answer.
@@ -99,7 +99,7 @@ class Forwarder:
         except (aiohttp.ClientError, TimeoutError) as error:
             raise _silent(place, error) from None
         if on_success is not None and answer.ok:
-            await on_success()
+            await on_success(body)
         handler.set_status(answer.status)
         handler.change_header = answer.headers.get(CHANGE, "")
         for name in PASSED:
@@ -122,6 +122,27 @@ class Forwarder:
                 if answer.status >= 500:
                     answer.raise_for_status()
                 return await answer.json() if answer.ok else None
+        except (aiohttp.ClientError, TimeoutError) as error:
+            raise _silent(place, error) from None
+
+    async def post(self, place: ServerPlace, path: str, body: Any) -> str:
+        """Post JSON to a route of another server's API; return why it refused, empty on success.
+
+        Raises:
+            PeerError: It does not answer, or cannot.
+        """
+        import aiohttp
+
+        url = URL(f"{place.url}{API}{path}", encoded=True)
+        headers = {"Authorization": f"token {place.token}"}
+        limit = aiohttp.ClientTimeout(total=ANSWER_S)
+        try:
+            async with self.session().post(
+                url, json=body, headers=headers, timeout=limit, allow_redirects=False
+            ) as answer:
+                if answer.status >= 500:
+                    answer.raise_for_status()
+                return "" if answer.status < 300 else f"{answer.status} {await answer.text():.300}"
         except (aiohttp.ClientError, TimeoutError) as error:
             raise _silent(place, error) from None
 

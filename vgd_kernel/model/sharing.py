@@ -6,11 +6,11 @@ was given something can delete it or share it on.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Iterable
 from pathlib import PurePosixPath
-from typing import Literal, get_args
+from typing import Any, Literal, get_args
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, ConfigDict, Field, model_serializer
 
 Kind = Literal["report", "job", "deployment", "flow"]
 Level = Literal["look", "run", "edit"]
@@ -57,14 +57,16 @@ class SharePlan(BaseModel):
             file = {"flows:read", "flows:change"} if self.may == "edit" else {"flows:read"}
             grants: Grants = {("flow", self.name): frozenset(file)}
             if self.may != "look":
-                deployment = PurePosixPath(self.name).name.removesuffix(".json")
-                deployment = deployment.removesuffix(".flow")
-                grants["deployment", deployment] = _permissions("deployments", self.may)
+                grants["deployment", self.deployment_name()] = _permissions("deployments", self.may)
             return grants
         grants = {("report", self.name): _permissions("jobs", "look")}
         if self.kind == "job" or self.may != "look":
             grants["job", self.name] = _permissions("jobs", self.may)
         return grants
+
+    def deployment_name(self) -> str:
+        """Return the name of the deployment that a shared flow runs as."""
+        return _deployment_of(self.name)
 
     def permissions(self) -> frozenset[str]:
         """Return all permissions that it gives, for whichever thing."""
@@ -86,6 +88,8 @@ class Share(SharePlan):
         title: What people call the thing: a job's name when it was shared, else ``name``.
         by: Who shared it.
         created: Seconds since the epoch.
+        deployment: For a flow that was renamed since, the deployment that it ran as when it was
+            shared; otherwise empty, and absent from the JSON.
     """
 
     id: str
@@ -93,6 +97,22 @@ class Share(SharePlan):
     title: str
     by: str
     created: float
+    deployment: str = ""
+
+    @model_serializer(mode="wrap")
+    def _without_empty(self, dump: Callable[[Share], dict[str, Any]]) -> dict[str, Any]:
+        """Write the share of a file that was never renamed so that older releases can read it."""
+        return {name: value for name, value in dump(self).items() if value or name != "deployment"}
+
+    def deployment_name(self) -> str:
+        """Return the name of the deployment that a shared flow runs as."""
+        return self.deployment or super().deployment_name()
+
+    def at(self, path: str) -> Share:
+        """Return the share of a flow whose file has moved; it opens no other deployment."""
+        name = self.deployment_name()
+        deployment = "" if name == _deployment_of(path) else name
+        return self.model_copy(update={"name": path, "title": path, "deployment": deployment})
 
     def is_for(self, username: str, groups: Collection[str]) -> bool:
         """Tell whether somebody receives it; a user who is called ``@plant`` is not that group."""
@@ -106,6 +126,10 @@ def granted_by(shares: Iterable[SharePlan], role: frozenset[str]) -> Grants:
         for thing, permissions in share.grants().items():
             grants[thing] = grants.get(thing, frozenset()) | (permissions & role)
     return {thing: permissions for thing, permissions in grants.items() if permissions}
+
+
+def _deployment_of(path: str) -> str:
+    return PurePosixPath(path).name.removesuffix(".json").removesuffix(".flow")
 
 
 def _permissions(resource: str, level: Level) -> frozenset[str]:

@@ -18,6 +18,8 @@ export interface Share {
   /** Id of the job, name of the deployment, path of the flow. */
   readonly name: string;
   readonly title: string;
+  /** Of a flow that was renamed after it was shared: the deployment that it runs as. */
+  readonly deployment: string;
   readonly to: string;
   readonly may: string;
   readonly by: string;
@@ -56,6 +58,7 @@ export function parseShares(list: unknown): Share[] {
       kind,
       name: text('name'),
       title: text('title'),
+      deployment: text('deployment'),
       to: text('to'),
       may: text('may'),
       by: text('by'),

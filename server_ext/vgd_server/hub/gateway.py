@@ -99,7 +99,7 @@ class _Entering(FromHub):
         person: Person,
         path: str = "",
         *,
-        on_success: Callable[[], Awaitable[None]] | None = None,
+        on_success: Callable[[bytes], Awaitable[None]] | None = None,
     ) -> None:
         """Let the space answer the request, or one for another path of its API."""
         forwarder: Forwarder = self.settings["vgd_forwarder"]
@@ -172,11 +172,16 @@ class SpaceHandler(_Entering, websocket.WebSocketHandler):
             return
         if not path.startswith("dashboard/"):  # no other answer needs the origin of the hub
             self.set_header("Content-Security-Policy", POLICY)
-        thing = guests.thing_of("GET", path) if self.request.method == "DELETE" else None
-        forget = None
+        await self.hand_on(person, on_success=partial(self._update_shares, person))
+
+    async def _update_shares(self, person: Person, response: bytes) -> None:
+        """Let shares follow what the space has deleted or moved."""
+        method, path, who = self.request.method, self._path, person.username
+        thing = guests.thing_of("GET", path) if method == "DELETE" else None
         if thing and (thing[0] == "flow" or path.count("/") == 1):
-            forget = partial(self.sharing.forget, name, thing, who=person.username)
-        await self.hand_on(person, on_success=forget)
+            await self.sharing.forget(person.space, thing, who=who)
+        elif (method, path) == ("POST", "moves") and (move := json.loads(response))["path"]:
+            await self.sharing.follow_move(person.space, move["path"], move["to"], who=who)
 
     post = put = patch = delete = _hand_on
 

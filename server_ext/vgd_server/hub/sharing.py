@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Collection
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from typing import Protocol
 
 from vgd_kernel.model.errors import VgdError
@@ -79,6 +79,26 @@ class Sharing:
             who=who,
             why="it was deleted",
         )
+
+    async def follow_move(self, space: str, old: str, new: str | None, *, who: str) -> None:
+        """Let shares of flow files follow a file or folder; without ``new``, withdraw them.
+
+        Both paths are relative to the space's folder.
+        """
+
+        def is_moved(share: Share) -> bool:
+            is_flow = (share.space, share.kind) == (space, "flow")
+            return is_flow and PurePosixPath(share.name).is_relative_to(old)
+
+        if new is None:
+            await self.withdraw(is_moved, who=who, why="it was deleted or left the space")
+            return
+
+        def moved(share: Share) -> Share:
+            return share.at(str(new / PurePosixPath(share.name).relative_to(old)))
+
+        for before, after in await asyncio.to_thread(self._shares.change, is_moved, moved):
+            self._note(f"shared {_text(after)}: it was {before.name}", before, after, who, "")
 
     async def forget_who_left(self) -> None:
         """Withdraw shares of and for those whom the hub has no more: nobody inherits by a name."""

@@ -307,3 +307,32 @@ async def test_a_users_server_reaches_other_spaces_only_in_a_hub(service, call, 
     me = await call("GET", "/me", query={"in_space": "@plant"})
     assert (me["username"], me["space"]) == ("eve", "@plant")
     assert (await call("GET", "/files", query={"in_space": "@plant"}))["files"] == []
+
+
+async def test_a_share_follows_its_flow_and_opens_nothing_else(
+    service, echo, fits, jp_root_dir, tmp_path
+):
+    ask, id = service.ask, await add_job(service, echo, "pumps")
+    for name in ("pumps", "private"):
+        await ask("ada", f"PUT deployments/{name}", {"flow": echo}, expect=201)
+    await service.share("flow", "pumps.flow.json", "ben", "edit")
+    old, new = jp_root_dir / "pumps.flow.json", jp_root_dir / "plant/private.flow.json"
+    new.parent.mkdir()
+    old.rename(new)
+    await ask("ben", "POST moves", {"path": str(old), "to": str(new)}, expect=403)
+    await ask("ada", "POST moves", {"path": str(old), "to": str(new)})
+    await ask("ada", "PUT flows/pumps.flow.json", {"flow": echo}, expect=201)
+
+    assert (await ask("ada", f"GET jobs/{id}"))["target"] == "plant/private.flow.json"
+    for request in ("GET flows/plant/private.flow.json", "GET deployments/pumps"):
+        await ask("ben", request)
+    for request in ("GET flows/pumps.flow.json", "GET deployments/private"):
+        await ask("ben", request, expect=403)
+    (share,) = (await ask("ada", "GET shares"))["shares"]
+    fits("#/components/schemas/Share", share)
+    assert Sharing(tmp_path, service, service.audit).all() == service.sharing.all()
+
+    new.unlink()
+    new.parent.rmdir()
+    await ask("ada", "POST moves", {"path": "plant", "to": None})
+    assert service.sharing.all() == ()

@@ -74,6 +74,25 @@ class Shares:
                 self._write(tuple(each for each in self._all if not is_meant(each)))
             return withdrawn
 
+    def change(
+        self, is_meant: Callable[[Share], bool], changed: Callable[[Share], Share]
+    ) -> list[tuple[Share, Share]]:
+        """Change some shares, and return each before and after.
+
+        As in `put`, a changed share replaces one of the same thing and receiver.
+
+        Raises:
+            PlatformError: The file cannot be written.
+        """
+        with self._turn:
+            new = {each.id: changed(each) for each in self._all if is_meant(each)}
+            pairs = [(each, new[each.id]) for each in self._all if each.id in new]
+            if pairs:
+                taken = {_key(each) for each in new.values()}
+                staying = (each for each in self._all if each.id in new or _key(each) not in taken)
+                self._write(tuple(new.get(each.id, each) for each in staying))
+            return pairs
+
     def _write(self, shares: tuple[Share, ...]) -> None:
         try:
             write_private(self._file, self._format.dump_json(shares, indent=1))

@@ -38,7 +38,7 @@ export function SharedBy({ hub, space, shares }: SharedProps): JSX.Element {
           </a>
         </li>
       ))}
-      {of('flow').map(({ name, permissions }) => (
+      {of('flow').map(({ name, deployment, permissions }) => (
         <li key={name} className="vgd-side-item">
           <button
             type="button"
@@ -46,7 +46,7 @@ export function SharedBy({ hub, space, shares }: SharedProps): JSX.Element {
             title={`Open ${name}`}
             data-testid={`shared-flow-${name}`}
             onClick={() => {
-              hub.desk.showCanvas({ space, kind: 'flow', name, permissions });
+              hub.desk.showCanvas({ space, kind: 'flow', name, deployment, permissions });
             }}
           >
             <Icon name="graph" size={13} />

@@ -37,7 +37,7 @@ export class SpaceCanvas extends ReactWidget {
     private readonly mayDiscard: () => Promise<boolean>
   ) {
     super();
-    const { space, kind, name, permissions } = shown;
+    const { space, kind, name, deployment = '', permissions } = shown;
     this.api = home.inSpace(space);
     this.mayEdit = permissions.has(kind === 'flow' ? 'flows:change' : 'deployments:change');
     this.addClass('vgd-space-canvas');
@@ -49,7 +49,7 @@ export class SpaceCanvas extends ReactWidget {
       visit: { space, permissions },
       live: this.live,
       title: name,
-      name: () => (kind === 'flow' ? deploymentName(name) : name),
+      name: () => (kind === 'flow' ? deployment || deploymentName(name) : name),
       flow: () => this.store?.getSnapshot().entries ?? [],
       isHidden: () => false,
       isEdited: () => this.isEdited,

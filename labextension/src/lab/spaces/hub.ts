@@ -10,6 +10,8 @@ export interface Shown {
   readonly space: string;
   readonly kind: 'flow' | 'deployment';
   readonly name: string;
+  /** What a flow runs as, if not the deployment that is named after its file. */
+  readonly deployment?: string;
   readonly permissions: ReadonlySet<string>;
 }
 
