@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import argparse
 import json
+from collections.abc import Iterator
 
 from vgd_kernel.app import check_flow
 from vgd_kernel.cli.files import read_flow
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.model import installed
+from vgd_kernel.model import FlowDocument, installed
+from vgd_kernel.model.type_names import package_name
 
 NAME = "check"
 HELP = "validate a flow file: exit code 0 clean or warnings, 1 errors, 2 not a flow"
@@ -31,10 +33,28 @@ def run(arguments: argparse.Namespace) -> int:
             print(json.dumps(problem.to_json(), ensure_ascii=False))
         else:
             say(f"{arguments.file}: {problem.severity}: {problem}")
+    for note in _name_notes(document):
+        say(f"{arguments.file}: note: {note}", error=arguments.json)
     if not arguments.json:
         print(f"{arguments.file}: {len(document)} entries, {errors} errors, "
               f"{len(problems) - errors} warnings")  # fmt: skip
     return 1 if errors or (arguments.strict and problems) else 0
+
+
+def _name_notes(document: FlowDocument) -> Iterator[str]:
+    """Yield which type is used where a package has a type with the name of a built-in one."""
+    registry = installed()
+    for name in dict.fromkeys(entry["type"] for entry in document):
+        if (cls := registry.overriding(name)) and name == cls.spec.type:
+            yield (
+                f'The node type "{name}" of the package {package_name(cls)} overrides the built-in '
+                f'one. Use "{registry.builtin_name(name)}" for the built-in type.'
+            )
+        elif cls := registry.ignored(name):
+            yield (
+                f'The name "{name}" is reserved, so the built-in node type is used and that of the '
+                f"package {package_name(cls)} is ignored. Rename the package's type."
+            )
 
 
 __all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -25,8 +25,8 @@ def run(arguments: argparse.Namespace) -> int:
     registry = installed()
     if arguments.type:
         return _show(arguments.type, as_json=arguments.json)
-    for cls in registry.shown.values():
-        facts = describe(cls)
+    for name, cls in registry.shown.items():
+        facts = describe(cls, name)
         if arguments.json:
             print(json.dumps(facts, ensure_ascii=False))
         else:
@@ -45,7 +45,7 @@ def _show(type_name: str, *, as_json: bool) -> int:
             f'no node type "{type_name}"; expected one of {known}. '
             + " ".join(("Check the spelling or install the package that has it.", *broken))
         )
-    facts = describe(cls)
+    facts = describe(cls, type_name)
     if as_json:
         print(json.dumps(facts, ensure_ascii=False))
         return 0

@@ -18,7 +18,8 @@ from vgd_kernel.model.graph import missing_target, unknown_type
 from vgd_kernel.model.graphs import GRAPH_TYPE, cut_graphs
 from vgd_kernel.model.limits import check_limits
 from vgd_kernel.model.node import Node
-from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.registry import Registry, has_type
+from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.model.wiring import wires_of
 
 
@@ -45,6 +46,11 @@ class NodePlan:
     def type(self) -> str:
         """Type of the node."""
         return str(self.entry["type"])
+
+    @property
+    def builtin_type(self) -> str:
+        """Plain name of its type if that is built in, else empty."""
+        return builtin_type(self.config)
 
     @property
     def name(self) -> str:
@@ -208,7 +214,7 @@ def _is_single(plan: Plan, entry: Mapping[str, Any], registry: Registry) -> bool
     before = plan.flow.nodes.get(entry["id"])
     if before is None or any(before.get(key) != entry.get(key) for key in ("type", "z", "g")):
         return False
-    if entry["type"].startswith((SUBFLOW_PREFIX, GRAPH_TYPE, "link ")):
+    if entry["type"].startswith((SUBFLOW_PREFIX, "link ")) or has_type(entry, GRAPH_TYPE):
         return False
     cls = registry.get(entry["type"])
     return cls is None or not cls.spec.config
@@ -233,6 +239,8 @@ def _configured(
         problems.append(unknown_type(entry, registry))
         return None
     substituted = environment.substituted(entry)
+    if entry["type"] != cls.spec.type and not builtin_type(cls):
+        substituted = {**substituted, "type": cls.spec.type}  # the name that its package knows
     try:
         return substituted, configs.read(cls, substituted, problems)
     except NodeConfigError:

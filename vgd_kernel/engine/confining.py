@@ -14,7 +14,7 @@ def asked_policy(plan: Plan) -> Policy:
     """Return what a flow asks for all of its nodes."""
     policy = TRUSTED
     for node in plan.nodes.values():
-        if node.entry["type"] == SANDBOX_TYPE:
+        if node.builtin_type == SANDBOX_TYPE:
             config: Any = node.config
             if config.scope == "flow":
                 policy = policy.stricter(config.policy())

@@ -25,6 +25,7 @@ from vgd_kernel.model.graphs import DONE, GraphShape
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.people import Question
 from vgd_kernel.model.pieces import END, piece_of
+from vgd_kernel.model.registry import canonical_type
 
 if TYPE_CHECKING:
     from vgd_kernel.engine.node_context import World
@@ -93,7 +94,7 @@ class GraphSteps:
     def describe(self, step: str) -> tuple[str, str]:
         """Return the type and the name of a step."""
         entry = self._world.plan.flow.nodes[step]
-        return str(entry["type"]), str(entry.get("name") or "")
+        return canonical_type(entry), str(entry.get("name") or "")
 
     def may_ask(self, step: str) -> bool:
         """Tell whether a step may ask people."""
@@ -112,7 +113,7 @@ class GraphSteps:
             node.extra += len(msgs)
             for msg in msgs:
                 node.inbox.deliver(msg)
-            if node.plan.config is None or node.type in _SILENT:
+            if node.plan.config is None or node.plan.builtin_type in _SILENT:
                 self._after_queue(outcome, passes=len(msgs) + 1)  # a switch takes a turn for each
 
         try:
@@ -195,7 +196,7 @@ class GraphSteps:
             if msgid in outcome.msgids:
                 return outcome
         node = self._world.nodes.get(step)
-        if len(outcomes) == 1 and node is not None and node.type in _SILENT:
+        if len(outcomes) == 1 and node is not None and node.plan.builtin_type in _SILENT:
             return outcomes[0]
         parents = {ancestor.parent for ancestor in self._lineage(msgid)} - {""}
         if not parents and len(outcomes) == 1:  # made by a timer or a task of the node
@@ -219,7 +220,7 @@ class GraphSteps:
             if piece is not None:
                 del msg["piece"]
             outcome.sent.append((port, msg))
-        elif self._world.nodes[step].type not in _SILENT:
+        elif self._world.nodes[step].plan.builtin_type not in _SILENT:
             outcome.undone -= 1
             if not outcome.undone:
                 self._after_queue(outcome)
@@ -243,7 +244,7 @@ class GraphSteps:
 
 def _in_the_way(node: RunningNode, msgids: set[str], others: list[Outcome]) -> Outcome | None:
     """Return an open step of a node that has to end before one with these messages begins."""
-    waits = node.type not in _SILENT and (
+    waits = node.plan.builtin_type not in _SILENT and (
         (node.samples is not None and node.samples.waits)
         or getattr(node.plan.config, "defers_done", False)
     )

@@ -14,6 +14,7 @@ from typing import Any, Literal, Protocol, get_args, runtime_checkable
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.node import Receive, config_field
+from vgd_kernel.model.type_names import BUILTIN_PREFIX, builtin_type
 
 SANDBOX_TYPE = "sandbox"
 
@@ -103,8 +104,9 @@ class Policy:
         return any(_covers(_with_port(rule), f"{name.lower()}:{port}") for rule in self.network)
 
     def allows_type(self, type_name: str) -> bool:
-        """Tell whether a node type may reach past the sandbox."""
-        return not self.confined or any(_covers(rule, type_name) for rule in self.nodes)
+        """Tell whether a node type may reach past the sandbox; see `confinement_rules`."""
+        rules = (rule.removeprefix(BUILTIN_PREFIX) for rule in self.nodes)
+        return not self.confined or any(_covers(rule, type_name) for rule in rules)
 
     def visible(self, variables: Mapping[str, str]) -> dict[str, str]:
         """Return those variables of the process that the flow may see."""
@@ -182,8 +184,8 @@ def policy_of(ctx: Context, sandbox: str = "") -> Policy:
         policy = TRUSTED
     if not sandbox:
         return policy
-    config = ctx.config_node(sandbox)
-    if config is None or config.spec.type != SANDBOX_TYPE:
+    config: Any = ctx.config_node(sandbox)
+    if builtin_type(config) != SANDBOX_TYPE:
         raise SandboxError(
             f"it names the sandbox {sandbox!r}, which is missing; expected a sandbox node. Choose "
             "one in the form, or empty the field.",

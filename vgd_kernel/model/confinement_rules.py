@@ -16,7 +16,8 @@ from vgd_kernel.model.errors import NodeConfigError, Problem
 from vgd_kernel.model.function_node import FunctionNode
 from vgd_kernel.model.guests import Guest
 from vgd_kernel.model.node import Node
-from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.registry import Registry, installed
+from vgd_kernel.model.type_names import BUILTIN_PREFIX, builtin_type, qualified_name
 
 _FILES, _NETWORK = "uses files of the machine", "opens connections or ports"
 
@@ -65,16 +66,27 @@ def overstep_of(node: Node, policy: Policy) -> str:
     return overstep if field and getattr(node, field) else ALWAYS.get(type_name, "")
 
 
+def _allowed_as(cls: type[Node]) -> str:
+    """Return the name by which a policy allows a type.
+
+    Allowing a built-in type does not allow a package's type of the same name, unless the built-in
+    one is made to stand in for it.
+    """
+    builtin = None if builtin_type(cls) else installed().get(BUILTIN_PREFIX + cls.spec.type)
+    return cls.spec.type if builtin is None or builtin.spec.gives_way else qualified_name(cls)
+
+
 def refuse_overstep(node: Node, policy: Policy) -> None:
     """Let a node pass that may start under a policy.
 
     Raises:
         SandboxError: It would reach past the sandbox, and its type is not allowed by name.
     """
-    if not policy.allows_type(node.spec.type) and (overstep := overstep_of(node, policy)):
+    name = _allowed_as(type(node))
+    if not policy.allows_type(name) and (overstep := overstep_of(node, policy)):
         raise SandboxError(
             f'the flow is confined, and this node {overstep}. To run it all the same, name "'
-            f"{node.spec.type}\" among the allowed nodes of the sandbox (the platform's setting "
+            f"{name}\" among the allowed nodes of the sandbox (the platform's setting "
             "is sandbox_nodes)",
             "refused",
         )
@@ -86,7 +98,7 @@ def refused_nodes(
     """Yield a finding for each node that a policy would not let start."""
     for entry in entries if policy.confined else ():
         cls = registry.get(entry["type"])
-        if cls is None or policy.allows_type(entry["type"]):
+        if cls is None or policy.allows_type(_allowed_as(cls)):
             continue
         with suppress(NodeConfigError):  # a finding of its own
             if overstep := overstep_of(cls.parse(entry), policy):
@@ -94,7 +106,7 @@ def refused_nodes(
                     "error", entry["id"], entry["type"], "",
                     f"the flow is confined, and this node {overstep}",
                     "one that stays in the sandbox",
-                    f'Have "{entry["type"]}" added to the setting sandbox_nodes.',
+                    f'Have "{_allowed_as(cls)}" added to the setting sandbox_nodes.',
                 )  # fmt: skip
 
 

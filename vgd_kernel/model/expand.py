@@ -15,6 +15,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.registry import has_type
 
 SUBFLOW_PREFIX = "subflow:"
 
@@ -26,9 +27,6 @@ MOST_PORTS = 1000
 
 LISTENERS = frozenset({"complete", "catch", "status"})
 """Types of the nodes that hear others without a wire, in the scope that they name."""
-
-_TOOLS = (("tools", "agent"), ("tools", "offer"))
-"""The field that lists the ids of tools, and the types that have it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -245,7 +243,9 @@ def _copy(child: Entry, instance: str, ids: Mapping[str, str]) -> Entry:
             made[key] = [[ids[t] for t in port if t in ids] for port in _wires(made)]
         elif key == "scope" and child["type"] in LISTENERS and isinstance(value, list):
             made[key] = [ids.get(target, "") for target in value]
-        elif isinstance(value, list) and (key == "links" or (key, child["type"]) in _TOOLS):
+        elif isinstance(value, list) and (
+            key == "links" or (key == "tools" and has_type(child, "agent", "offer"))
+        ):
             made[key] = [ids.get(target, target) for target in map(str, value)]
         elif isinstance(value, str) and value in ids:
             made[key] = ids[value]

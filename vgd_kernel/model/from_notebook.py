@@ -20,6 +20,7 @@ from vgd_kernel.model.cell_names import CellNames, Definition, names_of
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.layout import place
+from vgd_kernel.model.registry import installed
 
 PARAMETERS = "parameters"
 BEGIN, END = "# %% ", "# %%"
@@ -264,7 +265,8 @@ def _entries(
         if len(sources) > 1:
             into[number] = f"join-{number}"
             entries.append(
-                {"id": into[number], "type": "join", "mode": "custom", "build": "object",
+                {"id": into[number], "type": installed().builtin_name("join"),
+                 "mode": "custom", "build": "object",
                  "key": "topic", "count": str(len(sources)), "wires": [[id]]}
             )  # fmt: skip
         entries.append(node)

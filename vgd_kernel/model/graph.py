@@ -33,6 +33,7 @@ from vgd_kernel.model.packages import package_of
 from vgd_kernel.model.pins import check_pins
 from vgd_kernel.model.placement import check_placements
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.type_names import BUILTIN_PREFIX
 from vgd_kernel.model.wiring import is_structural, wires_of
 
 CHECKS: tuple[Callable[[View], Iterable[Problem]], ...] = (
@@ -53,9 +54,12 @@ CHECKS: tuple[Callable[[View], Iterable[Problem]], ...] = (
 def unknown_type(entry: Mapping[str, Any], registry: Registry) -> Problem:
     """Return the finding for an entry whose type is not installed; names its package if known."""
     known = package_of(str(entry["type"]))
+    owner, _, plain = str(entry["type"]).partition(":")
     package = (
         f"the package that has it ({known} in Node-RED)" if known else "the package that has it"
     )
+    if plain and owner not in ("__main__", "vgd") and registry.get(BUILTIN_PREFIX + plain):
+        package = f"the package {owner}"
     return Problem(
         severity="error",
         node=str(entry["id"]),

@@ -18,6 +18,7 @@ from vgd_kernel.model.expand import STATUS_TYPE, Expanded
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Receive
+from vgd_kernel.model.registry import has_type, installed
 
 GRAPH_TYPE, STEP_TYPE = "langgraph", "graph step"
 
@@ -91,7 +92,7 @@ class Graphs(Protocol):
 
 def is_drawn(entry: Mapping[str, Any]) -> bool:
     """Tell whether an entry is a ``langgraph`` node whose graph is drawn, not written in Python."""
-    return entry["type"] == GRAPH_TYPE and source_of(entry) == "drawn"
+    return has_type(entry, GRAPH_TYPE) and source_of(entry) == "drawn"
 
 
 def source_of(entry: Mapping[str, Any]) -> str:
@@ -176,7 +177,7 @@ def cut_graphs(flow: Expanded) -> Expanded:
 def _end(step: Entry, graph: str, port: int, exits: list[str]) -> Entry:
     return {
         "id": f"{step['id']}:{graph}:{'done' if port == DONE else port}",
-        "type": STEP_TYPE,
+        "type": installed().builtin_name(STEP_TYPE),
         "z": step.get("z", ""),
         "graph": graph,
         "step": step["id"],

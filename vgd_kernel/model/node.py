@@ -110,7 +110,8 @@ class NodeSpec:
             warning.
         hears: What the engine hands to it without a wire: errors, status changes, completions,
             receipts (`receipts`).
-        gives_way: A community node of the same type, where one is installed, runs in its place.
+        gives_way: It stands in for a community node of the same type, which runs in its place where
+            it is installed.
         hidden: The platform places it, nobody else: no palette shows it, and its errors are those
             of the node that is wired to it.
         modules: Modules that it imports when it starts and that a small installation may not have.

@@ -12,8 +12,10 @@ import inspect
 import pkgutil
 import re
 from collections.abc import Iterable, Iterator, Mapping
-from functools import cached_property
+from functools import cache, cached_property
+from importlib.util import find_spec
 from types import ModuleType
+from typing import Any
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.node import Node
@@ -34,13 +36,25 @@ class NodePackages:
 
     def get(self, type: str) -> type[Node] | None:
         """Return the class of a type, None when no package defines it."""
+        return self.in_own_file(type) or self.classes.get(type)
+
+    def in_own_file(self, type: str) -> type[Node] | None:
+        """Return the class of a type if its file is named after it; nothing else is imported."""
         try:
             return self._asked[type]
         except KeyError:
-            file = re.sub(r"\W", "_", type)
-            near = self._by_type(name for name in self._modules if name.rpartition(".")[2] == file)
-            found = self._asked[type] = near.get(type) or self.classes.get(type)
-            return found
+            cls = self._asked[type] = self._by_type(self._named_after(type)).get(type)
+            return cls
+
+    def has_failed(self, type: str) -> bool:
+        """Tell whether a module that defines a node and is named after a type failed to import."""
+        if not self.broken:
+            return False
+        return any(name in self.broken and _defines_node(name) for name in self._named_after(type))
+
+    def _named_after(self, type: str) -> Iterator[str]:
+        file = re.sub(r"\W", "_", type)
+        yield from (name for name in self._modules if name.rpartition(".")[2] == file)
 
     @cached_property
     def classes(self) -> Mapping[str, type[Node]]:
@@ -81,6 +95,16 @@ class NodePackages:
                 "Fix or uninstall the package, or install what it needs."
             )
             return None
+
+
+@cache
+def _defines_node(module: str) -> bool:
+    """Tell from its source whether a module defines a node type; it may be a mere helper."""
+    try:
+        loader: Any = getattr(find_spec(module), "loader", None)
+        return re.search(r"\b(?:function_node|NodeSpec)\b", loader.get_source(module)) is not None
+    except (AttributeError, ImportError, TypeError):  # it has no source
+        return True
 
 
 def node_classes(module: ModuleType) -> Iterator[type[Node]]:

@@ -12,10 +12,11 @@ from vgd_kernel.model.guests import Guest
 from vgd_kernel.model.node import Node, OutputsFrom
 from vgd_kernel.model.port_types import describe_shape
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.type_names import BUILTIN_PREFIX, builtin_type, qualified_name
 
 
-def describe(cls: type[Node]) -> dict[str, Any]:
-    """Return one node type as a JSON object.
+def describe(cls: type[Node], name: str = "") -> dict[str, Any]:
+    """Return one node type as a JSON object; ``name`` is its qualified name where it needs one.
 
     Keys: ``type``, ``category``, ``label``, ``labels`` and ``marks`` (see `model.labels`),
     ``color``, ``icon``, ``inputs``, ``outputs`` (a number or ``{"field", "by"}``),
@@ -24,14 +25,16 @@ def describe(cls: type[Node]) -> dict[str, Any]:
     ``ports`` (types of what goes in and out, see `port_types`), ``help`` (Markdown), ``defaults``
     (entry keys of a new node), ``schema`` (JSON Schema of the config; hints for the form under
     ``x-vgd``, or there as ``broken`` why the class has no schema), ``credentials`` (names, each
-    ``text`` or ``password``); of a community node also ``package`` (its npm name).
+    ``text`` or ``password``); of a community node also ``package`` (its npm name); of a type that
+    is not built in also ``qualified`` (see `type_names`).
     """
     spec = cls.spec
     outputs = spec.outputs
+    is_overridden = name.startswith(BUILTIN_PREFIX)
     return {
-        "type": spec.type,
+        "type": name or spec.type,
         "category": spec.category,
-        "label": spec.label or spec.type,
+        "label": (spec.label or spec.type) + (" (built-in)" if is_overridden else ""),
         "labels": [label.to_json() for label in spec.labels],
         "marks": [mark.to_json() for mark in spec.marks],
         "color": spec.color,
@@ -57,6 +60,7 @@ def describe(cls: type[Node]) -> dict[str, Any]:
         **_form(cls),
         "credentials": dict(getattr(cls, "credential_fields", {})),
         **(_origin(cls) if issubclass(cls, Guest) else {}),
+        **({} if builtin_type(cls) else {"qualified": qualified_name(cls)}),
     }
 
 
@@ -79,7 +83,7 @@ def _form(cls: type[Node]) -> dict[str, Any]:
 
 def palette(registry: Registry) -> list[dict[str, Any]]:
     """Return all node types as JSON objects, in palette order."""
-    return [describe(cls) for cls in registry.shown.values()]
+    return [describe(cls, name) for name, cls in registry.shown.items()]
 
 
 __all__ = ("describe", "palette")

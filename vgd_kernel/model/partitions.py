@@ -21,6 +21,7 @@ from vgd_kernel.model.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.homes import MAIN, Homes, is_answering, is_node, texts_of, with_ends_marked
 from vgd_kernel.model.placement import Placement, placement_of
+from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.wiring import STRUCTURAL_TYPES
 
 WIRE_OUT = "wire out"
@@ -129,7 +130,7 @@ def check_copies(entries: Iterable[Entry], replicas: int) -> None:
     Raises:
         NodeConfigError: Names each *chat in* node.
     """
-    chats = [e for e in entries if e["type"] == "chat in" and not e.get("d") and replicas > 1]
+    chats = [e for e in entries if has_type(e, "chat in") and not e.get("d") and replicas > 1]
     if chats:
         seen = f"{replicas} copies, each of which would know other conversations"
         action = "Give copies only to a group of the nodes behind it."
@@ -205,7 +206,7 @@ def needed(document: FlowDocument, nodes: Mapping[str, Entry], *, everything: bo
         *(
             entry["id"]
             for entry in document
-            if entry["type"] in _SHARED
+            if has_type(entry, *_SHARED)
             or (everything and _is_config(entry) and entry["id"] not in named)
         ),
     ]

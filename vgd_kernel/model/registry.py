@@ -7,15 +7,25 @@ below it is in the catalogue. Built-in nodes come by the same door. The entry po
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import cache
 from importlib.metadata import entry_points
 from types import MappingProxyType
+from typing import Any
 
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.guests import GuestTypes
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.node_packages import NodePackages, defined_twice
+from vgd_kernel.model.type_names import (
+    BUILTIN_PACKAGE,
+    BUILTIN_PREFIX,
+    NODE_RED_CORE,
+    RESERVED,
+    builtin_type,
+    qualified_name,
+)
 from vgd_kernel.model.wiring import is_structural
 
 GROUP = "vgd.nodes"
@@ -40,30 +50,41 @@ class _NoGuests:
 
 
 class Registry:
-    """Node classes by type name; immutable once made but for `add` (notebook-defined nodes)."""
+    """Node classes by type name; immutable once made but for `add` (notebook-defined nodes).
+
+    A plain name means the first of: a class that was added, a Python package's, a community node,
+    the built-in type. See `vgd_kernel.model.type_names` for qualified and reserved names.
+    """
 
     def __init__(
         self,
         classes: Mapping[str, type[Node]] | None = None,
         packages: NodePackages | None = None,
         guests: Callable[[], GuestTypes] = _NoGuests,
+        builtin: NodePackages | None = None,
     ) -> None:
         """Start from known classes, none by default, and from those that packages define."""
         self._classes: dict[str, type[Node]] = dict(classes or {})
         self._packages = packages or NodePackages(())
         self._guests = guests
+        self._builtin = builtin or NodePackages(())
 
     @property
     def guests(self) -> GuestTypes:
-        """The community nodes; a type that Python has as well is Python's (but see `get`)."""
+        """The community nodes."""
         return self._guests()
 
     @property
     def classes(self) -> Mapping[str, type[Node]]:
-        """Type name to class, in palette order; imports every package."""
-        own = {**self._packages.classes, **self._classes}
-        firm = {name: cls for name, cls in own.items() if not cls.spec.gives_way}
-        return MappingProxyType(own | dict(self.guests.classes) | firm)
+        """Type name to class, in palette order; imports every package.
+
+        A built-in type that is overridden is listed under its qualified name.
+        """
+        classes = {self.builtin_name(name): cls for name, cls in self._builtin.classes.items()}
+        for name in (*self._packages.classes, *self._classes, *self.guests.classes):
+            if (cls := self.get(name)) is not None:
+                classes[name] = cls
+        return MappingProxyType(classes)
 
     @property
     def shown(self) -> Mapping[str, type[Node]]:
@@ -78,38 +99,96 @@ class Registry:
     @property
     def broken(self) -> Mapping[str, str]:
         """Module to what is wrong with it, of those that were asked for so far."""
-        return MappingProxyType({**self._packages.broken, **self.guests.broken})
+        return MappingProxyType(
+            {**self._builtin.broken, **self._packages.broken, **self.guests.broken}
+        )
 
     def get(self, type: str) -> type[Node] | None:
-        """Return the class of a type, None when it is unknown here."""
-        own = self._classes.get(type) or self._packages.get(type)
-        if own is not None and own.spec.gives_way:
-            return self.guests.classes.get(type, own)
-        return own if own or is_structural(type) else self.guests.classes.get(type)
+        """Return the class of a plain or qualified type name, None when it is unknown here."""
+        if type in self._classes:
+            return self._classes[type]
+        if type in RESERVED:
+            return self._builtin.in_own_file(type) or self._packages.get(type)
+        if type.startswith(BUILTIN_PREFIX):
+            plain = type.removeprefix(BUILTIN_PREFIX)
+            is_valid = plain not in RESERVED or plain in self._classes
+            return self._builtin.in_own_file(plain) if is_valid else None
+        if is_structural(type):
+            return None
+        own = self._packages.get(type)
+        if (own is None or own.spec.gives_way) and type not in NODE_RED_CORE:
+            own = self.guests.classes.get(type, own)
+        if own is not None or self._packages.has_failed(type):
+            return own  # the built-in type must not run in place of one that failed to import
+        return self._builtin.in_own_file(type) or self._of_package(type)
+
+    def _of_package(self, name: str) -> type[Node] | None:
+        """Return the class of a name that is qualified with a package."""
+        plain = name.partition(":")[2]
+        if not plain:
+            return None
+        owners = self._classes.get(plain), self._packages.get(plain), self.guests.classes.get(plain)
+        return next((cls for cls in owners if cls and qualified_name(cls) == name), None)
+
+    def overriding(self, name: str) -> type[Node] | None:
+        """Return the class of a name if it overrides a built-in type, else None."""
+        cls = self.get(name)
+        if cls is None or builtin_type(cls):
+            return None
+        return cls if self._builtin.in_own_file(cls.spec.type) else None
+
+    def ignored(self, name: str) -> type[Node] | None:
+        """Return the class of a Python package that is not used because its name is reserved."""
+        cls = self._packages.get(name) if name in RESERVED else None
+        return cls if builtin_type(self.get(name)) else None
+
+    def builtin_name(self, plain: str) -> str:
+        """Return the name under which a flow gets a built-in type: qualified only if necessary."""
+        return plain if builtin_type(self.get(plain)) else BUILTIN_PREFIX + plain
+
+    def pinned(self, entries: Iterable[Entry]) -> list[Entry]:
+        """Return entries in which types that override built-in ones have their qualified names.
+
+        A process that lacks the package then reports an unknown type instead of running the
+        built-in one. Built-in types that are made to stand in for a package are exempt.
+        """
+        entries, names = list(entries), {}
+        for name in {str(entry.get("type")) for entry in entries}:
+            cls = self.overriding(name)
+            builtin = cls and self._builtin.in_own_file(name)
+            if cls and builtin and not builtin.spec.gives_way:
+                names[name] = qualified_name(cls)
+        return [
+            {**entry, "type": names[entry["type"]]} if str(entry.get("type")) in names else entry
+            for entry in entries
+        ]
 
     def add(self, cls: type[Node], *, replace: bool = False) -> None:
-        """Add a class.
+        """Add a class; it overrides a built-in type or a community node of the same name.
 
         Raises:
-            PlatformError: Another class has the same type and ``replace`` is false.
+            PlatformError: The name is reserved or belongs to another class of yours or of a Python
+                package, and ``replace`` is false.
         """
-        known = None if replace else self.get(cls.spec.type)
+        name = cls.spec.type
+        known = self.get(name) if name in RESERVED else self._classes.get(name)
+        known = None if replace else known or self._packages.get(name)
         if known is not None and known is not cls:
             raise defined_twice(known, cls)
-        self._classes[cls.spec.type] = cls
+        self._classes[name] = cls
 
     def copy(self) -> Registry:
         """Return a registry that can grow on its own."""
-        return Registry(self._classes, self._packages, self._guests)
+        return Registry(self._classes, self._packages, self._guests, self._builtin)
 
     def with_guests(self, guests: GuestTypes) -> Registry:
         """Return a copy that has other community nodes."""
-        return Registry(self._classes, self._packages, lambda: guests)
+        return Registry(self._classes, self._packages, lambda: guests, self._builtin)
 
 
 @cache
 def _installed_guests() -> GuestTypes:
-    """Return the community nodes; loaded when a type is first asked for that Python lacks."""
+    """Return the community nodes; loaded when a type that they may define is first asked for."""
     try:
         return next((point.load()() for point in entry_points(group=GUESTS_GROUP)), _NoGuests())
     except PlatformError as error:
@@ -123,14 +202,34 @@ def installed() -> Registry:
     Raises:
         PlatformError: No package is installed.
     """
-    points = sorted(entry_points(group=GROUP), key=lambda point: (point.name != "builtin", point))
-    if not points:
+    modules = [point.module for point in sorted(entry_points(group=GROUP))]
+    if not modules:
         raise PlatformError(
             f'no entry point in the group "{GROUP}"; expected at least the built-in nodes. '
             "Install the package visualgriddev (pip install -e . in a checkout)."
         )
-    packages = NodePackages(point.module for point in points)
-    return Registry(packages=packages, guests=_installed_guests)
+    return Registry(
+        packages=NodePackages(module for module in modules if module != BUILTIN_PACKAGE),
+        guests=_installed_guests,
+        builtin=NodePackages([BUILTIN_PACKAGE]),
+    )
 
 
-__all__ = ("GROUP", "GUESTS_GROUP", "Registry", "installed")
+def canonical_type(entry: Mapping[str, Any]) -> str:
+    """Return the type of an entry in the form that can be compared with names of built-in types.
+
+    That is the plain name for a built-in type, and the qualified name for one that overrides it.
+    """
+    name = str(entry["type"])
+    if name.startswith(BUILTIN_PREFIX):
+        return name.removeprefix(BUILTIN_PREFIX)
+    cls = None if name in RESERVED else installed().overriding(name)
+    return name if cls is None else qualified_name(cls)
+
+
+def has_type(entry: Mapping[str, Any], *types: str) -> bool:
+    """Tell whether an entry is of one of some built-in types, which are given by plain name."""
+    return entry["type"].removeprefix(BUILTIN_PREFIX) in types and canonical_type(entry) in types
+
+
+__all__ = ("GROUP", "GUESTS_GROUP", "Registry", "canonical_type", "has_type", "installed")

@@ -18,6 +18,7 @@ from dataclasses import dataclass, replace
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.homes import MAIN, is_node, texts_of
 from vgd_kernel.model.partitions import Crossing, Cut, Partition, needed
+from vgd_kernel.model.registry import installed
 from vgd_kernel.model.wiring import STRUCTURAL_TYPES
 
 SLOTS = 256
@@ -94,7 +95,8 @@ def side_by_side(stable: Cut, newest: Cut, sources: Collection[str], revision: i
                 shift = {"id": f"{id}:{port}:shift@{revision}", "z": old.get("z", "")}
                 wires.append([shift["id"]] if stays or leaves else [])
                 if stays or leaves:
-                    homes[part.name][shift["id"]] = {**shift, "type": SHIFT, "wires": [stays]}
+                    type = installed().builtin_name(SHIFT)
+                    homes[part.name][shift["id"]] = {**shift, "type": type, "wires": [stays]}
                     entries[shift["id"]] = {**shift, "type": "junction", "wires": [leaves]}
                     ends = part.name, twins[part.name], (shift["id"],)
                     crossings.append(Crossing(shift["id"], id, port, *ends))

@@ -14,6 +14,7 @@ from typing import Any
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.from_notebook import BEGIN, END, HIDDEN, PARAMETERS, SHOWN
 from vgd_kernel.model.python_script import python_script, run_script
+from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.wiring import wires_of
 
 KERNEL = {"name": "python3", "display_name": "Python 3 (ipykernel)", "language": "python"}
@@ -29,7 +30,7 @@ def notebook_of(document: FlowDocument, name: str) -> dict[str, Any]:
     """
     entries = document.entries()
     cells = [_cell(f"# {name}", kind="markdown")]
-    steps = [entry for entry in entries if entry["type"] not in _AROUND]
+    steps = [entry for entry in entries if not has_type(entry, *_AROUND)]
     if steps and all(_cells_of(entry) for entry in steps):
         for entry in _in_order(steps, entries):
             own = entry["name"] == PARAMETERS

@@ -10,6 +10,7 @@ from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.graphs import GRAPH_TYPE, is_drawn
 from vgd_kernel.model.layout import STEP_X, STEP_Y
 from vgd_kernel.model.parts import nodes_of
+from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.wiring import wires_of
 from vgd_kernel.notebook.chat import Chat
 
@@ -40,12 +41,12 @@ def chat_of(flow: Flow, node: str | None, height: int) -> Chat:
             'chat with. Add a model: flow.add("chat", model=flow.add("chat model", url=URL, '
             f"model=NAME).id), or put your own nodes between two: {_EXAMPLE}."
         )
-    id = str(named["id"]) if named["type"] == "chat in" else _wire(flow, named)
+    id = str(named["id"]) if has_type(named, "chat in") else _wire(flow, named)
     if not any(wires_of(flow.entry(id))):
         raise FlowError(
             f'the chat in node "{id}" is wired to nothing; expected nodes that answer: {_EXAMPLE}.'
         )
-    if not any(entry["type"] in ("chat out", *ANSWERING) for entry in flow):
+    if not any(has_type(entry, "chat out", *ANSWERING) for entry in flow):
         raise FlowError(f"the flow has no chat out node; expected one for the answer: {_EXAMPLE}.")
     if flow.live is None or flow.live.part is not None:
         flow.run()
@@ -65,7 +66,7 @@ def chat_of(flow: Flow, node: str | None, height: int) -> Chat:
 def chat_in_of(flow: FlowDocument, node: str | None) -> str:
     """Return the id of the *chat in* node of a deployed flow; see `Deployment.chat`."""
     named = _only(flow, ("chat in",)) if node is None else flow.find(node)
-    if named is None or named["type"] != "chat in":
+    if named is None or not has_type(named, "chat in"):
         raise UnknownNodeError(
             f"the deployment has no chat in node{f' {node!r}' if node else ''}; expected one. "
             "Call flow.chat(), which adds it, and deploy again."
@@ -76,7 +77,7 @@ def chat_in_of(flow: FlowDocument, node: str | None) -> str:
 def _nodes(flow: FlowDocument, types: Sequence[str]) -> list[Entry]:
     """Return the enabled nodes of some types on enabled tabs."""
     tabs = {entry["id"] for entry in flow if entry["type"] == "tab" and not entry.get("disabled")}
-    return [e for e in flow if e["type"] in types and e.get("z") in tabs and not e.get("d")]
+    return [e for e in flow if has_type(e, *types) and e.get("z") in tabs and not e.get("d")]
 
 
 def _only(flow: FlowDocument, types: Sequence[str]) -> Entry | None:
@@ -117,11 +118,11 @@ def _wire(flow: Flow, answering: Entry) -> str:
     if x < STEP_X / 2:  # no room at the left
         x, y = first["x"], y + STEP_Y
     x, y = flow._free_spot(x, y, "chat in")
-    id = flow.add("chat in", x=x, y=y, z=tab).id
+    id = flow.add(flow.registry.builtin_name("chat in"), x=x, y=y, z=tab).id
     flow.wire(id, first["id"])
     ends = {entry["id"] for entry in _nodes(flow, ("chat out",))}
     if not ends & nodes_of(flow, answering["id"], "from"):
-        out = flow.add("chat out", z=tab)
+        out = flow.add(flow.registry.builtin_name("chat out"), z=tab)
         for port in (graph and _exits(flow, graph, answering)) or [flow[answering["id"]]]:
             port >> out
     return id

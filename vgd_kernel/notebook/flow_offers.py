@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, cast
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.offers import PROTOCOLS
 from vgd_kernel.model.parts import nodes_of
+from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.wiring import wires_of
 
 if TYPE_CHECKING:
@@ -66,14 +67,14 @@ class FlowOffers:
         place = _place(flow, of)
         tab = place["id"] if place["type"] == "tab" else flow._tab()
         name = str(fields.setdefault("name", place.get("label") or place.get("name") or flow.name))
-        offers = [e for e in flow if e["type"] == "offer" and e.get("z") == tab]
+        offers = [e for e in flow if has_type(e, "offer") and e.get("z") == tab]
         id = next((entry["id"] for entry in offers if entry.get("name") == name), None)
         if id is None:
             about = str(fields.setdefault("description", place.get("info") or ""))
             tools = fields.pop("tools", None) or _tools(
                 flow, place, tab, name, about, input, output
             )
-            id = flow.add("offer", z=tab, tools=tools, **fields).id
+            id = flow.add(flow.registry.builtin_name("offer"), z=tab, tools=tools, **fields).id
         else:
             flow[id].set(**fields)
         if key is not None:
@@ -103,15 +104,15 @@ def _tools(
         instance = {"id": first, "type": f"subflow:{place['id']}", "z": tab, "x": x, "y": y}
         flow.insert({**instance, "wires": [[] for _ in place["out"]]})
     nodes = [entry for entry in flow if entry.get("z") == tab and not entry.get("d")]
-    of_agents = {id for entry in flow if entry["type"] == "agent" for id in entry.get("tools", ())}
-    own = [e["id"] for e in nodes if e["type"] in _OFFERED and e["id"] not in of_agents]
+    of_agents = {id for entry in flow if has_type(entry, "agent") for id in entry.get("tools", ())}
+    own = [e["id"] for e in nodes if has_type(e, *_OFFERED) and e["id"] not in of_agents]
     subflows = {entry.get("name") for entry in flow if entry["type"] == "subflow"}
     own = [id for id in own if flow.entry(id).get("name") not in subflows]  # those have offers
     if own and first is None:
         return own
     workers = {e["id"]: e for e in nodes if e.get("wires") and _has_input(flow, e)}
     if first is None:
-        inner = (e for e in nodes if e["id"] in workers or e["type"] in (*_OFFERED, *_LISTENERS))
+        inner = (e for e in nodes if e["id"] in workers or has_type(e, *_OFFERED, *_LISTENERS))
         fed = {target for entry in inner for _, target in wires_of(entry)}
         start = _only([entry for id, entry in workers.items() if id not in fed], "input")
     else:
@@ -128,7 +129,8 @@ def _tools(
             (e["id"], port) for e in nodes for port, to in wires_of(e) if to == end["id"]
         ]
     x, y = flow._free_spot(max(start["x"] - 200, 100), start["y"], "tool")
-    tool = flow.add("tool", z=tab, x=x, y=y, name=name, description=about, any_payload=True)
+    tool_type = flow.registry.builtin_name("tool")
+    tool = flow.add(tool_type, z=tab, x=x, y=y, name=name, description=about, any_payload=True)
     flow.wire(tool.id, start["id"])
     if ends:
         before = flow.entry(ends[0][0])

@@ -19,6 +19,7 @@ from vgd_kernel.model.expand import Expanded
 from vgd_kernel.model.graphs import find_graphs
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.people import Question
+from vgd_kernel.model.registry import canonical_type
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.graphs.drawn import Action, DrawnGraph, node_name
 
@@ -49,7 +50,7 @@ class _LiveSteps:
 
     def describe(self, step: str) -> tuple[str, str]:
         entry = self._entries[step]
-        return str(entry["type"]), str(entry.get("name") or "")
+        return canonical_type(entry), str(entry.get("name") or "")
 
     def _steps(self) -> GraphSteps:
         with self._starting:

@@ -11,6 +11,7 @@ from vgd_kernel.model import Node
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
 from vgd_kernel.model.node import DOCUMENT_FIELDS
+from vgd_kernel.model.type_names import builtin_type
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
@@ -46,9 +47,9 @@ def plain_fields(
         plain["vgd"] = {key: own[key] for key in own if key not in ("secrets", "secretsOf")}
     if cls.spec.config:
         _refuse_unknown(cls, plain, secrets)
-    if cls.spec.type == "classify" and isinstance(rows := plain.get("categories"), list):
+    if builtin_type(cls) == "classify" and isinstance(rows := plain.get("categories"), list):
         plain["categories"] = [{"name": row} if isinstance(row, str) else row for row in rows]
-    if cls.spec.type == "agent" and isinstance(tools := plain.get("tools"), list):
+    if builtin_type(cls) == "agent" and isinstance(tools := plain.get("tools"), list):
         tab = plain.get("z") or entry.get("z")
         plain["tools"] = [t if isinstance(t, str) else _add_tool(flow, t, tab) for t in tools]
     return plain
@@ -88,7 +89,8 @@ def _add_tool(flow: Flow, function: Any, tab: str | None) -> str:
         with suppress(NodeConfigError):  # it awaits, or uses the flow's context
             work.set(run_in="thread")  # tools wait for networks and disks
     name = work.entry.get("name") or work.entry["type"]
-    tool = flow.add("tool", id=flow._free_id(f"{name} tool"), name=name, **place)
+    tool_type = flow.registry.builtin_name("tool")
+    tool = flow.add(tool_type, id=flow._free_id(f"{name} tool"), name=name, **place)
     tool >> work >> flow.add("link out", mode="return", **place)
     return tool.id
 

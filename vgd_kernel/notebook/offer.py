@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.offers import address_of_entry
+from vgd_kernel.model.registry import has_type
 from vgd_kernel.notebook.server import connect
 
 if TYPE_CHECKING:
@@ -126,7 +127,7 @@ def offer_of_deployment(deployment: Deployment, name: str | None) -> Offer:
     """
     client = connect(space=deployment.space)
     flow = FlowDocument(client.revision(deployment.name, deployment.status()["revision"])["flow"])
-    offers = [entry for entry in flow if entry["type"] == "offer"]
+    offers = [entry for entry in flow if has_type(entry, "offer")]
     named = [e for e in offers if name in (None, e["id"], e.get("name"), address_of_entry(e))]
     if len(named) != 1:
         names = ", ".join(repr(address_of_entry(entry)) for entry in offers) or "none"

@@ -57,9 +57,11 @@ class _Output:
 def is_of_tables(document: FlowDocument, registry: Registry) -> bool:
     """Tell whether a flow has table nodes, and nothing that pandas cannot do."""
     nodes = compile_flow(document, registry, {}).nodes.values()
-    working = [node for node in nodes if node.config is not None and node.type not in _UNWRITTEN]
+    working = [
+        node for node in nodes if node.config is not None and node.builtin_type not in _UNWRITTEN
+    ]
     are_tables = all(isinstance(node.config, WritesPandas) for node in working)
-    return are_tables and any(node.type not in _OLDER for node in working)
+    return are_tables and any(node.builtin_type not in _OLDER for node in working)
 
 
 def pandas_script(
@@ -142,15 +144,17 @@ class _Script:
         topic = inputs[0].topic if inputs else ""
         if node.type == "inject":
             topic = str(node.entry.get("topic") or "")
-            is_read = not any(nodes[id].type == "read table" for id in _targets(node))
-            is_read &= any(nodes[id].type != "report" for id in _targets(node))  # else a text
+            is_read = not any(nodes[id].builtin_type == "read table" for id in _targets(node))
+            is_read &= any(
+                nodes[id].builtin_type != "report" for id in _targets(node)
+            )  # else a text
             result = self._injected(node) if is_read else None
         elif node.type in _PLAIN or node.config is None:
             result = tables[0] if len(tables) == 1 else None
             if node.type == "debug":
                 for table in tables:
                     self._results[table.name] = None
-        elif node.type == "report":
+        elif node.builtin_type == "report":
             self._results |= dict.fromkeys(table.name for table in tables)
             self._has_report = True
             return None
@@ -183,7 +187,7 @@ class _Script:
     def _written(self, node: NodePlan, config: WritesPandas, inputs: Sequence[_Output]) -> Table:
         if any(isinstance(value, str) and has_environment(value) for value in node.entry.values()):
             raise FlowError("a field names a variable; expected a fixed value. Fill it in.")
-        count = 2 if isinstance(config, JoinTables) else int(node.type != "read table")
+        count = 2 if isinstance(config, JoinTables) else int(node.builtin_type != "read table")
         if isinstance(config, JoinTables):
             seconds = [config.is_second(each.sender, {"topic": each.topic}) for each in inputs]
             if sorted(seconds) != [False, True]:
@@ -260,7 +264,7 @@ def _noun(node: NodePlan, tables: Sequence[Table]) -> str:
         "unique rows": "subset", "pivot table": "reshaped", "clean table": "cleaned",
         "plot": "figure",
     }  # fmt: skip
-    return nouns.get(node.type, "table")
+    return nouns.get(node.builtin_type, "table")
 
 
 def _slug(text: str) -> str:

@@ -16,6 +16,8 @@ from vgd_kernel.model import FlowDocument, Registry
 from vgd_kernel.model.errors import FunctionCodeError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.function_node import ARGUMENTS, FunctionNode
+from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.type_names import BUILTIN_PREFIX, RESERVED
 from vgd_kernel.model.wiring import wires_of
 from vgd_kernel.notebook.literals import Literals
 from vgd_kernel.notebook.needed_code import (
@@ -40,10 +42,15 @@ def portable(flow: FlowDocument, registry: Registry, *, strict: bool = False) ->
     """
     entries = flow.canonical()
     own = registry.added
-    behind_tools = {id for tool in entries if tool["type"] == "tool" for _, id in wires_of(tool)}
+    behind_tools = {id for tool in entries if has_type(tool, "tool") for _, id in wires_of(tool)}
     for position, entry in enumerate(entries):
         cls = own.get(entry["type"])
-        if cls is None or not issubclass(cls, FunctionNode):
+        if (plain := entry["type"].removeprefix(BUILTIN_PREFIX)) in RESERVED and cls is None:
+            entries[position] = {**entry, "type": plain}  # no other process overrides it
+        if cls is None:
+            continue
+        entries[position] = registry.pinned([entry])[0]  # unless it can leave as code
+        if not issubclass(cls, FunctionNode):
             continue
         try:
             entries[position] = _as_python(cls, entry, is_tool=entry["id"] in behind_tools)

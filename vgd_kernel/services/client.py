@@ -15,6 +15,7 @@ import httpx
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.registry import installed
 from vgd_kernel.model.rollouts import Rollout
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.services.client_administration import AdministrationCalls
@@ -247,7 +248,7 @@ class Client(
             kind: What may be restarted of what runs.
             rollout: How it takes the place of what runs; see `vgd_kernel.model.rollouts`.
         """
-        body: Json = {"flow": entries, "strict": strict, "kind": kind}
+        body: Json = {"flow": installed().pinned(entries), "strict": strict, "kind": kind}
         if rollout != "at-once":
             body["rollout"] = rollout
         if placement is not None:

@@ -2,6 +2,7 @@
 
 import { useState, type ComponentProps, type JSX } from 'react';
 import type { DisplayEvent, NodeStatus } from '../model/frames.js';
+import { builtinType } from '../model/palette.js';
 import { Bundle } from './Bundle.js';
 import { PICTURE } from '../model/pictures.js';
 import { useEditor, useLive } from './context.js';
@@ -36,9 +37,9 @@ export function NodeFoot({ id }: { id: string }): JSX.Element {
 
 /** Ends before the next node; the whole text is its tooltip. */
 function Status({ id, status }: { id: string; status: NodeStatus }): JSX.Element {
-  const { store } = useEditor();
+  const { store, palette } = useEditor();
   const maxWidth = useFootRoom(id);
-  const type = store.getSnapshot().byId.get(id)?.type ?? '';
+  const type = builtinType(palette, store.getSnapshot().byId.get(id)?.type ?? '');
   const Line = ASKING.has(type) ? QuestionsLink : CALLING.test(type) ? CallsLink : 'span';
   return (
     <Line className="vgd-status" data-testid={`status-${id}`} style={{ maxWidth }}>

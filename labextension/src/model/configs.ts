@@ -1,7 +1,7 @@
 /** Config nodes: which there are, who uses them. */
 
 import { isObject, labelOf, textOf, type Entry } from './entry.js';
-import type { NodeType, Palette } from './palette.js';
+import { listedName, type NodeType, type Palette } from './palette.js';
 
 /** Fields that say best what a config node is, when it has no name. */
 const TELLING = ['model', 'broker', 'url', 'path', 'host', 'server', 'servername', 'cert'];
@@ -15,8 +15,8 @@ export function isConfig(entry: Entry, palette: Palette): boolean {
   return type ? type.config : typeof entry['x'] !== 'number' || typeof entry['y'] !== 'number';
 }
 
-export function configsOf(entries: readonly Entry[], type: string): Entry[] {
-  return entries.filter(entry => entry.type === type);
+export function configsOf(entries: readonly Entry[], palette: Palette, type: string): Entry[] {
+  return entries.filter(entry => listedName(palette, entry.type) === type);
 }
 
 /** `broker.example:1883`, a name, or the type. */

@@ -2,6 +2,7 @@
 
 import type { Point } from './commands.js';
 import { isConfig, newId, tabOf, textOf, wiresOf, type Entry, type Json } from './entry.js';
+import { withoutPrefix } from './palette.js';
 import { secretsPlace, secretsSet, withOwnPlace, withoutMarks } from './secrets.js';
 
 type ById = ReadonlyMap<string, Entry>;
@@ -45,7 +46,7 @@ export function copies(
     if (Array.isArray(entry['wires'])) {
       fields['wires'] = wiresOf(entry).map(port => port.flatMap(renamed));
     }
-    for (const key of ['agent', 'offer'].includes(entry.type) ? ['tools'] : NAMING) {
+    for (const key of ['agent', 'offer'].includes(withoutPrefix(entry.type)) ? ['tools'] : NAMING) {
       const list = entry[key];
       if (!Array.isArray(list)) continue;
       fields[key] = (list as readonly Json[]).flatMap(id =>
@@ -69,7 +70,7 @@ export function copies(
 
 /** Whether a field names one of the nodes that are wired into the entry. */
 function isSender(entry: Entry, key: string): boolean {
-  return entry.type === 'join tables' && key === 'right';
+  return withoutPrefix(entry.type) === 'join tables' && key === 'right';
 }
 
 /**
@@ -80,7 +81,7 @@ function staysNamed(copied: Entry, id: string, tab: string, byId: ById): boolean
   const other = byId.get(id);
   if (!other || copied.type === 'group') return false;
   if (tabOf(other) === tab) return true;
-  const calls = ['link call', 'agent', 'offer'].includes(copied.type);
+  const calls = ['link call', 'agent', 'offer'].includes(withoutPrefix(copied.type));
   const ends = calls ? [tabOf(other)] : [tab, tabOf(other)];
   const links = calls || copied.type.startsWith('link ');
   return links && ends.every(end => byId.get(end)?.type !== 'subflow');

@@ -4,7 +4,7 @@
 import { addWire, newEntry, type Point } from './commands.js';
 import { isTab, labelOf, newId, numberOf, tabOf, textOf, wiresOf, type Entry } from './entry.js';
 import type { FlowWriter } from './flow.js';
-import { countInputs, type Palette } from './palette.js';
+import { builtinName, builtinType, countInputs, type Palette } from './palette.js';
 import { portsOf } from './ports.js';
 import { isSubflow } from './subflows.js';
 
@@ -16,8 +16,12 @@ const STEP_X = 200;
 const STEP_Y = 70;
 
 /** The offer node of a tab or subflow, if it has one. */
-export function offerOf(entries: readonly Entry[], place: Entry): Entry | undefined {
-  const offers = entries.filter(entry => entry.type === 'offer');
+export function offerOf(
+  entries: readonly Entry[],
+  palette: Palette,
+  place: Entry
+): Entry | undefined {
+  const offers = entries.filter(entry => builtinType(palette, entry.type) === 'offer');
   const named = offers.find(entry => entry['name'] === labelOf(place));
   if (isSubflow(place)) return named;
   return offers.find(entry => tabOf(entry) === place.id && !isOfSubflow(entries, entry));
@@ -45,16 +49,20 @@ export function addOffer(
   const about = { name: labelOf(place), description: textOf(place['info']) };
   const y = Math.max(0, ...nodes.map(entry => numberOf(entry['y']))) + STEP_Y;
   const add = (type: string, at: Point, fields: Partial<Entry>): Entry => {
-    const known = palette.get(type);
+    const known = palette.get(builtinName(palette, type));
     if (!known) throw new Error(`The palette has no ${type} node.`);
     const entry = { ...newEntry(known, tab, at), ...fields } as Entry;
     writer.add(entry);
     return entry;
   };
 
-  const ofAgents = entries.flatMap(entry => (entry.type === 'agent' ? entry['tools'] : []));
+  const ofAgents = entries.flatMap(entry =>
+    builtinType(palette, entry.type) === 'agent' ? entry['tools'] : []
+  );
   let tools = nodes
-    .filter(entry => OFFERED.includes(entry.type) && !ofAgents.includes(entry.id))
+    .filter(
+      entry => OFFERED.includes(builtinType(palette, entry.type)) && !ofAgents.includes(entry.id)
+    )
     .filter(entry => !isOfSubflow(entries, entry))
     .map(entry => entry.id);
   if (isSubflow(place) || tools.length === 0) {
@@ -99,7 +107,7 @@ function endsOfTab(nodes: readonly Entry[], palette: Palette, selected: Readonly
     countInputs(palette.get(entry.type)) > 0;
   const workers = new Map(nodes.filter(works).map(entry => [entry.id, entry]));
   const inner = nodes.filter(entry => workers.has(entry.id) || LISTENERS.includes(entry.type));
-  const ofTools = nodes.filter(entry => OFFERED.includes(entry.type));
+  const ofTools = nodes.filter(entry => OFFERED.includes(builtinType(palette, entry.type)));
   const fed = new Set([...inner, ...ofTools].flatMap(entry => wiresOf(entry).flat()));
   let starts = [...workers.values()].filter(entry => !fed.has(entry.id));
   if (starts.length !== 1) starts = [...workers.values()].filter(({ id }) => selected.has(id));

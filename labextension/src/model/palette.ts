@@ -34,9 +34,55 @@ export interface NodeType {
   readonly credentials: JsonObject;
   /** Of a community node, its package on npm; else empty. */
   readonly package: string;
+  /** Of a type that is not built in, its name with its package: `plant_nodes:forecast`. */
+  readonly qualified?: string;
 }
 
 export type Palette = ReadonlyMap<string, NodeType>;
+
+/** Qualifies a built-in type; the rules are in `vgd_kernel/model/type_names.py`. */
+const BUILTIN_PREFIX = 'vgd:';
+
+/** A palette that lists each type once, and also finds it by its qualified name. */
+export class NodeTypes extends Map<string, NodeType> {
+  override get(name: string): NodeType | undefined {
+    const listed = super.get(name);
+    if (listed || !name.includes(':')) return listed;
+    const plain = super.get(name.slice(name.indexOf(':') + 1));
+    return plain && name === (plain.qualified ?? BUILTIN_PREFIX + plain.type) ? plain : undefined;
+  }
+
+  override has(name: string): boolean {
+    return this.get(name) !== undefined;
+  }
+}
+
+/** The name under which the palette lists a type that a flow may name in either way. */
+export function listedName(palette: Palette, name: string): string {
+  return palette.get(name)?.type ?? name;
+}
+
+/** The name under which the palette lists a built-in type: qualified if a package overrides it. */
+export function builtinName(palette: Palette, plain: string): string {
+  return palette.get(plain)?.qualified ? BUILTIN_PREFIX + plain : plain;
+}
+
+/** A type name without the prefix of built-in types. */
+export function withoutPrefix(name: string): string {
+  return name.startsWith(BUILTIN_PREFIX) ? name.slice(BUILTIN_PREFIX.length) : name;
+}
+
+/** The plain name of a built-in type; an empty string for the type of a package. */
+export function builtinType(palette: Palette, name: string): string {
+  return palette.get(name)?.qualified ? '' : withoutPrefix(name);
+}
+
+/** The listed name of a type that a field of `owner` asks for; built-in asks for built-in. */
+export function askedType(palette: Palette, owner: string, plain: string): string {
+  const name = builtinName(palette, plain);
+  const isBuiltin = builtinType(palette, owner) && !owner.startsWith('subflow');
+  return isBuiltin && palette.has(name) ? name : plain;
+}
 
 /** Flows begin with nodes to press and end with nodes to look at, so these come first. */
 const FIRST: readonly NodeType['button'][] = ['press', 'toggle', ''];
@@ -48,7 +94,7 @@ export function parsePalette(data: unknown): Palette {
     .map(parseType)
     .filter(item => item !== null)
     .sort((one, other) => FIRST.indexOf(one.button) - FIRST.indexOf(other.button));
-  return new Map(types.map(item => [item.type, item]));
+  return new NodeTypes(types.map(item => [item.type, item]));
 }
 
 function parseType(data: unknown): NodeType | null {
@@ -77,6 +123,7 @@ function parseType(data: unknown): NodeType | null {
     defaults: isObject(data['defaults']) ? (data['defaults'] as JsonObject) : {},
     schema: isObject(data['schema']) ? (data['schema'] as JsonObject) : {},
     package: textOf(data['package']),
+    ...(textOf(data['qualified']) ? { qualified: textOf(data['qualified']) } : {}),
     credentials: isObject(data['credentials']) ? (data['credentials'] as JsonObject) : {}
   };
 }

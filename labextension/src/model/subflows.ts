@@ -4,7 +4,7 @@ import { isObject, tabOf, textOf, type Entry, type Json } from './entry.js';
 import type { FlowWriter } from './flow.js';
 import { removeEntries } from './commands.js';
 import { fitGroups, groupOf, type SizeOf } from './groups.js';
-import type { NodeType, Palette } from './palette.js';
+import { NodeTypes, type NodeType, type Palette } from './palette.js';
 import { portsOf } from './ports.js';
 import { UNTYPED } from './portTypes.js';
 
@@ -60,7 +60,7 @@ export function subflowType(definition: Entry): NodeType {
 export function withSubflows(palette: Palette, definitions: readonly Entry[]): Palette {
   if (definitions.length === 0) return palette;
   const types = definitions.map(subflowType);
-  return new Map([...types.map(type => [type.type, type] as const), ...palette]);
+  return new NodeTypes([...types.map(type => [type.type, type] as const), ...palette]);
 }
 
 /** Whether a subflow holds another one, or is it, at any depth: it cannot stand in that one. */

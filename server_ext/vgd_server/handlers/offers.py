@@ -23,6 +23,7 @@ from vgd_kernel.model.errors import (
     VgdError,
 )
 from vgd_kernel.model.offers import address_of_entry
+from vgd_kernel.model.registry import has_type
 from vgd_kernel.services.cluster.errors import UnknownDeploymentError
 from vgd_server.access import allowed
 from vgd_server.base import VGDHandler
@@ -156,7 +157,7 @@ async def _find(platform: Platform, name: str, offer: str, user: str) -> Place:
     """
     deployments = platform.deployments
     revision = await deployments.revision(name, deployments.describe(name)["revision"])
-    nodes = {address_of_entry(e): e["id"] for e in revision.flow if e["type"] == "offer"}
+    nodes = {address_of_entry(e): e["id"] for e in revision.flow if has_type(e, "offer")}
     if offer not in nodes:
         known = ", ".join(nodes) or "a flow with an offer node"
         raise UnknownNodeError(f'"{name}" has no offer {offer!r:.80}; expected {known}.')

@@ -129,18 +129,18 @@ async def test_victoria_metrics_takes_points_also_by_the_api_of_version_2(plant,
     assert row == {"__name__": "m_t", "version": version, "time": now_ms, "value": 21.5}
 
 
-async def test_an_installed_package_runs_in_place_of_these_nodes_only():
+async def test_an_installed_package_runs_in_place_of_these_nodes():
     def guest(type):
         class Guest(Node):
             spec = NodeSpec(type=type, category="storage", color="#FFFFFF", icon="database")
 
         return Guest
 
-    guests = {type: guest(type) for type in ("influxdb out", "outbox")}
+    guests = {type: guest(type) for type in ("influxdb out", "csv")}
     registry = installed().with_guests(SimpleNamespace(classes=guests))
     for lookup in (registry.get, registry.classes.get):
         assert lookup("influxdb out") is guests["influxdb out"]
-        assert lookup("outbox") is installed().get("outbox")
+        assert lookup("csv") is installed().get("csv")
 
 
 @contextlib.asynccontextmanager

@@ -38,8 +38,8 @@ describe('offering', () => {
     ) as [Entry, Entry, Entry];
     expect([wiresOf(tool), wiresOf(instance)]).toEqual([[[instance.id]], [[back.id]]]);
     const offer = { z: 'tab', description: 'Greets.', tools: [tool.id], a2a: true, mcp: false };
-    expect(offerOf(entries, subflow)).toMatchObject(offer);
-    expect(offerOf(entries, TAB)).toBeUndefined();
+    expect(offerOf(entries, TYPES, subflow)).toMatchObject(offer);
+    expect(offerOf(entries, TYPES, TAB)).toBeUndefined();
   });
 
   it('begins at the selected node where a tab has several first ones', () => {

@@ -9,6 +9,8 @@ from vgd_kernel.model.checks.view import Entry, View, finding
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.fields import has_environment
 from vgd_kernel.model.node import config_references
+from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.type_names import builtin_type
 
 _ALONE = frozenset({"global-config", "sandbox"})
 """Config nodes that no node refers to."""
@@ -35,22 +37,33 @@ def _reference(
         return None
     elif id not in view.document:
         seen = f'the config node "{id}" is not in the flow'
-    elif view.document.entry(id)["type"] != wanted:
+    elif not _fits(view, entry, view.document.entry(id), wanted):
         seen = f'"{id}" is a {view.document.entry(id)["type"]} node'
     else:
         seen = ""
     if not seen:
         return None
+    if builtin_type(view.registry.get(entry["type"])):
+        wanted = view.registry.builtin_name(wanted)
     action = f"Choose or add a node of the type {wanted}."
     text = f"the id of a {wanted} node"
     return finding(entry, name, seen, text, action, code="missing-config", severity="error")
+
+
+def _fits(view: View, user: Entry, config: Entry, wanted: str) -> bool:
+    """Tell whether a config node has the type that a field asks for; built-in asks for built-in."""
+    cls = view.registry.get(config["type"])
+    if cls is None:
+        return bool(config["type"] == wanted)
+    is_builtin = builtin_type(view.registry.get(user["type"]))
+    return wanted == (builtin_type(cls) if is_builtin else cls.spec.type)
 
 
 def _unused(view: View) -> Iterator[Problem]:
     candidates = {}
     for entry in view.running():
         cls = view.registry.get(entry["type"])
-        if cls is not None and cls.spec.config and entry["type"] not in _ALONE:
+        if cls is not None and cls.spec.config and not has_type(entry, *_ALONE):
             candidates[entry["id"]] = entry
     if not candidates:
         return

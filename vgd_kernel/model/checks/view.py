@@ -8,7 +8,7 @@ from typing import Any
 from vgd_kernel.model.errors import Problem, ProblemCode, Severity
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.node import Node
-from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.registry import Registry, has_type
 from vgd_kernel.model.wiring import is_structural
 
 Entry = Mapping[str, Any]
@@ -42,8 +42,8 @@ class View:
         return (entry for entry in self.document if self.runs(entry))
 
     def of_type(self, type_name: str) -> Iterator[Entry]:
-        """Yield the entries of a type that run."""
-        return (entry for entry in self.running() if entry["type"] == type_name)
+        """Yield the entries of a built-in type that run."""
+        return (entry for entry in self.running() if has_type(entry, type_name))
 
     def calls_links_by_name(self) -> bool:
         """Tell whether some node chooses the *link in* node that it calls while the flow runs."""

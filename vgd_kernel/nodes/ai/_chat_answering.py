@@ -16,6 +16,7 @@ from vgd_kernel.model import Context, Message
 from vgd_kernel.model.context import Timer
 from vgd_kernel.model.people import MOST_ANSWER_CHARS, QUESTION
 from vgd_kernel.model.pieces import ERROR, TEXT, Piece
+from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.model.witness import witnessing
 from vgd_kernel.nodes.ai._chat_case import Steps
 from vgd_kernel.nodes.ai._chat_turn import (
@@ -89,7 +90,7 @@ class Answering:
         if msg.get("usage") is not self._usage_before.pop(node, None):
             self.turn.add_usage(msg.get("usage"))
         self.turn.take_details(msg)
-        if is_outermost and not any(c.spec.type == "chat out" for c in self._configs.values()):
+        if is_outermost and not any(builtin_type(c) == "chat out" for c in self._configs.values()):
             self.turn.answer = answer_text(msg.get("payload"))
             self.end("done")
         else:

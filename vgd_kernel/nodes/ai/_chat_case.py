@@ -15,6 +15,7 @@ from vgd_kernel.model import Message, Node, paths
 from vgd_kernel.model.cases import Expected, FlowCase, Given
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.nodes.ai._chat_turn import ChatTurn, Json, chat_message
 
 MOST_RECORDED_CHARACTERS = 200_000
@@ -51,7 +52,7 @@ class Steps:
         return next((s for s in self._steps if s["node"] == node and "gave" not in s), None)
 
     def _agent(self) -> Json | None:
-        agents = (id for id, config in self._configs.items() if config.spec.type == "agent")
+        agents = (id for id, config in self._configs.items() if builtin_type(config) == "agent")
         return next(filter(None, map(self._unfinished, agents)), None)
 
     def began(self, node: str, msg: Message) -> None:

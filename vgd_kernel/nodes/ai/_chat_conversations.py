@@ -15,6 +15,7 @@ from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.services import Workplace, Workplaces, limits_of
+from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.model.witness import witnessing
 from vgd_kernel.nodes.ai._chat_answering import Answering
 from vgd_kernel.nodes.ai._chat_store import ChatStore
@@ -149,7 +150,7 @@ class Conversations:
             for id, config in ctx.receivers(ahead.pop()):
                 if failure := witnessing(ctx).failure(id):
                     failures.append(failure)
-                elif config is not None and config.spec.type in _ANSWERING:
+                elif builtin_type(config) in _ANSWERING:
                     return ""
                 elif config is not None and id not in reached:
                     reached.add(id)

@@ -22,6 +22,7 @@ from vgd_kernel.model.port_types import resolve
 from vgd_kernel.model.schemas import Property, object_schema, parse_schema
 from vgd_kernel.model.tool_functions import CALL, takes_arguments
 from vgd_kernel.model.tools import ArgumentError
+from vgd_kernel.model.type_names import builtin_type
 
 _JSON_TYPES = ("string", "number", "boolean", "array", "object")
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
@@ -106,7 +107,7 @@ def _of_node(node: Node) -> Signature | None:
         return _of_function(type(node).function, node.open_fields())
     if node.spec.type == "python":
         return _of_code(node.to_raw()["code"], node.name)
-    if node.spec.type in _TAKE_TEXT:
+    if builtin_type(node) in _TAKE_TEXT:
         name, description = _TAKE_TEXT[node.spec.type]
         schema = object_schema([Property(name=name)])
         return Signature("", description, schema, first=name)

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.pieces import END, piece_of
+from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.model.witness import witnessing
 
 
@@ -40,7 +41,7 @@ class ChatOut(Node):
             if isinstance(mark, Mapping) and mark.keys() == {"node", "turn"}:
                 return str(mark["node"]), str(mark["turn"])
             for node, config in witnessing(ctx).configs().items():
-                chat = ctx.shared(node) if config.spec.type == "chat in" else None
+                chat = ctx.shared(node) if builtin_type(config) == "chat in" else None
                 if chat is not None and id in chat.answering:
                     return node, id
             return None

@@ -15,6 +15,7 @@ from vgd_kernel.model.edge import EdgeFiles, Queue, Stored
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.receipts import Receipt, Route, route_behind
+from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.nodes.storage._storing import Storing
 
 BATCH = 100
@@ -164,7 +165,7 @@ class Forwarding:
         before, self._route = self._route, route_behind(self._ctx.id, self._ctx.receivers)
         for id in self._route.nodes.keys() - before.nodes.keys():
             config = self._route.nodes[id]
-            kind = "" if config is None else config.spec.type
+            kind = builtin_type(config)
             if kind in ("switch", "rbe"):
                 doubt = "may hold messages back, which then never count as delivered. Put it before"
             elif kind == "mqtt out" and str(getattr(config, "qos", "")) == "0":

@@ -19,6 +19,7 @@ from vgd_kernel.model.documents import EmbeddingChoice
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.services import ConfigNodes, limits_of
+from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.nodes.storage._sql_batches import MOST_MESSAGES, Batches
 from vgd_kernel.nodes.storage._sql_models import SqlModels
 
@@ -125,7 +126,7 @@ def _policy_of_draft(node: Sql, service: FindService) -> Policy:
     with contextlib.suppress(KeyError):  # the platform confines nothing here
         policy = service(Policy)
     for id, config in service(ConfigNodes).items():
-        if config.spec.type == SANDBOX_TYPE and (config.scope == "flow" or id == node.sandbox):
+        if builtin_type(config) == SANDBOX_TYPE and (config.scope == "flow" or id == node.sandbox):
             policy = policy.stricter(config.policy())
     return policy
 

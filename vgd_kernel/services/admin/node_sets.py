@@ -137,11 +137,11 @@ def set_page(node_set: NodeSet, registry: Registry) -> str:
     for type_name in node_set.types:
         cls = registry.get(type_name)
         if cls is not None:
-            parts += [_registration(cls), _help(cls)]
+            parts += [_registration(type_name, cls), _help(type_name, cls)]
     return "\n".join(parts) + "\n"
 
 
-def _registration(cls: type[Node]) -> str:
+def _registration(type_name: str, cls: type[Node]) -> str:
     spec = cls.spec
     defaults = {
         field.alias or name: {"value": _plain(field.get_default(call_default_factory=True))}
@@ -159,7 +159,7 @@ def _registration(cls: type[Node]) -> str:
     text = json.dumps(shown).replace("</", "<\\/")
     return (
         '<script type="text/javascript">\n'
-        f"    RED.nodes.registerType({json.dumps(spec.type)}, {text});\n"
+        f"    RED.nodes.registerType({json.dumps(type_name)}, {text});\n"
         "</script>"
     )
 
@@ -168,8 +168,8 @@ def _plain(value: Any) -> Any:
     return json.loads(json.dumps(value, default=lambda item: item.model_dump(mode="json")))
 
 
-def _help(cls: type[Node]) -> str:
-    name = html.escape(cls.spec.type, quote=True)
+def _help(type_name: str, cls: type[Node]) -> str:
+    name = html.escape(type_name, quote=True)
     text = inspect.cleandoc(cls.__doc__ or "").replace("</script", "<\\/script")
     return f'<script type="text/markdown" data-help-name="{name}">\n{text}\n</script>'
 

@@ -12,6 +12,7 @@ from pydantic import BaseModel, ConfigDict, ValidationError
 
 from vgd_kernel.model.backups import BackupOrder
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.registry import installed
 from vgd_kernel.services.backup.manifest import BackupError
 from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.schedule.timetable import next_cron
@@ -29,7 +30,7 @@ def backup_flow(order: BackupOrder) -> list[Entry]:
         {"id": "tab", "type": "tab", "label": "backup"},
         {"id": "start", "type": "inject", "z": "tab", "name": "start", "props": [],
          "x": 120, "y": 80, "wires": [["backup"]]},
-        {"id": "backup", "type": "backup", "z": "tab", **fields,
+        {"id": "backup", "type": installed().builtin_name("backup"), "z": "tab", **fields,
          "x": 300, "y": 80, "wires": [["result"]]},
         {"id": "result", "type": "debug", "z": "tab", "name": "backup", "complete": "payload",
          "x": 480, "y": 80, "wires": []},

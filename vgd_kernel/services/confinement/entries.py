@@ -8,6 +8,7 @@ from typing import Any
 
 from vgd_kernel.model.confinement import SANDBOX_TYPE, TRUSTED, Policy
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.registry import has_type, installed
 from vgd_kernel.nodes.common.sandbox import Sandbox
 
 
@@ -22,7 +23,7 @@ def confined(entries: Iterable[Entry], policy: Policy, name: str) -> list[Entry]
         if key != "confined"
     }
     id, ids = f"sandbox-{name}", {entry["id"] for entry in entries}
-    node = {"type": SANDBOX_TYPE, "name": name, "scope": "flow", **fields}
+    node = {"type": installed().builtin_name(SANDBOX_TYPE), "name": name, "scope": "flow", **fields}
     while id in ids:
         if {"id": id, **node} in entries:
             return entries
@@ -34,7 +35,7 @@ def asked_by(entries: Iterable[Mapping[str, Any]]) -> Policy:
     """Return what the sandbox nodes of a flow ask for all of it."""
     policy = TRUSTED
     for entry in entries:
-        if entry["type"] == SANDBOX_TYPE and not entry.get("d"):
+        if has_type(entry, SANDBOX_TYPE) and not entry.get("d"):
             sandbox = Sandbox.load(entry)
             policy = policy.stricter(sandbox.policy() if sandbox.scope == "flow" else TRUSTED)
     return policy

@@ -55,7 +55,9 @@ def fitness_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
 
 def _of_type(run: Run, type: str) -> list[str]:
     """Return the nodes of a type that answer questions."""
-    return [id for id in run.commons.offers if (plan := run.plan_of(id)) and plan.type == type]
+    return [
+        id for id in run.commons.offers if (plan := run.plan_of(id)) and plan.builtin_type == type
+    ]
 
 
 def _counts(run: Run, rows: Mapping[str, Any], crossed: Collection[str]) -> dict[str, float]:
@@ -64,14 +66,16 @@ def _counts(run: Run, rows: Mapping[str, Any], crossed: Collection[str]) -> dict
     counts: Counter[str] = Counter(messages=0)
     for id, plan in plans.items():
         row = rows[id]
-        is_inner = id in wired or id in crossed or plan.type in _INNER or plan.container in plans
+        is_inner = (
+            id in wired or id in crossed or plan.builtin_type in _INNER or plan.container in plans
+        )
         if plan.config is not None and not is_inner:
             counts["messages"] += row["sent" if plan.config.is_source() else "received"]
-        if plan.type == SHIFT:  # what it has not passed on is the canary's
+        if plan.builtin_type == SHIFT:  # what it has not passed on is the canary's
             counts["messages"] -= row["received"] - row["sent"]
         counts["errors"] += row["errors"]
         counts["cost"] += row["totals"].get("cost", 0)
-        if plan.type == "fitness":
+        if plan.builtin_type == "fitness":
             counts.update({f"{name}:{id}": total for name, total in row["totals"].items()})
         if row["buckets"] and not (plan.config is None or plan.config.spec.hidden):
             *within, timed = row["buckets"]

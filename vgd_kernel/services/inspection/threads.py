@@ -23,7 +23,7 @@ def thread_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
 
     def graphs(node: str) -> list[str]:
         plans = filter(None, map(run().plan_of, run().commons.offers))
-        return [p.id for p in plans if p.type == GRAPH_TYPE and node in ("", p.id, p.name)]
+        return [p.id for p in plans if p.builtin_type == GRAPH_TYPE and node in ("", p.id, p.name)]
 
     def threads(node: str = "", **choice: Any) -> list[dict[str, Any]]:
         """Return the threads, each with the ``node`` of its graph."""

@@ -54,7 +54,7 @@ def take_identity(folder: Path, name: str) -> Identity:
             "give this libp2p-peer node another identity."
         )
     try:
-        entry = {"id": place, "type": "libp2p-peer", "vgd": {"secrets": _NAMES}}
+        entry = {"id": place, "type": "vgd:libp2p-peer", "vgd": {"secrets": _NAMES}}
         secrets = dict(store.give([entry])[0].get("credentials") or {})
         if secrets.keys() != set(_NAMES):
             secrets = {"key": _new_key(), **secrets, **_new_certificate()}

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 
 from vgd_kernel.model.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.homes import is_node
+from vgd_kernel.model.registry import has_type
 from vgd_kernel.services.processes.reach import (
     COPIED_TYPES,
     Entry,
@@ -61,7 +62,7 @@ class Bonds:
                 self._inside[self._container(entry)].append(id)
         outside = self._inside[LOOSE]
         self._configs = dict.fromkeys(id for id in outside if not is_node(entries[id]))
-        common = [id for id in outside if entries[id]["type"] in ("global-config", "sandbox")]
+        common = [id for id in outside if has_type(entries[id], "global-config", "sandbox")]
         self._sharers: dict[tuple[str, str], dict[str, None]] = defaultdict(dict)
         self._routes: list[tuple[str, str, str]] = []
         self._callers: dict[str, str] = {}
@@ -120,7 +121,7 @@ class Bonds:
             why = why_bound(entry, in_subflow=container not in (tab, LOOSE))
             if why:
                 self._bound[tab] = f"{_name(entry)} {why}"
-        if entry["id"] in self._configs and kind not in COPIED_TYPES:
+        if entry["id"] in self._configs and not has_type(entry, *COPIED_TYPES):
             self._sharers[entry["id"], f"they share {_name(entry)}"][tab] = None
         if kind == "function" and entry.get("libs"):
             self._sharers["", "their functions load modules into one Node.js process"][tab] = None

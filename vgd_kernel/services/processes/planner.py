@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.registry import has_type
 from vgd_kernel.services.processes.bonds import LOOSE, Bond, Bonds
 from vgd_kernel.services.processes.reach import COPIED_TYPES
 
@@ -122,7 +123,7 @@ def _works(entry: Entry) -> bool:
 
 
 def _holds_something(entry: Entry) -> bool:
-    return not entry.get("z") and entry["type"] not in (*COPIED_TYPES, "tab", "subflow")
+    return not entry.get("z") and not has_type(entry, *COPIED_TYPES, "tab", "subflow")
 
 
 def _groups(tabs: Iterable[str], bonds: Iterable[Bond]) -> list[list[str]]:

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from vgd_kernel.model.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.registry import canonical_type
 
 Entry = Mapping[str, Any]
 
@@ -77,7 +78,7 @@ def why_bound(entry: Entry, *, in_subflow: bool) -> str:
     >>> why_bound({"type": "function", "func": "global.set('a', 1)"}, in_subflow=False)
     'uses the global context'
     """
-    kind = str(entry["type"])
+    kind = canonical_type(entry)
     if kind in _SOCKET_TYPES:
         return "shares ports and connections with all TCP and UDP nodes"
     if kind not in MOVABLE_TYPES and not kind.startswith(SUBFLOW_PREFIX):

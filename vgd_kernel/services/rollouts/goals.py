@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.expand import expand
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.registry import has_type
 from vgd_kernel.nodes.common.fitness import Fitness, Measure
 from vgd_kernel.services.inspection.fitness import SLOW_MS
 from vgd_kernel.services.rollouts.evidence import Tally
@@ -111,11 +112,11 @@ def goals_of(entries: Iterable[Entry]) -> tuple[Goal, ...]:
     """Return the fitness functions of a flow; errors are always among them."""
     listed = list(entries)
     goals = []
-    if any(entry["type"] == "fitness" for entry in listed):
+    if any(has_type(entry, "fitness") for entry in listed):
         flow = expand(listed)
         for entry in flow.nodes.values():
             tab = flow.containers.get(str(entry.get("z") or ""))
-            if entry["type"] == "fitness" and not entry.get("d") and not (tab and tab.disabled):
+            if has_type(entry, "fitness") and not entry.get("d") and not (tab and tab.disabled):
                 with suppress(NodeConfigError):  # the run leaves it out, and says so
                     goals.append(_goal(entry["id"], Fitness.load(entry)))
     has_errors = any(goal.measure == "errors" for goal in goals)

@@ -16,7 +16,7 @@ from vgd_kernel.model.expand import LISTENERS, expand
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.homes import is_answering, is_node, with_ends_marked
 from vgd_kernel.model.partitions import Cut, cut
-from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.registry import Registry, has_type
 from vgd_kernel.model.wiring import wires_of
 from vgd_kernel.services.store import Revision
 
@@ -107,7 +107,7 @@ def _running(entries: list[Entry]) -> dict[str, Entry]:
 
 
 def _is_source(entry: Entry, registry: Registry) -> bool:
-    kind = None if entry["type"] in _NO_SOURCES else registry.get(entry["type"])
+    kind = None if has_type(entry, *_NO_SOURCES) else registry.get(entry["type"])
     if kind is not None and not kind.spec.config:
         with suppress(NodeConfigError):  # it is left out of the run
             return kind.load(entry).is_source()
@@ -116,7 +116,7 @@ def _is_source(entry: Entry, registry: Registry) -> bool:
 
 def _remembers(entry: Entry) -> bool:
     code = json.dumps([entry.get("func"), entry.get("code")])
-    return entry["type"] in _REMEMBERING or bool(contexts_of(entry) or _OWN_CONTEXT.search(code))
+    return has_type(entry, *_REMEMBERING) or bool(contexts_of(entry) or _OWN_CONTEXT.search(code))
 
 
 def _unlike_placements(before: Cut, after: Cut, sources: set[str]) -> Iterator[str]:
@@ -154,7 +154,7 @@ def _single_nodes(new: Revision, nodes: Mapping[str, Entry], sources: set[str]) 
         listens = (entry["type"], entry.get("beserver")) == ("tcp out", "server") or (
             entry["type"] == "udp out" and entry.get("outport")
         )
-        if entry["type"] in _CONVERSING:
+        if has_type(entry, *_CONVERSING):
             yield f"{_called(entry)} keeps conversations open, which live in one copy"
         elif is_answering(entry) or listens:
             yield f"{_called(entry)} uses connections that only one revision can have"

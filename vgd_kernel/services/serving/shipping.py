@@ -17,6 +17,7 @@ import msgspec
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.registry import has_type
 from vgd_kernel.services.serving.errors import UnknownModelError
 from vgd_kernel.services.serving.registry import Registry
 from vgd_kernel.services.serving.versions import Digest, Traffic, Version
@@ -68,7 +69,7 @@ async def ship(registry: Registry, worker: Worker, flow: list[Entry]) -> list[En
     """
     entries = list(flow)
     for at, entry in enumerate(flow):
-        if entry["type"] != "predict" or entry.get("run_in") == "service" or entry.get("d"):
+        if not has_type(entry, "predict") or entry.get("run_in") == "service" or entry.get("d"):
             continue
         if (shipment := await asyncio.to_thread(_shipment, registry, entry)) is not None:
             for version in shipment.versions:

@@ -67,9 +67,10 @@ class Starter(BaseModel):
         """Return the flow, its nodes as complete as those from the palette."""
         entries = [{"id": "tab", "type": "tab", "label": self.title, "disabled": False, "info": ""}]
         for node in self.nodes:
-            cls = registry.get(node["type"])
+            name = registry.builtin_name(node["type"])
+            cls = registry.get(name)
             assert cls is not None, "starters have built-in nodes only"
-            entry: dict[str, Any] = {"id": node["id"], **cls().to_raw(), **node}
+            entry: dict[str, Any] = {"id": node["id"], **cls().to_raw(), **node, "type": name}
             if not cls.spec.config:
                 entry = {"z": "tab", "wires": [[]] * cls.spec.count_outputs(entry), **entry}
             entries.append(entry)

@@ -13,6 +13,7 @@ import { addChatEnds, ANSWERING, nodesOf } from '../../model/chat/ends.js';
 import type { AskChat } from '../../model/chat/turn.js';
 import { labelOf, type Entry, type JsonObject } from '../../model/entry.js';
 import type { FlowStore } from '../../model/flow.js';
+import { builtinType } from '../../model/palette.js';
 import { putTest, testsOf } from '../../model/pins.js';
 import { useEditor, useLive, useSnapshot } from '../context.js';
 import { Chat, createChatStore, Empty } from './Chat.js';
@@ -27,14 +28,16 @@ const DOING = ['delete', 'rate', 'reply', 'say', 'stop'];
 const shownBefore = new WeakMap<FlowStore, Map<string, string>>();
 
 export function ChatPanel(): JSX.Element {
-  const { store, live, host } = useEditor();
+  const { store, live, host, palette } = useEditor();
   const { entries } = useSnapshot(store);
   const state = useLive(live, now => now.state(), 'state');
   const [chosen, setChosen] = useState('');
-  const nodes = nodesOf(entries, ['chat in']);
+  const nodes = nodesOf(entries, palette, ['chat in']);
   const node = nodes.find(({ id }) => id === chosen) ?? nodes[0];
-  if (!node) return <Unwired candidates={nodesOf(entries, ANSWERING)} />;
-  if (!entries.some(({ type }) => type === 'chat out' || ANSWERING.includes(type))) {
+  if (!node) return <Unwired candidates={nodesOf(entries, palette, ANSWERING)} />;
+  if (
+    !entries.some(({ type }) => ['chat out', ...ANSWERING].includes(builtinType(palette, type)))
+  ) {
     return <Hint text="Add a chat out node: what reaches it is the answer." />;
   }
   if (!state.running || state.waits) {

@@ -11,9 +11,9 @@ const LABELS: readonly (readonly [OfferedProtocol, string])[] = [
   ['http', 'HTTP endpoint']
 ];
 
-function shownOffer({ snapshot, ui }: Scope): Entry | undefined {
+function shownOffer({ snapshot, ui, palette }: Scope): Entry | undefined {
   const place = snapshot.byId.get(ui.tab);
-  return place && offerOf(snapshot.entries, place);
+  return place && offerOf(snapshot.entries, palette, place);
 }
 
 function isOn(scope: Scope, protocol: OfferedProtocol): boolean {

@@ -3,6 +3,7 @@
 import type { JSX } from 'react';
 import { configLabel, configsOf } from '../../model/configs.js';
 import { textOf } from '../../model/entry.js';
+import { askedType } from '../../model/palette.js';
 import { useEditor, useSnapshot } from '../context.js';
 import { Icon } from '../icons.js';
 import { useForm } from './form.js';
@@ -11,12 +12,13 @@ import type { InputProps } from './inputs.js';
 const NEW = '\u0000new';
 
 export function ConfigInput(props: InputProps & { readonly type: string }): JSX.Element {
-  const { id, value, type, title, describedBy, testId, onChange } = props;
+  const { id, value, title, describedBy, testId, onChange } = props;
   const { store, palette } = useEditor();
-  const { openForm } = useForm();
+  const { entry: owner, openForm } = useForm();
+  const type = askedType(palette, owner.type, props.type);
   const { entries, byId } = useSnapshot(store);
   const chosen = textOf(value);
-  const known = configsOf(entries, type);
+  const known = configsOf(entries, palette, type);
   const open = (target: string): void => {
     openForm(type, target, onChange);
   };

@@ -2,6 +2,7 @@
 
 import type { JSX } from 'react';
 import { labelOf, tabOf } from '../../model/entry.js';
+import { askedType, listedName } from '../../model/palette.js';
 import { useEditor, useSnapshot } from '../context.js';
 import { useForm } from './form.js';
 import type { InputProps } from './inputs.js';
@@ -10,14 +11,18 @@ import { NodeChecks } from './NodeChecks.js';
 export function LinksInput(
   props: InputProps & { readonly types: readonly string[]; readonly single: boolean }
 ): JSX.Element {
-  const { id, value, title, types, single, testId, onChange } = props;
+  const { id, value, title, single, testId, onChange } = props;
   const { entry: own } = useForm();
-  const { entries, byId } = useSnapshot(useEditor().store);
+  const { store, palette } = useEditor();
+  const { entries, byId } = useSnapshot(store);
+  const types = props.types.map(type => askedType(palette, own.type, type));
   return (
     <div className="vgd-nodes" role="group" aria-label={title} data-testid={testId}>
       <NodeChecks
         {...{ id, title, testId, single, onChange }}
-        others={entries.filter(entry => types.includes(entry.type) && entry.id !== own.id)}
+        others={entries.filter(
+          entry => types.includes(listedName(palette, entry.type)) && entry.id !== own.id
+        )}
         chosen={Array.isArray(value) ? value.filter(item => typeof item === 'string') : []}
         detailOf={entry => {
           const tab = byId.get(tabOf(entry));

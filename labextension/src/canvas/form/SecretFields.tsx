@@ -1,7 +1,7 @@
 /** The credentials of a node type: secrets that leave the browser only towards the server. */
 
 import { useId, type JSX } from 'react';
-import type { NodeType } from '../../model/palette.js';
+import { withoutPrefix, type NodeType } from '../../model/palette.js';
 import type { Draft } from './NodeForm.js';
 import { SecretInput } from './SecretInput.js';
 
@@ -26,7 +26,9 @@ export function SecretFields(props: {
   readonly values: Draft;
 }): JSX.Element | null {
   const { type, values } = props;
-  const names = Object.keys(type.credentials).filter(name => isAsked(type.type, name, values));
+  const names = Object.keys(type.credentials).filter(name =>
+    type.qualified ? true : isAsked(withoutPrefix(type.type), name, values)
+  );
   if (names.length === 0) return null;
   return (
     <fieldset className="vgd-secrets" data-testid="secrets">

@@ -1,6 +1,7 @@
 /** Asking the service behind a node what it offers for a field of the form. */
 
 import { textOf, type Json, type JsonObject } from '../../model/entry.js';
+import { withoutPrefix } from '../../model/palette.js';
 import { useEditor } from '../context.js';
 import { useForm } from './form.js';
 
@@ -14,7 +15,7 @@ export function useChoices(): (field: string, draft: Draft) => Promise<string[]>
     const { byId, entries } = store.getSnapshot();
     const named = new Set(Object.values(draft).map(textOf));
     // what is asked for a confined flow is confined too
-    for (const each of entries) if (each.type === 'sandbox') named.add(each.id);
+    for (const each of entries) if (withoutPrefix(each.type) === 'sandbox') named.add(each.id);
     const configs = [...named].flatMap(each => {
       const other = byId.get(each);
       return other && each !== entry.id && each !== entry['z'] && each !== entry['g']

@@ -4,6 +4,7 @@ import { useMemo, useState, type CSSProperties, type JSX } from 'react';
 import { removeEntries } from '../../model/commands.js';
 import { configLabel, isConfig, usersOf } from '../../model/configs.js';
 import { nodeLabel } from '../../model/labels.js';
+import { builtinType } from '../../model/palette.js';
 import { useEditor, useSnapshot } from '../context.js';
 import { Icon } from '../icons.js';
 
@@ -22,7 +23,8 @@ export function ConfigPanel(): JSX.Element {
   );
   const used = (id: string): number => users.get(id)?.length ?? 0;
   // one of a kind that the flow has for itself: nobody names it
-  const needed = (type: string): boolean => type === 'global-config' || type === 'sandbox';
+  const needed = (type: string): boolean =>
+    ['global-config', 'sandbox'].includes(builtinType(palette, type));
   const unused = configs.filter(({ id, type }) => used(id) === 0 && !needed(type));
   const shown = unusedOnly ? unused : configs;
   const types = [...new Set(shown.map(({ type }) => type))].sort();

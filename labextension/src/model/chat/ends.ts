@@ -3,7 +3,7 @@
 import { addWire, newEntry } from '../commands.js';
 import { isTab, numberOf, tabOf, wiresOf, type Entry } from '../entry.js';
 import type { FlowWriter } from '../flow.js';
-import type { Palette } from '../palette.js';
+import { builtinName, builtinType, type Palette } from '../palette.js';
 
 export const ANSWERING = ['agent', 'answer', 'chat'];
 
@@ -13,10 +13,16 @@ const PREPARING = ['prompt', 'rerank', 'retrieve'];
 const STEP_X = 200;
 const STEP_Y = 80;
 
-/** The enabled nodes of some types on enabled tabs. */
-export function nodesOf(entries: readonly Entry[], types: readonly string[]): Entry[] {
+/** The enabled nodes of some built-in types on enabled tabs. */
+export function nodesOf(
+  entries: readonly Entry[],
+  palette: Palette,
+  types: readonly string[]
+): Entry[] {
   const tabs = new Set(entries.filter(tab => isTab(tab) && !tab['disabled']).map(({ id }) => id));
-  return entries.filter(each => types.includes(each.type) && !each['d'] && tabs.has(tabOf(each)));
+  return entries.filter(
+    each => types.includes(builtinType(palette, each.type)) && !each['d'] && tabs.has(tabOf(each))
+  );
 }
 
 /** Puts a `chat in` before a node that answers, and a `chat out` behind it unless one follows. */
@@ -24,7 +30,7 @@ export function addChatEnds(writer: FlowWriter, palette: Palette, answering: Ent
   const entries = writer.entries();
   const targetsOf = (entry: Entry): string[] => wiresOf(entry).flat();
   const add = (name: string, beside: Entry, side: number): string => {
-    const type = palette.get(name);
+    const type = palette.get(builtinName(palette, name));
     if (!type) return '';
     const at = {
       x: Math.max(STEP_X / 2, numberOf(beside['x']) + side * STEP_X),
@@ -44,7 +50,9 @@ export function addChatEnds(writer: FlowWriter, palette: Palette, answering: Ent
   const chain = new Set([answering]);
   for (const node of chain) {
     first = node;
-    const before = nodesOf(entries, PREPARING).find(each => targetsOf(each).includes(node.id));
+    const before = nodesOf(entries, palette, PREPARING).find(each =>
+      targetsOf(each).includes(node.id)
+    );
     if (before) chain.add(before);
   }
   const behind = (start: Entry): Set<string> => {
@@ -56,14 +64,14 @@ export function addChatEnds(writer: FlowWriter, palette: Palette, answering: Ent
     return reached;
   };
   // a wire to a step of a graph would go past the graph
-  const graph = nodesOf(entries, ['langgraph']).find(
+  const graph = nodesOf(entries, palette, ['langgraph']).find(
     each => isDrawn(each) && behind(each).has(answering.id)
   );
   first = graph ?? first;
   addWire(writer, { source: add('chat in', first, -1), port: 0, target: first.id });
 
   const reached = behind(answering);
-  if (nodesOf(entries, ['chat out']).some(({ id }) => reached.has(id))) return;
+  if (nodesOf(entries, palette, ['chat out']).some(({ id }) => reached.has(id))) return;
   const steps = graph ? entries.filter(each => each['g'] === graph['g']) : [];
   const exits = steps
     .filter(({ id }) => reached.has(id))
