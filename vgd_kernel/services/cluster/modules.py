@@ -13,6 +13,7 @@ from pathlib import Path
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import GROUP, installed
 from vgd_kernel.services.cluster.packages import NODEJS, as_modules, needed_packages
+from vgd_kernel.services.cluster.type_names import OVERRIDES, needs_overrides
 
 
 def needed_modules(entries: Collection[Entry], *, bring_packages: bool = False) -> frozenset[str]:
@@ -25,6 +26,7 @@ def needed_modules(entries: Collection[Entry], *, bring_packages: bool = False) 
     classes = [registry.get(type_name) for type_name in {entry["type"] for entry in entries}]
     packages = needed_packages(entries)
     foreign = as_modules(() if bring_packages else packages) | ({NODEJS} if packages else set())
+    foreign |= {OVERRIDES} if needs_overrides(entries) else set()
     return foreign.union(
         name.partition(".")[0]
         for cls in classes
@@ -37,7 +39,7 @@ def needed_modules(entries: Collection[Entry], *, bring_packages: bool = False) 
 def installed_modules() -> tuple[str, ...]:
     """Return the names of the modules that can be imported here; nothing is imported for it."""
     packages = {point.module for point in entry_points(group=GROUP)}
-    found = {name.partition(".")[0] for name in (*sys.modules, *packages)}
+    found = {name.partition(".")[0] for name in (*sys.modules, *packages)} | {OVERRIDES}
     for folder in sys.path:  # pkgutil leaves out namespace packages, such as langgraph
         with contextlib.suppress(OSError):
             paths = Path(folder).iterdir() if folder.endswith("-packages") else ()

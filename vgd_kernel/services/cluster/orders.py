@@ -10,6 +10,7 @@ from typing import Any, Protocol
 from vgd_kernel.model.errors import VgdError, WorkerLostError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.partitions import Crossing
+from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.replicated import is_declared
 from vgd_kernel.services.cluster.copies import deployment_of, partition_of
 from vgd_kernel.services.cluster.journals import JournalBook
@@ -27,6 +28,7 @@ from vgd_kernel.services.cluster.machine_events import (
 from vgd_kernel.services.cluster.packages import bring_packages
 from vgd_kernel.services.cluster.states import StateBook, parts, to_rows
 from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.services.cluster.type_names import named_for
 from vgd_kernel.services.cluster.wirer import Wirer
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.serving.registry import Registry
@@ -120,7 +122,7 @@ class Orders:
             flow, crossings = await self._flow_or_stop(order, revision, link)
             copy = self._controller.machine.copy(order.name)
             brings = bool(copy and copy.part and copy.part.placement.bring_packages)
-            if copy is not None and (brings or any(each["type"] == "predict" for each in flow)):
+            if copy is not None and (brings or any(has_type(each, "predict") for each in flow)):
                 if brings:
                     await bring_packages(link, flow, journal.note)
                 if self._controller.models is not None:
@@ -139,7 +141,7 @@ class Orders:
                 name=order.name,
                 epoch=order.epoch,
                 revision=order.revision,
-                flow=flow,
+                flow=named_for(link.card, flow),
                 wiring=self._wirer.at_start(order.name, crossings),
                 environment=dict(revision.environment),
                 strict=revision.strict,
