@@ -24,6 +24,12 @@ print(flow.deploy().wait(120).state)
 print(flow.schedule("0 6 * * *").status()["target"])
 """
 
+TIDY = """
+flow.schedule("0 7 * * *")
+for each in (*vgd.jobs(), *vgd.deployments()):
+    each.remove()
+"""
+
 TABLES = """
 import pandas as pd
 import vgd_kernel as vgd
@@ -48,13 +54,13 @@ print(len(deployment.frame("out", count=2, timeout_s=120)))
 """
 
 
-def test_a_script_finds_the_server_of_its_folder_and_is_refused_where_there_is_none(
+def test_a_script_finds_the_server_of_its_folder_and_gets_a_private_one_where_there_is_none(
     tmp_path: Path,
 ) -> None:
     home, folder = tmp_path / "home", tmp_path / "plant"
     for each in (home, folder):
         each.mkdir()
-    environment = {"HOME": str(home), "PATH": "/usr/bin:/bin"}
+    environment = {"HOME": str(home), "PATH": "/usr/bin:/bin", "TZ": "America/New_York"}
 
     def run(script: str = NIGHTLY) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
@@ -62,11 +68,12 @@ def test_a_script_finds_the_server_of_its_folder_and_is_refused_where_there_is_n
             capture_output=True, text=True, check=False, timeout=2 * PATIENCE_S,
         )  # fmt: skip
 
-    # 1. nothing would go on when the script ends: it fails, and says what to do
-    alone = run()
-    assert alone.returncode == 1
-    assert f"expected one for the folder {folder}. Start `vgd serve`" in alone.stderr
-    assert alone.stdout == ""
+    # 1. without a server it works with a private one, and warns on standard error only
+    alone = run(f"{NIGHTLY}{TIDY}")
+    assert alone.stdout.splitlines() == ["[]", "running", "nightly.flow.json"], alone
+    assert alone.returncode == 0
+    assert alone.stderr.count("It ends with this Python process") == 1
+    assert alone.stderr.count("without a time zone use America/New_York") == 1
 
     # 2. what it deploys and schedules is there when it has ended, and when it runs again
     of_server = {**environment, **STEADY, "VGD_WORKERS": "1"}

@@ -1,7 +1,8 @@
-"""The server that this process talks to: found once; a notebook starts one when there is none."""
+"""The server that this process talks to: found once, or started when there is none."""
 
 from __future__ import annotations
 
+import logging
 import sys
 import threading
 from collections.abc import Callable
@@ -11,30 +12,31 @@ from vgd_kernel.model.errors import ServerError
 from vgd_kernel.services.client import Client
 from vgd_kernel.settings import whole_environment
 
+logger = logging.getLogger(__name__)
+
 _connected: list[Client] = []
 _spaces: dict[str, Client] = {}
 _lock = threading.Lock()  # a canvas asks on another thread than the cells
 
 
 def connect(
-    *, space: str = "", private: bool = False, tell: Callable[[str], None] = print
+    *, space: str = "", private: bool = False, tell: Callable[[str], None] | None = None
 ) -> Client:
     """Return the client of this process's server.
 
     In JupyterLab that is the server that started this kernel, elsewhere the one that the command
-    ``vgd`` finds in the present folder. Where none runs, a notebook and an interactive Python
-    start one that ends with them, and say so. A script is refused: what it deploys or schedules is
-    meant to go on when it ends.
+    ``vgd`` finds in the present folder. Where none runs, a private server is started, with a
+    warning: it ends with this process, and so does everything that was deployed or scheduled on it.
 
     Args:
         space: In a JupyterHub, a space in place of one's own: ``@GROUP``, or the name of somebody
             who shares something.
-        private: Let a script start one, too, for the life of its process.
-        tell: Hears in words that one was started.
+        private: Do not warn when a private server is started.
+        tell: Receives that warning. By default a notebook prints it, and a script logs it.
 
     Raises:
-        ServerError: There is none, the one that was named (``VGD_SERVER_URL``) does not answer, or
-            none could be started.
+        ServerError: The server that was named (``VGD_SERVER_URL``) does not answer, or none could
+            be started.
     """
     with _lock:
         if space:
@@ -42,7 +44,9 @@ def connect(
                 _spaces[space] = Client.in_space(whole_environment(), space)
             return _spaces[space]
         if not _is_connected():
-            _connected.append(_find(tell, private=private))
+            # not warnings.warn, which would end the scripts that run with -W error
+            warn = tell or (print if _is_interactive() else logger.warning)
+            _connected.append(_find(warn, private=private))
         return _connected[0]
 
 
@@ -71,16 +75,16 @@ def _lasting() -> Client:
 def _find(tell: Callable[[str], None], *, private: bool) -> Client:
     try:
         return _lasting()
-    except ServerError:
-        if not private and not _is_interactive():
+    except ServerError as error:
+        if error.status:  # a server is there, and refuses
             raise
     client = Client.embedded()
     if not private:
         tell(
-            f"No server keeps flows and jobs running for {Path.cwd()}, so one was started that "
-            "ends with this Python process, together with everything that you deploy and "
-            "schedule here. To keep "
-            "it running, start `vgd serve` or JupyterLab in that folder, then restart this process."
+            f"No server is running for {Path.cwd()}, so a private one was started. It ends with "
+            "this Python process, and so does everything that you deploy or schedule here. To keep "
+            "those running, start `vgd serve` or JupyterLab in that folder, then restart this "
+            "process. Call connect(private=True) first to silence this warning."
         )
     return client
 

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import logging
 import warnings
 from collections.abc import Mapping
 from datetime import datetime
+from functools import cache
 from typing import Any
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from vgd_kernel.model.errors import FlowError
+
+logger = logging.getLogger(__name__)
 
 
 def local_zone() -> str:
@@ -40,18 +44,37 @@ def local_zone() -> str:
 def with_zone(trigger: Mapping[str, Any]) -> dict[str, Any]:
     """Return the trigger of a job with its time in the local zone, where it names none.
 
+    The zone of a cron expression is logged, once per process. It is UTC if the local zone has no
+    name.
+
     Args:
         trigger: See `vgd_kernel.model.job`; what is wrong with it is left to the server.
-
-    Raises:
-        FlowError: See `local_zone`.
     """
     match trigger:
         case {"kind": "cron"} if not trigger.get("timezone"):
-            return {**trigger, "timezone": local_zone()}
+            return {**trigger, "timezone": _zone_for_cron()}
         case {"kind": "once", "at": str(at)}:
             return {**trigger, "at": moment_in(at)}
     return dict(trigger)
+
+
+def _zone_for_cron() -> str:
+    try:
+        zone, reason = local_zone(), "this machine's time zone"
+    except FlowError:
+        zone, reason = "UTC", "because this machine's time zone has no IANA name"
+    _log_zone(zone, reason)
+    return zone
+
+
+@cache
+def _log_zone(zone: str, reason: str) -> None:
+    logger.warning(
+        "Cron expressions without a time zone use %s, %s. "
+        'To choose one, pass timezone="UTC" in Python or --timezone UTC on the command line.',
+        zone,
+        reason,
+    )
 
 
 def moment_in(text: str, timezone: str = "") -> str:
