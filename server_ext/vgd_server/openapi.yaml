@@ -665,6 +665,40 @@ paths:
         "204": {description: Moved.}
         "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Refused"}
+  /moves:
+    post:
+      summary: Let jobs, revisions, deployments and shares follow a file or folder that has moved.
+      description: >-
+        The server does this itself for renames through Jupyter's contents API. Call it after moving
+        a file by other means. It moves and changes no file. If `path` exists again, the request
+        also needs `jobs:change` and `deployments:change`.
+      operationId: followMove
+      x-permission: flows:change
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [path, to]
+              additionalProperties: false
+              properties:
+                path: {type: string, minLength: 1, description: "Where it was: absolute, or relative to the server's folder."}
+                to: {type: [string, "null"], minLength: 1, description: "Where it is now; null if it was deleted, which withdraws its shares."}
+      responses:
+        "200":
+          description: Both paths relative to the server's folder; null for one outside it.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [path, to]
+                additionalProperties: false
+                properties:
+                  path: {type: [string, "null"]}
+                  to: {type: [string, "null"]}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
   /flow-revisions/{number}:
     parameters:
       - {name: number, in: path, required: true, schema: {type: integer, minimum: 1}, description: As the list of revisions tells it.}
@@ -717,7 +751,7 @@ paths:
         "404": {$ref: "#/components/responses/Refused"}
     put:
       summary: Deploy a flow, a new revision, which is started.
-      description: Placement and environment are those of the last revision when they are absent.
+      description: Placement, environment, source and folder are those of the last revision when they are absent.
       operationId: putDeployment
       x-permission: deployments:change
       requestBody:
@@ -735,6 +769,8 @@ paths:
                 strict: {type: boolean, default: false, description: Start nothing when anything is wrong; what runs goes on.}
                 kind: {enum: [nodes, flows, full], default: nodes, description: "What may be restarted of what runs: the nodes that changed, also those that are wired to them, or all."}
                 rollout: {$ref: "#/components/schemas/RolloutPlan"}
+                source: {type: string, description: "The flow file or notebook, relative to the server's root folder or absolute. The deployment follows when the server moves it."}
+                folder: {type: string, description: "Where the flow's relative paths start; the folder of the source by default. If the server does not have the source's folder or an absolute folder, paths start at the worker's working directory."}
       responses:
         "200": {$ref: "#/components/responses/Deployment"}
         "201": {$ref: "#/components/responses/Deployment"}
@@ -2151,6 +2187,7 @@ components:
         cpu: {type: [number, "null"], description: Cores that its nodes keep busy.}
         memory_bytes: {type: [number, "null"], description: Of the workers that it runs on.}
         up: {type: [number, "null"], description: 1 while it runs; null while it is stopped.}
+        faults: {type: [number, "null"], description: Nodes that were left out or do not work; null without any.}
         revision: {type: [number, "null"]}
     Error:
       type: object
@@ -2213,6 +2250,7 @@ components:
         title: {type: string, description: The name of a job when it was shared; else as `name`.}
         to: {type: string}
         may: {enum: [look, run, edit]}
+        deployment: {type: string, description: "Only for a flow that was renamed after it was shared: the deployment that the share still opens."}
         by: {type: string}
         created: {type: number}
         permissions: {type: array, items: {type: string}, description: "For its receiver: what it gives within their role."}
@@ -2347,6 +2385,30 @@ components:
         when_alone:
           enum: [here, once, anywhere, "run here, always", "run once, wait for the lease", run wherever there is room, null]
           description: What it does when nobody can be reached, in short or in words. Absent, anywhere with replicas, here if one machine alone has its labels and resources, else once.
+    Condition:
+      type: object
+      description: Whether a flow works; what people are shown in place of state and reason.
+      required: [state, reason, faults]
+      additionalProperties: false
+      properties:
+        state:
+          enum: [starting, running, degraded, waiting, stopped, failed]
+          description: The state; but a running flow is degraded while a node was left out or a source does not work, and starting until every source has connected or failed.
+        reason: {type: string}
+        faults:
+          type: array
+          description: At most 100 of each replica.
+          items:
+            type: object
+            required: [node, type, name, kind, cause, text]
+            additionalProperties: false
+            properties:
+              node: {type: string}
+              type: {type: string}
+              name: {type: string}
+              kind: {enum: [left-out, not-started, interrupted, starting]}
+              cause: {type: string}
+              text: {type: string, description: The fault as a sentence.}
     Partition:
       type: object
       description: A part of a flow on its worker; with replicas one of several copies.
@@ -2357,6 +2419,7 @@ components:
         replica: {type: integer, minimum: 0}
         state: {enum: [starting, running, waiting, stopped, failed]}
         reason: {type: string}
+        condition: {$ref: "#/components/schemas/Condition"}
         worker: {type: [string, "null"]}
         running: {type: [integer, "null"], description: Revision that runs.}
         rate: {type: number, description: Messages that its nodes handle per second.}
@@ -2371,13 +2434,16 @@ components:
         running: {type: [integer, "null"], minimum: 1, description: Revision that its worker runs; an older one when the newest cannot be taken.}
         desired: {enum: [running, stopped]}
         state: {enum: [starting, running, waiting, stopped, failed]}
-        reason: {type: string, description: Why it is in this state; empty when that is plain.}
+        reason: {type: string, description: "Why it is in this state, or degraded; empty when that is plain."}
+        condition: {$ref: "#/components/schemas/Condition"}
         worker: {type: [string, "null"], description: "Name of its worker; of several, all, separated by commas."}
         labels: {$ref: "#/components/schemas/Texts"}
         placement: {$ref: "#/components/schemas/Placement"}
         owner: {type: string}
         created: {type: number}
         updated: {type: number}
+        source: {type: [string, "null"], description: "Its flow file or notebook, relative to the server's root folder if it is inside it."}
+        folder: {type: [string, "null"], description: "Where its relative paths start; null for the worker's working directory."}
         healing:
           type: object
           properties:
@@ -2843,6 +2909,7 @@ components:
         owner: {type: string}
         created: {type: number}
         when: {type: string, description: "When it runs, in words."}
+        problem: {type: string, description: "Why it cannot run, such as a missing file; empty when its file is there."}
         next_run: {type: [number, "null"], description: Seconds since the epoch.}
         warnings: &warnings
           type: array
@@ -2896,6 +2963,7 @@ components:
             running: {type: boolean}
             where: {const: deployment}
             state: {enum: [starting, running, waiting, stopped, failed]}
+            condition: {$ref: "#/components/schemas/Condition"}
             problems: {type: array, items: {$ref: "#/components/schemas/Problem"}}
             message: {type: string}
         - type: object

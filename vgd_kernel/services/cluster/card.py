@@ -13,7 +13,12 @@ PROTOCOL = 4
 HTTP_TUNNEL = "http-tunnel"
 """The worker reports its HTTP routes, and takes requests from the server's gateway."""
 
-CAPABILITIES: tuple[str, ...] = (HTTP_TUNNEL,)
+CAPABILITIES: tuple[str, ...] = (
+    HTTP_TUNNEL,
+    "faults",
+    "qualified-types",
+    "send-to-button",
+)
 """What workers of this version can do that those of release 0.2.0 cannot.
 
 A server accepts the workers of the previous release. So an addition to the protocol gets a name
