@@ -234,7 +234,7 @@ async def test_a_stage_has_its_own_prefix_and_never_gets_the_requests_of_another
         assert url == machine.url("/@shop.dev/pay")
         described = service.describe("shop.dev")
         assert '"shop.production"' in described["url_notes"][0]
-        assert described["problems"] == []
+        assert described["condition"]["state"] == "running"
     async with machine.server(card) as service:
         assert [await machine.get(each) for each in ("/pay", url)] == ["real", "play"]
         await service.set_desired("shop.production", running=False)
@@ -264,8 +264,9 @@ async def test_stored_deployments_that_conflict_both_answer_and_can_be_updated(m
     async with machine.server(await machine.worker("a")) as service:
         assert await machine.get("/hook") == "older"
         assert await machine.get(await deploy(service, "newer", hook("/hook", "2"))) == "2"
-        (problem,) = service.describe("newer")["problems"]
-        assert 'belongs to the deployment "older"' in problem["text"]
+        condition = service.describe("newer")["condition"]
+        assert condition["state"] == "degraded"
+        assert 'belongs to the deployment "older"' in condition["reason"]
 
 
 async def test_a_run_beside_a_deployment_moves_to_another_port_and_says_so(machine):
@@ -319,9 +320,10 @@ async def test_a_configured_port_that_another_program_holds_is_an_error(machine)
     async with machine.server(await machine.worker("a"), settings=settings) as service:
         with socket.create_server(("127.0.0.1", machine.port)):
             assert await machine.get(await deploy(service, "hook", hook("/hook", "1"))) == "1"
-            (problem,) = service.describe("hook")["problems"]
-            assert f"Port {machine.port} is in use by another program" in problem["text"]
-        await until(lambda: not service.describe("hook")["problems"])
+            condition = service.describe("hook")["condition"]
+            assert condition["state"] == "degraded"
+            assert f"Port {machine.port} is in use by another program" in condition["reason"]
+        await until(lambda: service.describe("hook")["condition"]["state"] == "running")
         assert await machine.get("/hook") == "1"
 
 

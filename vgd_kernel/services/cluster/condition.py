@@ -16,7 +16,13 @@ from vgd_kernel.services.cluster.copies import Copy, Item
 Json = dict[str, Any]
 
 
-def condition_of(state: str, reason: str, copies: Iterable[Copy], item: Item | None = None) -> Json:
+def condition_of(
+    state: str,
+    reason: str,
+    copies: Iterable[Copy],
+    item: Item | None = None,
+    others: Iterable[Fault] = (),
+) -> Json:
     """Return the condition of some replicas that have a state and a reason for it.
 
     Args:
@@ -24,15 +30,17 @@ def condition_of(state: str, reason: str, copies: Iterable[Copy], item: Item | N
         reason: Why they are in that state; may be empty.
         copies: The replicas.
         item: Their deployment, to name the replica that has a fault.
+        others: Faults of the deployment that belong to no replica.
     """
     running = [copy for copy in copies if copy.phase in ("running", "updating")]
     faults = list(dict.fromkeys(fault for copy in running for fault in copy.faults))
+    faults += others
     shown = failures(faults) or faults
     if state == "running" and shown:
         state = "degraded" if failures(faults) else "starting"
         text = summarize(shown)
         affected = [copy for copy in running if shown[0] in copy.faults]
-        if item is not None and len(affected) < len(running):
+        if item is not None and 0 < len(affected) < len(running):
             text = item.about(affected[0], text)
         reason = f"{reason.rstrip('.')}. {text}" if reason else text
     return {"state": state, "reason": reason, "faults": [fault.to_json() for fault in faults]}

@@ -70,9 +70,9 @@ class DeploymentViews:
             UnknownDeploymentError: There is none.
         """
         known = self._catalogue.get(name)
-        described = describe_deployment(known, self.controller.machine, self.controller.vitals)
-        http = self.gateway.describe(name)
-        described |= {**http, "problems": [*described["problems"], *http["problems"]]}
+        controller, http = self.controller, self.gateway.describe(name)
+        described = describe_deployment(known, controller.machine, controller.vitals, http.faults)
+        described |= {"urls": http.urls, "url_notes": http.notes}
         if not self.controller.leading.is_held and described["desired"] == "running":
             for each in (described, *described["partitions"]):
                 state = "waiting" if each["state"] == "starting" else each["state"]

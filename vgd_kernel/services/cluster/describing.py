@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
+from vgd_kernel.model.faults import Fault
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.catalogue import Known
 from vgd_kernel.services.cluster.condition import condition_of
@@ -16,9 +17,15 @@ Json = dict[str, Any]
 
 
 def describe_deployment(
-    known: Known, machine: PlacementMachine, vitals: Mapping[str, Vitals]
+    known: Known,
+    machine: PlacementMachine,
+    vitals: Mapping[str, Vitals],
+    faults: Iterable[Fault] = (),
 ) -> Json:
-    """Return a deployment with its partitions; ``vitals`` of workers by address."""
+    """Return a deployment with its partitions; ``vitals`` of workers by address.
+
+    ``faults`` are those that the server itself knows of, such as a route that is taken.
+    """
     row = known.row
     item = machine.items.get(row.name)
     copies = list(item.wanted()) if item is not None else []
@@ -31,7 +38,7 @@ def describe_deployment(
         state = _state(item.phase)
     else:
         state = "stopped" if row.desired == "stopped" else "starting"
-    condition = condition_of(state, item.reason if item is not None else "", copies, item)
+    condition = condition_of(state, item.reason if item is not None else "", copies, item, faults)
     return {
         "name": row.name,
         "revision": row.revision,

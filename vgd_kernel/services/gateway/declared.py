@@ -6,17 +6,19 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
 from vgd_kernel.engine.environment import Environment
-from vgd_kernel.model.expand import Expanded, expand
+from vgd_kernel.model.expand import expand
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.offers import address_of_entry
 from vgd_kernel.model.partitions import cut
 from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.type_names import BUILTIN_PREFIX
 from vgd_kernel.services.network.claims import Claim
 
 _QUESTIONS = ("agent", "ask a person", "langgraph")
 _DASHBOARDS = {"ui-base": "dashboard", "ui_tab": "ui", "worldmap": "worldmap"}
 """Community node types that serve a page, with its default path."""
-_TYPES = frozenset({"http in", "websocket-listener", "chat in", "offer", *_QUESTIONS, *_DASHBOARDS})
+_TYPES = ("http in", "websocket-listener", "chat in", "offer", *_QUESTIONS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,14 +52,18 @@ def declared_routes(
         environment: The deployment's variables.
         root: What precedes all paths, such as ``/api``; may be empty.
     """
-    if not any(entry["type"] in _TYPES for entry in flow):
+    if not any(map(_serves_http, flow)):
         return []
     routes: dict[Claim, Route] = {}
     for part in cut(flow, placement).partitions:
         expanded = expand(part.entries)
         variables = Environment(expanded, environment)
         for raw in expanded.nodes.values():
-            if raw["type"] not in _TYPES or _is_disabled(expanded, raw):
+            if (
+                not _serves_http(raw)
+                or raw.get("d")
+                or expanded.is_disabled(str(raw.get("z") or ""))
+            ):
                 continue
             entry = variables.substituted(raw)
             for kind, claim in _claims(entry):
@@ -68,11 +74,8 @@ def declared_routes(
     return list(routes.values())
 
 
-def _is_disabled(flow: Expanded, entry: Entry) -> bool:
-    container = flow.containers.get(str(entry.get("z") or ""))
-    while container is not None and not container.disabled:
-        container = flow.containers.get(container.parent or "")
-    return bool(entry.get("d")) or container is not None
+def _serves_http(entry: Entry) -> bool:
+    return entry["type"] in _DASHBOARDS or has_type(entry, *_TYPES)
 
 
 def _claims(entry: Entry) -> Iterator[tuple[str, Claim]]:
@@ -82,7 +85,7 @@ def _claims(entry: Entry) -> Iterator[tuple[str, Claim]]:
     def prefix(path: str) -> str:
         return f"/{path.strip().strip('/')}".rstrip("/")
 
-    type = entry["type"]
+    type = entry["type"].removeprefix(BUILTIN_PREFIX)
     if type == "http in" and text("url"):
         method = text("method").upper() or "GET"
         yield "http", Claim("http", method, "/" + text("url").removeprefix("/"))

@@ -13,10 +13,11 @@ import itertools
 import logging
 import zlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.network import AsgiApp
 from vgd_kernel.services.cluster.addresses import is_local
 from vgd_kernel.services.cluster.card import HTTP_TUNNEL
@@ -46,6 +47,28 @@ CHECK_S = 1.0
 """How often the gateway looks for a port that has become free, and for a ``vgd serve``."""
 
 logger = logging.getLogger(__name__)
+
+
+@dataclass(slots=True)
+class Addresses:
+    """Where a deployment answers.
+
+    Attributes:
+        urls: As in the deployment's JSON.
+        notes: Why a URL has another port or path than usual.
+        faults: The same for callers of the usual URL who do not reach the deployment.
+    """
+
+    urls: list[dict[str, str]] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    faults: list[Fault] = field(default_factory=list)
+
+    def note(self, text: str, *, fix: str = "") -> None:
+        """Add a note, or a fault if somebody has to fix it."""
+        if fix:
+            self.faults.append(Fault("", "", "", "not-started", f"{text} {fix}"))
+        else:
+            self.notes.append(text)
 
 
 class _Worker:
@@ -83,7 +106,7 @@ class Gateway:
         self._pending: dict[str, list[Route]] = {}  # admitted, but not stored yet
         self._workers: dict[str, _Worker] = {}
         self._table = Table()
-        self._shown: dict[str, object] = {}
+        self._shown: dict[str, Addresses] = {}
         self._routes = Routes()
         self._routes.elsewhere = self._find
         self._turns: dict[str, itertools.count[int]] = {}
@@ -359,44 +382,37 @@ class Gateway:
             return ""
         return self.origin + qualified_prefix(name)
 
-    def describe(self, name: str) -> dict[str, Any]:
-        """Return a deployment's ``urls``, its ``url_notes``, and ``problems`` that break URLs."""
-        urls: list[dict[str, str]] = []
-        notes: list[str] = []
-        problems: list[dict[str, Any]] = []
+    def describe(self, name: str) -> Addresses:
+        """Return where a deployment answers."""
+        addresses = Addresses()
         rows = [
             r for r in self._table.rows if r.deployment == name and r.is_wanted and r.route.kind
         ]
-        if rows and (old := self._old_worker_of(name)) is not None:
-            notes.append(_too_old(old))
-            rows = []
-        for row in rows if self.origin else ():
-            route, prefix = row.route, ""
-            owner = self._table.owner_of(row)
-            by_front = self._owner_at_front(route.claim)
-            if owner is not None or by_front:
-                prefix = qualified_prefix(name)
-                taker = f'the deployment "{owner.deployment}"' if owner else by_front
-                text = f"{route.claim} belongs to {taker}, so this one answers below {prefix}."
-                notes.append(text)
-                if owner is None or not owner.may_share(row):
-                    problems.append(_problem(route, text, "Change one of the paths."))
-            is_page = route.kind in ("chat", "dashboard")
-            url = self.origin + prefix + route.claim.path + ("/" if is_page else "")
-            url = url.replace("http", "ws", 1) if route.kind == "websocket" else url
-            method = route.claim.method or ("GET" if is_page else "")
-            fields = {"node": route.node, "name": route.name, "kind": route.kind}
-            urls.append({**fields, "method": method, "url": url})
-        if rows and (note := self._port_note()):
-            text, is_error = note
-            notes.append(text)
-            if is_error:
-                action = "Free the port, or set VGD_HTTP_PORT to another one."
-                problems.append(_problem(rows[0].route, text, action))
-        return {"urls": urls, "url_notes": notes, "problems": problems}
+        if not rows:
+            return addresses
+        if (old := self._old_worker_of(name)) is not None:
+            addresses.note(_too_old(old))
+            return addresses
+        origin = self.origin
+        for row in rows if origin else ():
+            claim, owner, base = row.route.claim, self._table.owner_of(row), origin
+            if taker := self._owner_at_front(claim):
+                is_fault = True
+            elif owner is not None:
+                taker = f'the deployment "{owner.deployment}"'
+                is_fault = not owner.may_share(row) and owner.route.claim.covers(claim)
+            if taker:
+                base += (prefix := qualified_prefix(name))
+                text = f"{claim} belongs to {taker}, so this one answers below {prefix}."
+                addresses.note(text, fix="Change one of the paths." if is_fault else "")
+            addresses.urls.append(_url_of(row.route, base))
+        text, is_fault = self._port_note() or ("", False)
+        if text:
+            addresses.note(text, fix="Free the port, or set VGD_HTTP_PORT." if is_fault else "")
+        return addresses
 
     def _port_note(self) -> tuple[str, bool] | None:
-        """Return why the URLs are not on ``http_port``, and whether that is an error."""
+        """Return why the URLs are not on ``http_port``, and whether that is a fault."""
         ports = self._ports
         if ports is None or self._front is not None:
             return None
@@ -466,6 +482,18 @@ class Gateway:
         return copies[first:] + copies[:first]
 
 
+def _url_of(route: Route, base: str) -> dict[str, str]:
+    is_page = route.kind in ("chat", "dashboard")
+    url = base + route.claim.path + ("/" if is_page else "")
+    return {
+        "node": route.node,
+        "name": route.name,
+        "kind": route.kind,
+        "method": "GET" if is_page else route.claim.method,
+        "url": url.replace("http", "ws", 1) if route.kind == "websocket" else url,
+    }
+
+
 def _too_old(link: Link) -> str:
     return (
         f"The worker {link.card.name} runs an older release, so its routes answer only on its own "
@@ -473,10 +501,4 @@ def _too_old(link: Link) -> str:
     )
 
 
-def _problem(route: Route, text: str, action: str) -> dict[str, Any]:
-    seen = text.removesuffix(".")
-    problem = Problem("error", route.node, "", "", seen, "a free route", action, name=route.name)
-    return {**problem.to_json(), "text": f"{text} {action}"}
-
-
-__all__ = ("CHECK_S", "WAIT_S", "Gateway")
+__all__ = ("CHECK_S", "WAIT_S", "Addresses", "Gateway")

@@ -85,7 +85,7 @@ class Claim(NamedTuple):
         if other.kind == "app":
             return self.method == "GET" and _matches(self.path, other.path or "/")
         if self.kind != "http":
-            return False
+            return self.kind == "app" and bool(self.path) and _is_below(self.path, other.path)
         examples = _shared_examples(other.path, other.path)
         return self.overlaps(other) and all(
             _matches(self.path, path) for path in examples if _matches(other.path, path)
