@@ -12,6 +12,7 @@ from vgd_kernel.cli.rollout_texts import figure_texts, follow, percent
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.model.faults import shown
 from vgd_kernel.model.rollouts import STRATEGIES
+from vgd_kernel.model.urls import url_lines
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client
@@ -77,10 +78,14 @@ def plan_of(arguments: argparse.Namespace) -> dict[str, Any]:
 
 
 def print_deployment(deployment: dict[str, Any], columns: Sequence[str], *, as_json: bool) -> None:
-    """Print a deployment with its condition, and on standard error the faults after the first."""
+    """Print a deployment with its condition and URLs; further faults and notes go to stderr."""
     print_rows([deployment if as_json else shown(deployment)], columns, as_json=as_json)
     for fault in shown(deployment)["faults"][1:]:
         say(f"vgd: {fault['text']}", error=True)
+    for line in () if as_json else url_lines(deployment):
+        say(line)
+    for note in deployment.get("url_notes", ()):
+        say(f"vgd: {note}", error=True)
 
 
 def report(client: Client, deployment: dict[str, Any], arguments: argparse.Namespace) -> int:

@@ -35,6 +35,7 @@ def card(
     *,
     state: str = "",
     about: str = "",
+    lines: Iterable[str] = (),
     facts: Mapping[str, Any] | None = None,
     columns: Sequence[str] = (),
     rows: Iterable[Sequence[Any]] = (),
@@ -45,6 +46,7 @@ def card(
         title: Name of the object.
         state: Stands behind the title, with a dot in its colour.
         about: A sentence below the title.
+        lines: Further lines of text below it.
         facts: Names and values, a line each; empty ones are left out.
         columns: Heads of the table; those below which nothing stands are left out.
         rows: Its rows, a value per column; values below `STATE` get a dot in their colour.
@@ -52,10 +54,11 @@ def card(
     parts = [f"<div>{_dot(state)}<b>{escape(title)}</b> {escape(state)}</div>"]
     if about:
         parts.append(f"<div>{escape(about)}</div>")
+    parts += (f"<div>{escape(line)}</div>" for line in lines)
     shown = {key: value for key, value in (facts or {}).items() if value not in ("", None, {}, [])}
     if shown:
-        lines = (f"<tr><th>{escape(k)}</th><td>{_cell(v)}</td></tr>" for k, v in shown.items())
-        parts.append(f"<table>{''.join(lines)}</table>")
+        cells = (f"<tr><th>{escape(k)}</th><td>{_cell(v)}</td></tr>" for k, v in shown.items())
+        parts.append(f"<table>{''.join(cells)}</table>")
     listed = list(rows)
     used = [index for index in range(len(columns)) if any(row[index] != "" for row in listed)]
     heads = [columns[index] for index in used]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import sys
 import time
 import warnings
 from collections.abc import Mapping
@@ -18,6 +19,7 @@ from vgd_kernel.model.faults import shown
 from vgd_kernel.model.rollouts import Rollout
 from vgd_kernel.model.serialise import to_jsonable
 from vgd_kernel.model.sharing import Level
+from vgd_kernel.model.urls import url_lines
 from vgd_kernel.notebook.answering import Answering
 from vgd_kernel.notebook.cards import card
 from vgd_kernel.notebook.deployment_figure import draw, part_name
@@ -80,6 +82,21 @@ class Deployment(Answering):
         """
         status = shown(self.status())
         return {key: status[key] for key in ("state", "reason", "faults")}
+
+    @property
+    def urls(self) -> list[dict[str, str]]:
+        """Where its webhooks, WebSockets and pages answer.
+
+        Each has ``url``, ``method``, ``kind``, and the ``node`` with its ``name``.
+        """
+        return list(self.status().get("urls", ()))
+
+    def _print_urls(self) -> None:
+        status = self.status()
+        stream = sys.stdout if "ipykernel" in sys.modules else sys.stderr  # a script's is its own
+        stream.writelines(
+            f"{line}\n" for line in (*url_lines(status), *status.get("url_notes", ()))
+        )
 
     def _require_node(self, id: str) -> None:
         """Raise the fault of a node that could not start."""
@@ -369,6 +386,7 @@ class Deployment(Answering):
             about=status["reason"] if is_degraded else self._news(status),  # a fact would be cut
             facts={key: status.get(key) for key in ("revision", "worker", "labels")}
             | {"reason": "" if is_degraded else status["reason"]},
+            lines=(*url_lines(status), *status.get("url_notes", ())),
             columns=("part", "state", "worker", ""),
             rows=map(_part_row, parts if len(parts) > 1 else ()),
         )

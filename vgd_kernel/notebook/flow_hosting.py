@@ -133,7 +133,9 @@ class FlowHosting(Drawable):
             rollout=rollout,
             space=space,
         )
-        return Deployment(name, space).wait()
+        deployment = Deployment(name, space).wait()
+        deployment._print_urls()
+        return deployment
 
     def hand_over(
         self,
