@@ -202,6 +202,7 @@ class Hosting(Questions):
                 "problems": status["problems"], "message": " · ".join(about),
                 "edited": wanted and self._edited,
                 "rollout": status.get("rollout"), "verdict": status.get("verdict", ""),
+                "urls": status.get("urls", []), "url_notes": status.get("url_notes", []),
             }
         )  # fmt: skip
 

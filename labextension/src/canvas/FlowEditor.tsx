@@ -50,6 +50,7 @@ import { SubflowBar } from './subflow/SubflowBar.js';
 import { useFullPalette } from './subflow/usePalette.js';
 import { RolloutBar } from './RolloutBar.js';
 import { Toolbar } from './Toolbar.js';
+import { UrlBar } from './UrlList.js';
 import { ViewTools } from './ViewTools.js';
 import { clipboardHandlers } from './useClipboard.js';
 import { useUi, type UiState } from './ui.js';
@@ -176,6 +177,7 @@ function Inner(props: FlowEditorProps): JSX.Element {
         <Still when={settled}>
           <Toolbar />
           <RolloutBar />
+          <UrlBar />
         </Still>
         <div className="vgd-body">
           <Still when={settled}>{view.paletteOpen ? <PalettePanel /> : null}</Still>

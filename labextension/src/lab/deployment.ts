@@ -9,6 +9,7 @@ import { isObject, type Json, type JsonObject } from '../model/entry.js';
 import { placesOf } from '../model/places.js';
 import { reasonOf } from '../model/reason.js';
 import { rolloutOf } from '../model/rollout.js';
+import { urlsOf } from '../model/urls.js';
 import { groupsWith, parseBelonging, parsePermissions } from '../model/spaces.js';
 import { parseFrame, parseProblems, type StateFrame } from '../model/frames.js';
 import type { Live } from '../model/live.js';
@@ -253,7 +254,14 @@ export class DeploymentHost implements Host {
       const state = stateFrame(found.wanted, describe(found, this.space), problems);
       const edited = this.options.isEdited();
       const degraded = found.state === 'degraded';
-      this.options.live.take({ ...state, waits, degraded, edited, ...rolloutOf(deployment) });
+      this.options.live.take({
+        ...state,
+        waits,
+        degraded,
+        edited,
+        ...rolloutOf(deployment),
+        ...urlsOf(deployment)
+      });
     }
     this.open(found.name);
     this.deployed = found;

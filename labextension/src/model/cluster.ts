@@ -1,6 +1,7 @@
 /** Workers and deployments, as the server tells of them (`openapi.yaml`: Worker, Deployment). */
 
 import { isObject, numberOf, objectsOf, textOf, type JsonObject } from './entry.js';
+import { urlsOf, type Urls } from './urls.js';
 
 const STATES = ['starting', 'running', 'degraded', 'waiting', 'stopped', 'failed'] as const;
 /** The state of the `condition`: a running flow is degraded while a node of it does not work. */
@@ -21,7 +22,7 @@ export interface Copy {
   readonly whenAlone: string;
 }
 
-export interface Deployment {
+export interface Deployment extends Urls {
   readonly name: string;
   readonly revision: number;
   /** It is to run; whether it does says `state`. */
@@ -78,6 +79,7 @@ export function parseDeployment(item: Readonly<Record<string, unknown>>): Deploy
     revision: numberOf(item['revision']),
     wanted: item['desired'] === 'running',
     ...conditionOf(item),
+    ...urlsOf(item),
     worker: textOf(item['worker']),
     owner: ownerOf(item['owner']),
     placement: (isObject(item['placement']) ? item['placement'] : {}) as JsonObject,

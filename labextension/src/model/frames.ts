@@ -3,6 +3,7 @@
 import { parseDebugger, type DebuggerState } from './debugger.js';
 import { isObject, textOf } from './entry.js';
 import { rolloutOf, type Rollout } from './rollout.js';
+import { urlsOf, type Urls } from './urls.js';
 
 export interface NodeStatus {
   readonly fill: string;
@@ -99,7 +100,7 @@ export interface LiveFrame {
   readonly replay: boolean;
 }
 
-export interface StateFrame {
+export interface StateFrame extends Urls {
   readonly kind: 'state';
   readonly running: boolean;
   /** It is to run, but nothing of it can; the message says why. */
@@ -161,7 +162,8 @@ export function parseFrame(data: unknown): Frame | null {
         problems: parseProblems(data['problems']),
         message: textOf(data['message']),
         edited: data['edited'] === true,
-        ...rolloutOf(data)
+        ...rolloutOf(data),
+        ...urlsOf(data)
       };
     case 'notice':
       return {

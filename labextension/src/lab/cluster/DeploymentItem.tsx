@@ -2,6 +2,7 @@
 
 import type { JSX } from 'react';
 import { rateText } from '../../canvas/overlay/figures.js';
+import { UrlList } from '../../canvas/UrlList.js';
 import { isRunning, rateOf, type Deployment } from '../../model/cluster.js';
 import { Item } from '../sidebar/Item.js';
 import { Pages } from '../sidebar/Pages.js';
@@ -53,6 +54,7 @@ export function DeploymentItem({ deployment }: { readonly deployment: Deployment
           {text}
         </p>
       ))}
+      <UrlList of={deployment} />
       <Actions deployment={deployment} change={change} />
       <Refused refused={change.refused} />
       <Pages
