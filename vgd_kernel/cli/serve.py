@@ -33,8 +33,9 @@ PERMISSION = ""
 EPILOG = """\
 Without a file it runs flows.json of the folder, the folder's jobs and deployments, and the REST API
 for them one port above (1881): JupyterLab, notebooks and `vgd job`, `vgd deploy`, `vgd ps` in that
-folder find it, and jobs go on when JupyterLab ends. With --hub it does the same for every user of a
-JupyterHub whose service it is.
+folder find it, and jobs go on when JupyterLab ends. The webhooks of deployments answer on its own
+port, beside the admin API. With --hub it does the same for every user of a JupyterHub whose service
+it is.
 
 With a file it is Node-RED's twin. The folder is like Node-RED's user directory: flows.json,
 flows_cred.json (encrypted credentials), .config.runtime.json; a folder of Node-RED can be taken

@@ -130,7 +130,7 @@ async def deployed_upstream(platform: Platform, body: PageBody) -> Upstream:
     if _is_loopback(host):
         raise FlowError(
             f'"{body.deployment}" runs on {listening["machine"]} and listens on {host} only; '
-            "expected an address that this server can reach. Start its worker with "
+            "expected an address that this server can reach. Upgrade its worker, or start it with "
             "VGD_HTTP_HOST=0.0.0.0, which opens the flow's port to that network."
         )
     if host in _ANY_ADDRESS:

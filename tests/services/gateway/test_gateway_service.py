@@ -83,12 +83,11 @@ class Machine:
         self.holders = PortHolders(folder / "ports")
         self.default = NetworkSettings.model_construct(set(), http_port=self.port)
 
-    async def worker(self, name, *, port=0, **options):
-        settings = NetworkSettings(http_port=port) if port else self.default
+    async def worker(self, name, *, settings=None, **options):
         options = WorkerOptions(
             "tcp://127.0.0.1:1", name=name, host="127.0.0.1", scratch=self.folder, **options
         )
-        services = network_services(settings, self.holders)
+        services = network_services(settings or self.default, self.holders)
         hosting = host_flows(options, installed(), services, {}, on_shutdown=print, on_scheduler=id)
         return (await self.stack.enter_async_context(hosting)).card
 
@@ -243,7 +242,10 @@ async def test_a_stage_has_its_own_prefix_and_never_gets_the_requests_of_another
 
 async def test_machines_that_serve_one_route_each_keep_it_on_their_own_port(machine):
     ports = {site: free_port() for site in ("north", "south")}
-    cards = [await machine.worker(s, port=p, labels={"site": s}) for s, p in ports.items()]
+    cards = [
+        await machine.worker(site, settings=NetworkSettings(http_port=port), labels={"site": site})
+        for site, port in ports.items()
+    ]
     async with machine.server(*cards) as service:
         for site in ports:
             placement = Placement(labels={"site": site}, when_alone="here")
@@ -262,6 +264,7 @@ async def test_stored_deployments_that_conflict_both_answer_and_can_be_updated(m
         )
     store.close()
     async with machine.server(await machine.worker("a")) as service:
+        await until(lambda: service.describe("older")["urls"])
         assert await machine.get("/hook") == "older"
         assert await machine.get(await deploy(service, "newer", hook("/hook", "2"))) == "2"
         condition = service.describe("newer")["condition"]
@@ -337,6 +340,14 @@ async def test_a_worker_answers_in_place_of_its_server_while_that_is_down(machin
         await until(lambda: service.describe("hook")["urls"])
         assert service.describe("hook")["urls"][0]["url"] == machine.url("/hook")
         assert machine.holders.of(machine.port).role == "server"
+
+
+async def test_a_worker_that_is_open_to_the_network_keeps_the_port_beside_its_server(machine):
+    settings = NetworkSettings(http_host="0.0.0.0", http_port=machine.port)
+    async with machine.server(await machine.worker("a", settings=settings)) as service:
+        url = await deploy(service, "hook", hook("/hook", "1"))
+        assert [await machine.get(each) for each in ("/hook", url)] == ["1", "1"]
+        assert machine.holders.of(machine.port).host == "0.0.0.0"
 
 
 async def test_an_older_worker_keeps_the_port_and_the_deployment_says_so(machine, monkeypatch):

@@ -1,9 +1,9 @@
 import { render, screen } from '@testing-library/react';
-import { expect, test } from 'vitest';
+import { expect, it } from 'vitest';
 import { UrlList } from '../../../labextension/src/canvas/UrlList.js';
 import { parseDeployment } from '../../../labextension/src/model/cluster.js';
 
-test('every URL is shown, and is a link only when a browser can open it', () => {
+it('shows every URL, as a link only when a browser can open it', () => {
   const deployment = parseDeployment({
     urls: [
       { kind: 'http', method: 'GET', url: 'http://127.0.0.1:1880/stock' },

@@ -42,12 +42,12 @@ class GatewayNotice:
     Attributes:
         port: Where the gateway answers on the worker's machine; 0 on other machines.
         replaces: The gateway answers in place of the worker's own port.
-        standby: The worker takes ``port`` while the server is down.
+        standby_port: The port that the worker takes while the server is down; 0 for none.
     """
 
     port: int = 0
     replaces: bool = False
-    standby: bool = False
+    standby_port: int = 0
 
 
 class WorkerHttp:
@@ -96,8 +96,12 @@ class WorkerHttp:
     ) -> None:
         """Take a server's notice, and push the routes of all replicas now and on every change."""
         self._followers[key] = push
-        replaces = bool(notice["embedded"] or self.settings.http_port in notice["ports"])
-        self.notice = GatewayNotice(notice["port"], replaces, replaces and notice["standby"])
+        own = self.settings.http_port
+        if notice["embedded"]:
+            self.notice = GatewayNotice(notice["port"], True, notice["standby_port"])
+        else:  # vgd serve cannot start while a worker has its port
+            standby_port = 0 if own == notice["front_port"] else own
+            self.notice = GatewayNotice(notice["port"], own in notice["ports"], standby_port)
         self._settle()
         push(self._table())
 
@@ -132,7 +136,9 @@ class WorkerHttp:
                 push(table)
 
     def _table(self) -> dict[str, Any]:
-        return {name: each.routes.claims() for name, each in self._replicas.items()}
+        replicas = {name: each.routes.claims() for name, each in self._replicas.items()}
+        host, port = self.settings.http_host, self.settings.http_port
+        return {"replicas": replicas, "host": host, "port": port}
 
     def _wanted(self) -> tuple[Role, int] | None:
         notice = self.notice
@@ -140,7 +146,8 @@ class WorkerHttp:
             return None
         if notice is None or not notice.replaces:
             return "run", self.settings.http_port
-        return ("standby", notice.port) if notice.standby and not self._followers else None
+        is_standing_by = notice.standby_port and not self._followers
+        return ("standby", notice.standby_port) if is_standing_by else None
 
     def _settle(self, *, raises: bool = False) -> None:
         wanted = self._wanted()

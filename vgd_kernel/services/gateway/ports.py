@@ -135,7 +135,9 @@ class Ports:
             except OSError as error:
                 logger.warning("%s cannot be written, so URLs may change: %s", self._file, error)
 
-    def update(self, routes: Routes, *, is_needed: bool, front: int, has_old_worker: bool) -> None:
+    def update(
+        self, routes: Routes, *, is_needed: bool, front: int, has_old_worker: bool, is_ceded: bool
+    ) -> None:
         """Open or close listeners.
 
         Args:
@@ -143,9 +145,10 @@ class Ports:
             is_needed: A deployment has routes. Otherwise ``http_port`` is left to runs.
             front: The port of the ``vgd serve`` that forwards requests here; 0 without one.
             has_old_worker: A worker of release 0.2.0 on this machine may hold ``http_port``.
+            is_ceded: ``http_port`` is left to a worker that listens on other addresses.
         """
         self.failure, self.holder = "", None
-        if not is_needed or (front and self.settings.http_port in (0, front)):
+        if not is_needed or is_ceded or (front and self.settings.http_port in (0, front)):
             self._close(self._main)
             self._main = None
         elif self._main is None and self.wants_main:

@@ -78,6 +78,7 @@ class _Worker:
         self.link = link
         self.tunnel = Tunnel(link.open_tunnel)
         self.claims: dict[str, list[Claim]] = {}
+        self.address = ("", 0)  # its own http_host and http_port
         self.notice: dict[str, Any] | None = None
 
 
@@ -211,32 +212,45 @@ class Gateway:
             self._workers[address] = _Worker(link)
         self._update()
 
-    def _on_routes(self, address: str, replicas: Mapping[str, Any]) -> None:
+    def _on_routes(self, address: str, report: Mapping[str, Any]) -> None:
         if (worker := self._workers.get(address)) is not None:
+            replicas, worker.address = report["replicas"], (report["host"], report["port"])
             worker.claims = {id: [Claim(*row) for row in rows] for id, rows in replicas.items()}
             self._update()
 
     def _notify(self, worker: _Worker, ports: Ports) -> None:
         """Tell a worker which ports to leave to this server, and ask for its routes."""
-        card, front = worker.link.card, self._front
-        is_here = card.embedded or is_local(card.host) or card.host in self._own_hosts()
-        port = front.holder.port if front is not None else ports.port
-        reserved = [port, *([ports.settings.http_port] if ports.wants_main else [])]
+        card, is_here = worker.link.card, self._is_here(worker)
+        front_port = self._front.holder.port if self._front is not None else 0
+        port = front_port or ports.port
+        takes_main = ports.wants_main and not self._is_main_ceded(ports)
+        reserved = [port, *([ports.settings.http_port] if takes_main else [])]
         is_plain = not any(self._table.owner_of(row) for row in self._table.rows)
         notice = {
             "embedded": card.embedded,
             "port": port if is_here else 0,
             "ports": list(filter(None, reserved)) if is_here else [],
-            # a worker would keep vgd serve from starting, and knows nothing of precedence
-            "standby": bool(port) and front is None and is_plain,
+            "front_port": front_port if is_here else 0,
+            "standby_port": ports.port if is_plain else 0,  # a worker knows nothing of precedence
         }
         if notice != worker.notice:
             worker.notice = notice
             worker.link.notify("gateway", notice=notice)
 
-    def _own_hosts(self) -> set[str]:
-        """Return this machine's addresses, as far as its links to workers show them."""
-        return {link.local_host for link in self._controller.links.values()}
+    def _is_here(self, worker: _Worker) -> bool:
+        card = worker.link.card
+        return card.embedded or is_local(card.host) or card.host == worker.link.local_host
+
+    def _is_main_ceded(self, ports: Ports) -> bool:
+        """Tell whether a worker of this machine opens ``http_port`` to callers that we do not."""
+        settings = ports.settings
+        return is_local(settings.http_host) and any(
+            worker.address[1] == settings.http_port != 0
+            and not is_local(worker.address[0])
+            and not worker.link.card.embedded
+            and self._is_here(worker)
+            for worker in self._workers.values()
+        )
 
     async def _look_for_front(self, ports: Ports) -> None:
         async with self._looking:
@@ -353,10 +367,15 @@ class Gateway:
         links = self._controller.links.values()
         has_old_worker = any(is_local(e.card.host) and not e.card.can(HTTP_TUNNEL) for e in links)
 
-        def needs_port(name: str) -> bool:  # an older worker on this machine needs it for itself
+        # An older worker on this machine needs the port for itself. At the first start after an
+        # upgrade it may have it already, before it is linked.
+        is_upgrade = ports.state.is_inherited and ports.state.uses_default_port is None
+        waits_for_placement = has_old_worker or (is_upgrade and not ports.is_configured)
+
+        def needs_port(name: str) -> bool:
             if self._old_worker_of(name) is not None:
                 return False
-            return not has_old_worker or any(copy.address for copy in self._copies(name))
+            return not waits_for_placement or any(copy.address for copy in self._copies(name))
 
         names = {row.deployment for row in self._table.rows if row.is_wanted}
         ports.update(
@@ -364,6 +383,7 @@ class Gateway:
             is_needed=any(map(needs_port, names)),
             front=self._front.holder.port if self._front else 0,
             has_old_worker=has_old_worker,
+            is_ceded=self._is_main_ceded(ports),
         )
 
     # what people see
