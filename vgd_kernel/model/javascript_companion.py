@@ -9,6 +9,13 @@ from vgd_kernel.model.confinement import Overstep, Policy
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.services import FlowLimits, JavaScript
 
+FALLBACK_MODULES = frozenset({
+    "assert", "assert/strict", "crypto", "events", "fs", "fs/promises", "os", "path", "path/posix",
+    "path/win32", "querystring", "readline", "stream", "stream/promises", "string_decoder", "url",
+    "util/types", "zlib",
+})  # fmt: skip
+"""Modules that an isolate provides where there is no Node.js for a companion."""
+
 
 class CompanionEndedError(FlowError):
     """The process ended in the middle of a call; its `CompanionListener` has been told."""
@@ -61,8 +68,8 @@ class ConfinedCompanion(Companion, Protocol):
 class Companions(Protocol):
     """Makes companions; a service that the function nodes of a run ask for once."""
 
-    def check(self) -> None:
-        """Make sure that there is a Node.js.
+    def check(self, *, restricted: bool = True) -> None:
+        """Make sure that there is a Node.js; an older one will do if its code is not restricted.
 
         Raises:
             PlatformError: There is none; says how to get it.
@@ -90,6 +97,7 @@ class Companions(Protocol):
 
 
 __all__ = (
+    "FALLBACK_MODULES",
     "Companion",
     "CompanionEndedError",
     "CompanionListener",

@@ -152,7 +152,8 @@ class JavaScript(Protocol):
         """Give scripts a part of Node.js's library in ``__parts``, unless they have it.
 
         Args:
-            name: ``globals`` (``Buffer`` and most of ``util``), then ``inspect`` or ``url``.
+            name: ``globals`` (``Buffer`` and most of ``util``), then ``inspect``, ``url``, or
+                ``node:`` and one of `vgd_kernel.model.javascript_companion.FALLBACK_MODULES`.
         """
 
     def close(self) -> None:
@@ -267,7 +268,7 @@ def limits_of(service: Callable[[type[FlowLimits]], FlowLimits]) -> FlowLimits:
     """
     try:
         return service(FlowLimits)
-    except PlatformError:
+    except (KeyError, PlatformError):  # a check looks services up in a mapping
         return FlowLimits()
 
 

@@ -251,7 +251,7 @@ async def test_packages_have_the_rights_that_the_settings_give(
 
 
 async def test_without_node_js_the_node_says_how_to_get_it_and_the_others_run() -> None:
-    entry = function("f", "return msg;", "os")
+    entry = function("f", "return msg;", "http")
     async with running(entry, function("g", "return msg;"), node="no-such-node") as flow:
         assert await flow.send("g", 1) == [1]
         assert "Node.js 22.9 or newer is needed" in str(flow.run.problems[0])

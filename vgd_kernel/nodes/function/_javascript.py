@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import json
 import math
+import os
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any
 
@@ -28,6 +29,7 @@ from vgd_kernel.nodes.function._javascript_code import (
     check,
     definition,
     may_wait,
+    modules_to_load,
 )
 from vgd_kernel.nodes.function._javascript_effects import RUNNING, Effects, carry_out
 from vgd_kernel.nodes.function._javascript_host import Answers, answering
@@ -67,7 +69,7 @@ class JavaScriptFunction(RunsAhead, Effects):
         self._needs = Needs(self._source, ctx)
         self._env = {name: ctx.env(name) for name in self._needs.env}
         self._env_asked = False
-        self._waits = may_wait(config)
+        self._waits = may_wait(config, in_nodejs=self._asks_for_contexts)
         self._at_once = 1 if self._waits and not self._asks_for_contexts else self._most_at_once
         self._needs_along = bool(self._needs.scopes) and not self._asks_for_contexts
         self._handler = handler or self.receive
@@ -106,7 +108,12 @@ class JavaScriptFunction(RunsAhead, Effects):
 
     def _answers(self) -> Answers:
         process = self._ctx.process_environment
-        return {"date": _date, "env": _environment, "environment": lambda: dict(process)}
+        return {
+            "cwd": os.getcwd,
+            "date": _date,
+            "env": _environment,
+            "environment": lambda: dict(process),
+        }
 
     def _define(self) -> None:
         config, ctx = self._config, self._ctx
@@ -114,6 +121,8 @@ class JavaScriptFunction(RunsAhead, Effects):
         answer = answering(self._border, self._answers())
         if load_prelude(self._isolate, answer, " ".join((self._source, *modules))):
             self._border.told.clear()
+        for module in modules_to_load(config.libs):
+            self._isolate.provide(f"node:{module}")
         has_clock = any(name.endswith("perf_hooks") for name in modules)
         self._clocked = has_clock and not self._isolate.evaluate("'clock' in __host")
         self._around = self._look_around()

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError
-from vgd_kernel.model.javascript_companion import Companions
+from vgd_kernel.model.javascript_companion import FALLBACK_MODULES, Companions
 from vgd_kernel.model.javascript_libraries import engine_for
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.services import JavaScript, JavaScriptFactory, limits_of
@@ -39,9 +39,33 @@ LOAD_S = 60.0
 """Longest time in which packages of npm are loaded; large ones read a thousand files."""
 
 
-def needs_nodejs(libs: Sequence[Library]) -> bool:
-    """Tell whether a function with these modules runs in the companion."""
-    return any(library.module.removeprefix("node:") not in _IN_ISOLATE for library in libs)
+def modules_to_load(libs: Sequence[Library]) -> list[str]:
+    """Return the modules that an isolate does not have from the start."""
+    names = (library.module.removeprefix("node:") for library in libs)
+    return [name for name in names if name not in _IN_ISOLATE]
+
+
+def runs_in_nodejs(libs: Sequence[Library], service: FindService, *, confined: bool) -> bool:
+    """Tell whether a function with these modules runs in Node.js rather than in an isolate.
+
+    Raises:
+        ExpressionError: There is no Node.js, and the isolate lacks one of the modules.
+    """
+    if not (modules := modules_to_load(libs)):
+        return False
+    try:
+        restricted = confined or not limits_of(service).code_files
+        engine_for(service, Companions).check(restricted=restricted)
+    except PlatformError as error:
+        available = FALLBACK_MODULES - _REACHING if confined else FALLBACK_MODULES
+        if not (lacking := [name for name in modules if name not in available]):
+            return False
+        seen, _, action = str(error).rpartition(": ")
+        if not seen:
+            raise
+        advice = f"expected it for {', '.join(lacking)}. {action[0].upper()}{action[1:]}"
+        raise ExpressionError(seen, advice=advice) from None
+    return True
 
 
 def unloadable(libs: Sequence[Library]) -> str:
@@ -115,21 +139,10 @@ def check(source: str, isolate: JavaScript) -> None:
 def findings(config: Function, service: FindService) -> Iterator[tuple[str, Exception]]:
     """Yield the fields that keep a function from starting, each with its error."""
     yield from faults(config, service(JavaScriptFactory))
-    if error := _missing_nodejs(config.libs, service):
+    try:
+        runs_in_nodejs(config.libs, service, confined=bool(config.sandbox))
+    except ExpressionError as error:
         yield "libs", error
-
-
-def _missing_nodejs(libs: Sequence[Library], service: FindService) -> ExpressionError | None:
-    if needs_nodejs(libs):
-        try:
-            engine_for(service, Companions).check()
-        except PlatformError as error:
-            seen, _, action = str(error).rpartition(": ")
-            if not seen:
-                raise
-            advice = f"expected it for these modules. {action[0].upper()}{action[1:]}"
-            return ExpressionError(seen, advice=advice)
-    return None
 
 
 def faults(config: Function, engine: JavaScriptFactory) -> Iterator[tuple[str, Exception]]:
@@ -153,7 +166,7 @@ def check_modules(libs: Sequence[Library], ctx: Context) -> None:
 
     Raises:
         FlowError: A name is taken; each was logged, as in Node-RED.
-        ExpressionError: One is none, reaches files where ``code_files`` is off, or lacks Node.js.
+        ExpressionError: One is no module, or reaches files where ``code_files`` is off.
     """
     taken, wrong = set(_TAKEN), False
     for library in libs:
@@ -171,8 +184,6 @@ def check_modules(libs: Sequence[Library], ctx: Context) -> None:
             f"libs: the module {min(wanted)!r} is forbidden here by the setting code_files. "
             "Read and write with file nodes, or allow it"
         )
-    if error := _missing_nodejs(libs, ctx.service):
-        raise error
 
 
 _LINE_END = re.compile("\r\n|[\n\r\u2028\u2029]")
@@ -181,12 +192,18 @@ _RETURNS_MORE = re.compile(r"\breturn\b(?!\s*(?:[{\[]|(?:msg|null)?\s*(?:[;}]|\Z
 """Where what a module has made may be returned, which may be a promise."""
 
 
-def may_wait(config: Function) -> bool:
+_NEVER_CALL_BACK = frozenset({"os", "path", "querystring", "string_decoder", "url"})
+
+
+def may_wait(config: Function, *, in_nodejs: bool) -> bool:
     """Tell whether a message may be unfinished when the code has returned."""
     if any(library.module.endswith("timers/promises") for library in config.libs):
         return True
-    if needs_nodejs(config.libs) and _RETURNS_MORE.search(config.func):
+    modules = modules_to_load(config.libs)
+    if in_nodejs and modules and _RETURNS_MORE.search(config.func):
         return True
+    if not in_nodejs and not _NEVER_CALL_BACK.issuperset(modules):
+        return True  # in an isolate, callbacks are promises
     return any(map(_WAITS.search, (config.func, config.initialize, config.finalize)))
 
 
@@ -232,6 +249,7 @@ __all__ = (
     "faults",
     "findings",
     "may_wait",
-    "needs_nodejs",
+    "modules_to_load",
+    "runs_in_nodejs",
     "unloadable",
 )

@@ -1,12 +1,13 @@
 """A function node under a confining policy: alone in a process, one message at a time.
 
-The process holds an isolate, or is Node.js when the node names modules. Nothing of the code runs in
+The process holds an isolate, or is Node.js when the node runs there. Nothing of the code runs in
 the flow's process, so no body is translated to Python. What the process tells is not trusted: it
 speaks for its own node only, and knows only the requests that came to it.
 """
 
 from __future__ import annotations
 
+import os
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any
 from weakref import WeakKeyDictionary, WeakValueDictionary
@@ -18,7 +19,7 @@ from vgd_kernel.model.javascript_companion import Companions
 from vgd_kernel.model.javascript_libraries import engine_for
 from vgd_kernel.model.services import JavaScript, limits_of
 from vgd_kernel.nodes.function._javascript_border import Border
-from vgd_kernel.nodes.function._javascript_code import needs_nodejs
+from vgd_kernel.nodes.function._javascript_code import runs_in_nodejs
 from vgd_kernel.nodes.function._javascript_companion import CompanionFunction, Shared
 from vgd_kernel.nodes.function._javascript_host import Answers
 
@@ -62,7 +63,7 @@ class ConfinedFunction(CompanionFunction):
             SandboxError: This machine cannot confine it as well as the policy demands.
         """
         self._policy = policy
-        self._asks_for_contexts = needs_nodejs(config.libs)
+        self._asks_for_contexts = runs_in_nodejs(config.libs, ctx.service, confined=True)
         self._deadlines: dict[int, Timer] = {}
         self._is_dormant = False
         super().__init__(config, ctx)
@@ -92,6 +93,7 @@ class ConfinedFunction(CompanionFunction):
             **answers,
             **{name: for_itself(answers[name]) for name in ("contexts", "date", "env")},
             "changes": lambda changes: answers["changes"]([[self._key, *c[1:]] for c in changes]),
+            "cwd": lambda: os.sep,
             "environment": lambda: visible,
             "jsonata": _refuse_jsonata,
         }

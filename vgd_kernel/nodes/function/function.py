@@ -48,7 +48,9 @@ class Function(Node):
 
     JavaScript runs in an isolated V8 engine. With *Modules* (of Node.js, or npm packages from the
     palette manager or next to the flows) it runs in Node.js, within the settings `code_files` and
-    `code_network`. It is stopped after the *timeout* (else 10 seconds). In Python, write `global_`.
+    `code_network`. Without Node.js, the common parts of `crypto`, `path`, `os`, `querystring`,
+    `url`, `events`, `assert`, `stream`, `zlib` and `fs` still work.
+    It is stopped after the *timeout* (else 10 seconds). In Python, write `global_`.
     Types of TypeScript are removed, not checked; enums work, namespaces do not.
     """
 

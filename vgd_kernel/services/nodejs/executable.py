@@ -67,19 +67,19 @@ class NodeJs:
         return {**variables, **headers, "PATH": path}
 
 
-def find_nodejs(named: str = "") -> NodeJs:
+def find_nodejs(named: str = "", oldest: tuple[int, ...] = OLDEST) -> NodeJs:
     """Return the Node.js that is named, else that of the wheel, else the one on PATH.
 
     The wheel's is found without starting it; another one is asked for its version once.
 
     Raises:
-        NoNodeJsError: There is none, or it is too old.
+        NoNodeJsError: There is none, or it is older than ``oldest``.
     """
     if not named and (bundled := _from_wheel()) is not None:
         return bundled
     program = shutil.which(str(Path(named).expanduser()) if named else "node")
     version = _version(program, Path(program).stat().st_mtime_ns) if program else ()
-    if program and version >= OLDEST:
+    if program and version >= oldest:
         return NodeJs(Path(program).absolute(), version)
     if version:
         seen = f"{program} is version {'.'.join(map(str, version))}"

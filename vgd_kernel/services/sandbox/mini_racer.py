@@ -47,6 +47,7 @@ class _Engine:
         self.v8: V8 | None = _new_v8(memory_bytes)
         self.holders = 0
         self.parts: set[str] = set()
+        self.functions: dict[str, Callable[..., Any]] = {}
         _open.add(self)
 
     def close(self) -> None:
@@ -127,13 +128,39 @@ class MiniRacerIsolate:
 
     def answer(self, answer: Callable[[bytes], bytes]) -> None:
         """Answer what scripts ask by ``__host.ask``; they find it where that is possible."""
-        self._v8().answer = answer
+        v8 = self._v8()
+        assert self._engine is not None, "it has an isolate"
+        functions = self._engine.functions
+
+        def route(question: bytes) -> bytes:
+            if not question.startswith(b"@"):  # which marks the questions of modules
+                return answer(question)
+            from vgd_kernel.services.sandbox.modules.loading import call
+
+            return call(functions, question[1:])
+
+        v8.answer = route
 
     def provide(self, name: str) -> None:
         """Give scripts a part of Node.js's library, unless they have it."""
-        if self._engine is not None and name not in self._engine.parts:
+        if self._engine is None or name in self._engine.parts:
+            return
+        if name.startswith("node:"):
+            self._provide_module(self._engine, name.removeprefix("node:"))
+        else:
             self.evaluate(part(name))
-            self._engine.parts.add(name)
+        self._engine.parts.add(name)
+
+    def _provide_module(self, engine: _Engine, module: str) -> None:
+        from vgd_kernel.services.sandbox.modules import loading  # few isolates need it
+
+        for name in loading.bundles_of(module):
+            self.provide(name)
+        for folder in loading.folders_of(module):
+            if f"modules/{folder}" not in engine.parts:
+                engine.functions.update(loading.functions(folder))
+                self.evaluate(loading.script(folder))
+                engine.parts.add(f"modules/{folder}")
 
     def _why(self, end: EndedError, timeout_s: float) -> Exception:
         if end.stuck:

@@ -10,13 +10,16 @@ from pathlib import Path
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.javascript_companion import Companion, CompanionListener, ConfinedCompanion
 from vgd_kernel.model.services import FlowLimits
-from vgd_kernel.services.nodejs.executable import NodeJs, find_nodejs
+from vgd_kernel.services.nodejs.executable import OLDEST, NodeJs, find_nodejs
 from vgd_kernel.services.nodejs.functions.companion import FunctionCompanion
 from vgd_kernel.services.nodejs.functions.confined import ConfinedProcess
 from vgd_kernel.services.nodejs.functions.confining import launcher_for
 from vgd_kernel.services.nodejs.process import SCRIPTS, Launch
 
 _HERE = Path(__file__).parent
+
+OLDEST_UNRESTRICTED = (18, 0, 0)
+"""For code that may do anything, and so needs no permission model; Debian 12 has this version."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,15 +40,20 @@ class FunctionCompanions:
     silence_s: float = 10.0
     palette: Path | None = None
 
-    def check(self) -> None:
+    def check(self, *, restricted: bool = True) -> None:
         """Make sure that there is a Node.js."""
-        find_nodejs(self.node)
+        self._nodejs(restricted=restricted)
+
+    def _nodejs(self, *, restricted: bool) -> NodeJs:
+        is_free = self.may_use_network and not restricted
+        return find_nodejs(self.node, OLDEST_UNRESTRICTED if is_free else OLDEST)
 
     def companion(
         self, limits: FlowLimits, environment: Mapping[str, str], listener: CompanionListener
     ) -> Companion:
         """Return a new companion."""
-        nodejs, folder = find_nodejs(self.node), Path(limits.module_folder).absolute()
+        nodejs = self._nodejs(restricted=not limits.code_files)
+        folder = Path(limits.module_folder).absolute()
         options = [f"--max-old-space-size={self.memory_mib}", "--no-warnings"]
         rights = {"files": limits.code_files, "network": self.may_use_network}
         variables = dict(environment)

@@ -55,7 +55,7 @@ const host = {
     return String(border.ask('question', text, !isInCall));
   },
   clock: () => performance.now(),
-  realm: () => vm.runInContext('eval', vm.createContext(vm.constants.DONT_CONTEXTIFY)),
+  realm: () => vm.runInContext('eval', vm.createContext(vm.constants?.DONT_CONTEXTIFY)),
   companion: {
     stir,
     tell: text => border.tell('question', text, !isInCall),

@@ -46,7 +46,9 @@ async function load(name, folder, palette) {
     } catch (error) {
       if (!ONLY_BY_IMPORT.test(error?.code)) throw error;
     }
-    const importModuleDynamically = vm.constants.USE_MAIN_CONTEXT_DEFAULT_LOADER;
+    const importModuleDynamically = vm.constants?.USE_MAIN_CONTEXT_DEFAULT_LOADER;
+    if (!importModuleDynamically)
+      throw new Error('It needs a newer Node.js: pip install "visualgriddev[nodejs]"');
     const imported = vm.runInThisContext('name => import(name)', {
       filename,
       importModuleDynamically

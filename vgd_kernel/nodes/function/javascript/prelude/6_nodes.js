@@ -11,6 +11,10 @@ function outcomeOf(work) {
     return JSON.stringify({ error: String(error?.message ?? error) });
   }
 }
+// For the modules of an isolate, which all functions share: they act for the one that is running.
+const current = () => running?.self ?? [...nodes.values()].at(-1);
+parts.nextTurn = call => timer(current(), call, 0, [], false);
+parts.unheard = error => report(current(), 'e', null, failure(error), {});
 const vgd = (globalThis.__vgd = {
   define(key, spec, apart, source) {
     const facts = receive(spec.facts);

@@ -364,13 +364,19 @@ Object.assign(Buffer, {
   }
 });
 globalThis.__parts = Object.assign(parts, {
+  HEX,
   Buffer,
+  codec,
+  encodingOf,
   fault,
   isArrayBuffer,
   isBytes,
   mustBe,
+  outOfRange,
+  size,
   tagOf,
   tagged,
+  thrown,
   utf8,
   wholeLength
 });

@@ -223,6 +223,9 @@ const buffer = {
   btoa: value => Buffer.from(value, 'latin1').toString('base64')
 };
 Object.assign(parts, {
+  ERRNO,
+  equal,
+  promised,
   isDate,
   isError,
   isMap,

@@ -1,0 +1,192 @@
+"""Ciphers, keys and signatures for the module ``crypto`` of JavaScript functions.
+
+Failures are told as ``{"code", "message"}`` in the words of Node.js 24. A cipher is worked anew on
+all that came so far: scripts hand in little, and so nothing has to be kept here.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from typing import Any
+
+_AES = re.compile(r"(?:id-)?aes-?(128|192|256)(?:-(cbc|ecb|ctr|gcm|ofb|cfb8?))?\Z")
+_OF_OPENSSL = re.compile(r"(?:id-)?(?:aes|aria|camellia)-?(?:128|192|256)|chacha20|des-ede|sm4")
+_BLOCK_BYTES = {"aes": 16, "des": 8}
+_NAMES = tuple(
+    f"aes-{bits}-{mode}"
+    for bits in (128, 192, 256)
+    for mode in ("cbc", "cfb", "cfb8", "ctr", "ecb", "gcm", "ofb")
+)
+CIPHERS = (*_NAMES, "chacha20-poly1305", "des-ede3-cbc", "des-ede3-ecb")
+CURVES = {
+    "brainpoolP256r1": "BrainpoolP256R1", "brainpoolP384r1": "BrainpoolP384R1",
+    "brainpoolP512r1": "BrainpoolP512R1", "prime192v1": "SECP192R1", "prime256v1": "SECP256R1",
+    "secp224r1": "SECP224R1", "secp256k1": "SECP256K1", "secp384r1": "SECP384R1",
+    "secp521r1": "SECP521R1", "sect283k1": "SECT283K1", "sect571r1": "SECT571R1",
+}  # fmt: skip
+"""Curves by the names of OpenSSL, with their classes."""
+_TAG_BYTES = 16
+
+UNSUPPORTED = "unsupported"
+"""Code of a `CipherError` whose message names a feature that only Node.js has."""
+
+Told = dict[str, Any]
+
+
+class CipherError(Exception):
+    """What Node.js says of a wrong key or wrong data.
+
+    Attributes:
+        code: Its code; empty where it has none.
+    """
+
+    def __init__(self, code: str, message: str) -> None:
+        """Keep both."""
+        super().__init__(message)
+        self.code = code
+
+
+def _wrong_data(words: str, number: str) -> CipherError:
+    code = "ERR_OSSL_" + words.upper().replace(" ", "_")
+    return CipherError(code, f"error:1C8000{number}:Provider routines::{words}")
+
+
+def _modes() -> dict[str, Any]:
+    from cryptography.hazmat.decrepit.ciphers import modes as old
+    from cryptography.hazmat.primitives.ciphers import modes
+
+    found = {"cbc": modes.CBC, "ctr": modes.CTR, "gcm": modes.GCM, "ecb": modes.ECB}
+    for name in ("CFB", "CFB8", "OFB"):
+        found[name.lower()] = getattr(old, name, None) or getattr(modes, name)
+    return found
+
+
+def _algorithm(name: str, key: bytes, iv: bytes | None) -> tuple[Any, str, int]:
+    """Return the algorithm with its key, the mode, and the bytes of a block.
+
+    Raises:
+        CipherError: There is none of that name, or key or start vector are too long or short.
+    """
+    from cryptography.hazmat.decrepit.ciphers.algorithms import TripleDES
+    from cryptography.hazmat.primitives.ciphers import algorithms
+
+    aes = _AES.match(name)
+    is_des = name.startswith(("des-ede3", "des3"))
+    if aes is None and not is_des:
+        if _OF_OPENSSL.match(name):
+            raise CipherError(UNSUPPORTED, f"The cipher {name}")
+        raise CipherError("ERR_CRYPTO_UNKNOWN_CIPHER", "Unknown cipher")
+    mode = (aes[2] or "cbc") if aes else "ecb" if name.endswith(("ecb", "ede3")) else "cbc"
+    block = _BLOCK_BYTES["aes" if aes else "des"]
+    if (mode == "gcm" and not iv) or (mode not in ("gcm", "ecb") and len(iv or b"") != block):
+        raise CipherError("ERR_CRYPTO_INVALID_IV", "Invalid initialization vector")
+    if len(key) != (int(aes[1]) // 8 if aes else 24):
+        raise CipherError("ERR_CRYPTO_INVALID_KEYLEN", "Invalid key length")
+    return (algorithms.AES(key) if aes else TripleDES(key)), mode, block
+
+
+def cipher(
+    encrypts: bool,
+    name: str,
+    key: bytes,
+    iv: bytes | None,
+    data: bytes,
+    how: Mapping[str, Any],
+) -> Told:
+    """Return what comes of all data so far: ``data``, at the end of an encryption also ``tag``."""
+    if name == "chacha20-poly1305":
+        return _chacha(encrypts, key, iv or b"", data, how)
+    algorithm, mode, block = _algorithm(name, key, iv)
+    if how.get("checks"):
+        return {}
+    from cryptography.exceptions import InvalidTag
+    from cryptography.hazmat.primitives.ciphers import Cipher
+
+    ends, tag = how["last"], how.get("tag")
+    made = _modes()[mode]
+    is_verifying = mode == "gcm" and not encrypts and ends
+    given = () if mode == "ecb" else (iv, tag, 4) if is_verifying else (iv,)  # 4: the shortest tag
+    worker = Cipher(algorithm, made(*given))
+    context: Any = worker.encryptor() if encrypts else worker.decryptor()
+    if mode == "gcm" and how["extra"]:
+        context.authenticate_additional_data(how["extra"])
+    if mode not in ("cbc", "ecb"):
+        found = context.update(data)
+        if ends and (mode != "gcm" or encrypts or tag is not None):
+            try:
+                found += context.finalize()
+            except InvalidTag:
+                raise CipherError("", _NO_TAG) from None
+        elif ends:
+            raise CipherError("", _NO_TAG)
+        return {"data": found, "tag": context.tag if mode == "gcm" and encrypts and ends else None}
+    return {"data": _blocks(context, data, block, encrypts=encrypts, how=how)}
+
+
+_NO_TAG = "Unsupported state or unable to authenticate data"
+
+
+def _blocks(
+    context: Any, data: bytes, block: int, *, encrypts: bool, how: Mapping[str, Any]
+) -> bytes:
+    """Return whole blocks; a padding is added or taken off at the end."""
+    padded = how["padded"]
+    if not how["last"]:
+        held = 1 if padded and not encrypts and data else 0  # the last block may be padding
+        return bytes(context.update(data[: (len(data) - held) // block * block]))
+    if encrypts and padded:
+        missing = block - len(data) % block
+        data += bytes([missing]) * missing
+    if len(data) % block or (padded and not data):
+        raise _wrong_data("wrong final block length", "6B")
+    found = bytes(context.update(data) + context.finalize())
+    if not encrypts and padded:
+        length = found[-1]
+        if not 0 < length <= block or found[-length:] != bytes([length]) * length:
+            raise _wrong_data("bad decrypt", "64")
+        return found[:-length]
+    return found
+
+
+def _chacha(
+    encrypts: bool,
+    key: bytes,
+    iv: bytes,
+    data: bytes,
+    how: Mapping[str, Any],
+) -> Told:
+    from cryptography.exceptions import InvalidTag
+    from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
+
+    if len(key) != 32:
+        raise CipherError("ERR_CRYPTO_INVALID_KEYLEN", "Invalid key length")
+    if len(iv) != 12:
+        raise CipherError("ERR_CRYPTO_INVALID_IV", "Invalid initialization vector")
+    if how.get("checks"):
+        return {}
+    worker, extra = ChaCha20Poly1305(key), how["extra"] or None
+    if encrypts or not how["last"]:  # both ways are the same stream
+        found = worker.encrypt(iv, data, extra)
+        return {"data": found[:-_TAG_BYTES], "tag": found[-_TAG_BYTES:]}
+    try:
+        return {"data": worker.decrypt(iv, data + (how["tag"] or b""), extra)}
+    except InvalidTag:
+        raise CipherError("", _NO_TAG) from None
+
+
+def told(work: Callable[..., Told]) -> Callable[..., Told]:
+    """Return a function that tells what it raises in place of raising it."""
+
+    def answer(*given: Any) -> Told:
+        try:
+            return work(*given)
+        except CipherError as error:
+            return {"code": error.code, "message": str(error)}
+        except (ValueError, TypeError) as error:
+            return {"code": "ERR_OSSL_EVP", "message": str(error)}
+
+    return answer
+
+
+__all__ = ("CIPHERS", "CURVES", "UNSUPPORTED", "CipherError", "cipher", "told")

@@ -1,0 +1,89 @@
+"""Agreed secrets for the module ``crypto`` of JavaScript functions: Diffie-Hellman."""
+
+from __future__ import annotations
+
+import secrets
+from typing import Any
+
+from vgd_kernel.services.sandbox.modules.ciphers import CipherError, Told
+from vgd_kernel.services.sandbox.modules.keys import curve_of, loaded
+
+
+def point(curve: str, private: bytes | None) -> Told:
+    """Return a private key as a number's bytes and its public point; without one, new ones."""
+    from cryptography.hazmat.primitives.asymmetric import ec
+
+    used = curve_of(curve)
+    if private is None:
+        key = ec.generate_private_key(used)
+    else:
+        key = ec.derive_private_key(int.from_bytes(private), used)
+    number = key.private_numbers().private_value
+    return {
+        "private": number.to_bytes((used.key_size + 7) // 8),
+        "public": _written(key.public_key(), compressed=False),
+    }
+
+
+def _written(key: Any, *, compressed: bool) -> bytes:
+    from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+
+    form = PublicFormat.CompressedPoint if compressed else PublicFormat.UncompressedPoint
+    return bytes(key.public_bytes(Encoding.X962, form))
+
+
+def _read(curve: str, data: bytes) -> Any:
+    from cryptography.hazmat.primitives.asymmetric import ec
+
+    try:
+        return ec.EllipticCurvePublicKey.from_encoded_point(curve_of(curve), data)
+    except ValueError:
+        said = "Failed to compute ECDH key"
+        raise CipherError("ERR_CRYPTO_OPERATION_FAILED", said) from None
+
+
+def converted_point(curve: str, data: bytes, compressed: bool) -> Told:
+    """Return a public point in its other form."""
+    return {"data": _written(_read(curve, data), compressed=compressed)}
+
+
+def agreed_point(curve: str, private: bytes, other: bytes) -> Told:
+    """Return the secret that a private key and somebody's public point have in common."""
+    from cryptography.hazmat.primitives.asymmetric import ec
+
+    own = ec.derive_private_key(int.from_bytes(private), curve_of(curve))
+    return {"data": own.exchange(ec.ECDH(), _read(curve, other))}
+
+
+def agreed_keys(private: str, public: str) -> Told:
+    """Return the secret that two keys have in common."""
+    from cryptography.hazmat.primitives.asymmetric import ec
+
+    own, other = loaded(private), loaded(public)
+    given = (ec.ECDH(), other) if isinstance(own, ec.EllipticCurvePrivateKey) else (other,)
+    return {"data": own.exchange(*given)}
+
+
+def prime(bits: int) -> Told:
+    """Return a prime for Diffie-Hellman with the generator 2.
+
+    Raises:
+        CipherError: It is too short for OpenSSL.
+    """
+    from cryptography.hazmat.primitives.asymmetric import dh
+
+    if bits < 512:
+        raise CipherError("ERR_INVALID_ARG_VALUE", "Invalid DH parameters")
+    found = dh.generate_parameters(2, bits).parameter_numbers().p
+    return {"data": found.to_bytes((bits + 7) // 8)}
+
+
+def power(base: bytes, exponent: bytes | None, modulus: bytes) -> Told:
+    """Return a power by a modulus and its exponent; without one, by a new one."""
+    used = exponent or secrets.token_bytes(len(modulus))
+    divisor = int.from_bytes(modulus)
+    found = pow(int.from_bytes(base), int.from_bytes(used), divisor)
+    return {"data": found.to_bytes(len(modulus)), "exponent": used}
+
+
+__all__ = ("agreed_keys", "agreed_point", "converted_point", "point", "power", "prime")

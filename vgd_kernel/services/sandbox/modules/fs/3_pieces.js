@@ -1,0 +1,87 @@
+// Files in pieces.
+
+// In pieces, by the module stream, which is there as soon as somebody calls.
+const { modules } = globalThis.__parts;
+const streams = new WeakMap(); // those of files, to the names of their classes
+for (const name of ['ReadStream', 'WriteStream'])
+  fs[name] = {
+    [name]: class {
+      constructor(...given) {
+        return fs['create' + name](...given);
+      }
+      static [Symbol.hasInstance](made) {
+        return streams.get(made) === name;
+      }
+    }
+  }[name];
+// The file of a stream: opened once the code that runs is through, closed with the stream.
+const opening = (path, { fd, flags, mode, autoClose = true }) => ({
+  construct(done) {
+    try {
+      this.fd = fd?.fd ?? fd ?? sync.open(path, flags, mode);
+    } catch (error) {
+      done(error);
+      return;
+    }
+    done();
+    soon(() => {
+      this.emit('open', this.fd);
+      this.emit('ready');
+    });
+  },
+  destroy(error, done) {
+    const file = this.fd;
+    this.fd = null;
+    if (file !== null && file !== undefined && autoClose) sync.close(file);
+    done(error);
+  }
+});
+const withFile = (made, more) =>
+  Object.defineProperty(Object.assign(made, { fd: null, ...more }), 'pending', {
+    get: () => made.fd === null
+  });
+fs.createReadStream = (path, given) => {
+  const { start = 0, end = Infinity, flags = 'r', ...rest } = options(given);
+  let at = start;
+  const made = new modules.stream.Readable({
+    ...rest,
+    ...opening(pathOf(path), { ...rest, flags }),
+    read(size) {
+      const found = work('fs', 'read_at', this.fd, Math.min(size, end - at + 1), at);
+      at += found.length;
+      this.bytesRead += found.length;
+      this.push(found.length ? found : null);
+    }
+  });
+  streams.set(made, 'ReadStream');
+  return withFile(made, { path, bytesRead: 0, close: back => made.destroy(null, back) });
+};
+fs.createWriteStream = (path, given) => {
+  const { flags = 'w', encoding, start, ...rest } = options(given);
+  let at = start;
+  const made = new modules.stream.Writable({
+    ...rest,
+    ...opening(pathOf(path), { ...rest, flags }),
+    defaultEncoding: encoding,
+    write(bytes, _, done) {
+      const count = sync.write(this.fd, bytes, 0, null, at);
+      if (at !== undefined) at += count;
+      this.bytesWritten += count;
+      done();
+    }
+  });
+  streams.set(made, 'WriteStream');
+  const close = back => {
+    if (back) made.once('close', back);
+    made.end();
+  };
+  return withFile(made, { path, bytesWritten: 0, close });
+};
+globalThis.__parts.lacking(
+  fs,
+  'fs',
+  `Dir FileReadStream FileWriteStream Utf8Stream fchown fchownSync glob globSync lchown
+  lchownSync lutimes lutimesSync mkdtempDisposableSync openAsBlob statfs statfsSync unwatchFile
+  watch watchFile`
+);
+return { fs, 'fs/promises': fs.promises };

@@ -1,0 +1,117 @@
+"""Which scripts and Python functions make up each module, and how the two talk to each other."""
+
+from __future__ import annotations
+
+import base64
+import json
+from collections.abc import Callable, Mapping
+from importlib.resources import files
+from typing import Any
+
+from vgd_kernel.model.javascript_kinds import BigInt
+from vgd_kernel.services.sandbox.modules import exchange, hashes, jwk, keys
+from vgd_kernel.services.sandbox.modules.ciphers import CIPHERS, CURVES, cipher, told
+from vgd_kernel.services.sandbox.modules.compression import Compressions, compression
+from vgd_kernel.services.sandbox.modules.files import files as file_call
+from vgd_kernel.services.sandbox.modules.system import SYSTEM_NAMES, system
+
+Functions = Mapping[str, Callable[..., Any]]
+
+_FOLDERS = {
+    "crypto": ("crypto", "webcrypto"),
+    "fs": ("url", "stream", "fs"),
+    "os": ("os",),
+    "readline": ("stream",),
+    "stream": ("stream",),
+    "url": ("url",),
+    "zlib": ("stream", "zlib"),
+}
+"""What a module needs besides ``base`` and ``library``, in the order of loading."""
+
+_BUNDLES = {"assert": ("url", "inspect"), "fs": ("url",), "url": ("url",)}
+
+
+def bundles_of(module: str) -> tuple[str, ...]:
+    """Return the bundled parts of Node.js's library that a module builds on."""
+    return _BUNDLES.get(module.partition("/")[0], ())
+
+
+def folders_of(module: str) -> tuple[str, ...]:
+    """Return the folders to load for a module or a submodule, such as ``fs/promises``."""
+    return ("base", "library", *_FOLDERS.get(module.partition("/")[0], ()))
+
+
+def script(folder: str) -> str:
+    """Return the script that adds the modules of a folder to ``__parts.modules``."""
+    paths = sorted(files(__package__).joinpath(folder).iterdir(), key=str)
+    text = "\n".join(path.read_text("utf-8") for path in paths)
+    define = f"(ask => {{ 'use strict';\n{text}\n}})(__parts.askPython)"
+    return f"Object.assign(__parts.modules, {define}); 0"
+
+
+def functions(folder: str) -> Functions:
+    """Return what the scripts of a folder may ask for. An isolate gets nothing else."""
+    match folder:
+        case "crypto":
+            return _CRYPTO
+        case "fs":
+            return {"fs": file_call}
+        case "os":
+            return {"os": system, "os names": lambda: SYSTEM_NAMES}
+        case "zlib":
+            return {"zlib": compression, "zlib stream": Compressions().take}
+    return {}
+
+
+def call(available: Functions, question: bytes) -> bytes:
+    """Answer ``[kind, arguments]`` with ``{"value": …}`` or ``{"error": …}``."""
+    try:
+        kind, arguments = json.loads(question, object_hook=_revived)
+        return json.dumps({"value": _plain(available[kind](*arguments))}).encode()
+    except Exception as error:  # noqa: BLE001 - thrown in the function that asked
+        return json.dumps({"error": str(error) or type(error).__name__}).encode()
+
+
+def _revived(value: dict[str, Any]) -> Any:
+    return base64.b64decode(value["$bytes"]) if "$bytes" in value else value
+
+
+def _plain(value: Any) -> Any:
+    match value:
+        case bytes():
+            return {"$bytes": base64.b64encode(value).decode()}
+        case BigInt():
+            return {"$bigint": str(int(value))}
+        case dict():
+            return {key: _plain(item) for key, item in value.items()}
+        case list() | tuple():
+            return list(map(_plain, value))
+    return value
+
+
+_CRYPTO: Functions = {
+    "cipher": told(cipher),
+    "ciphers": lambda: CIPHERS,
+    "curves": lambda: sorted(CURVES),
+    "digest": hashes.digest,
+    "hashes": hashes.names,
+    "hkdf": hashes.hkdf,
+    "jwk": told(jwk.jwk_of_key),
+    "key": told(keys.converted),
+    "key of jwk": told(jwk.key_of_jwk),
+    "keys": told(keys.made_keys),
+    "pbkdf2": hashes.pbkdf2,
+    "point": told(exchange.point),
+    "point form": told(exchange.converted_point),
+    "point secret": told(exchange.agreed_point),
+    "power": told(exchange.power),
+    "prime": told(exchange.prime),
+    "random": hashes.random_bytes,
+    "rsa": told(keys.crypted),
+    "scrypt": hashes.scrypt,
+    "secret": told(exchange.agreed_keys),
+    "sign": told(keys.signed),
+    "verify": told(keys.verified),
+}
+
+__all__ = ("bundles_of", "call", "folders_of", "functions", "script")

@@ -1,0 +1,64 @@
+// The module readline: the lines of what is read.
+
+// The module readline: the lines of what is read.
+class Interface extends EventEmitter {
+  #rest = '';
+  #lines = [];
+  #waiting = null;
+  #input;
+  closed = false;
+  constructor({ input }) {
+    super();
+    this.#input = input;
+    const decoder = new StringDecoder('utf8');
+    input.on('data', bytes => {
+      const lines = (this.#rest + (typeof bytes === 'string' ? bytes : decoder.write(bytes))).split(
+        /\r?\n/
+      );
+      this.#rest = lines.pop();
+      for (const line of lines) this.#tell(line);
+    });
+    input.on('end', () => {
+      if (this.#rest) this.#tell(this.#rest);
+      this.close();
+    });
+  }
+  #tell(line) {
+    this.emit('line', line);
+    this.#lines.push(line);
+    this.#waiting?.();
+  }
+  close() {
+    if (!this.closed) {
+      this.closed = true;
+      this.emit('close');
+      this.#waiting?.();
+    }
+  }
+  pause() {
+    this.#input.pause();
+    return this;
+  }
+  resume() {
+    this.#input.resume();
+    return this;
+  }
+  async *[Symbol.asyncIterator]() {
+    while (true) {
+      if (this.#lines.length) yield this.#lines.shift();
+      else if (this.closed) return;
+      else
+        await new Promise(good => {
+          this.#waiting = good;
+        });
+    }
+  }
+}
+return {
+  stream: Stream,
+  'stream/promises': promises,
+  readline: {
+    Interface,
+    createInterface: given => new Interface(given.input ? given : { input: given })
+  }
+};

@@ -1,0 +1,147 @@
+"""The module ``os`` of Node.js for function nodes: what machine and system this is."""
+
+from __future__ import annotations
+
+import errno
+import os
+import platform
+import re
+import signal
+import socket
+import struct
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from ipaddress import IPv6Address, ip_interface
+from pathlib import Path
+from typing import Any
+
+_GET_ADDRESS, _GET_MASK = 0x8915, 0x891B
+"""What Linux's ``ioctl`` is asked for (netdevice(7)); it refuses elsewhere."""
+
+
+def _memory(name: str) -> int:
+    with suppress(OSError):  # /proc cannot be read under a sandbox
+        import psutil
+
+        memory = psutil.virtual_memory()
+        return int(memory.total if name == "totalmem" else memory.available)
+    pages = os.sysconf("SC_PHYS_PAGES" if name == "totalmem" else "SC_AVPHYS_PAGES")
+    return pages * os.sysconf("SC_PAGE_SIZE")
+
+
+def _uptime() -> float:
+    return round(time.clock_gettime(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)), 2)
+
+
+def _processors() -> list[dict[str, Any]]:
+    import psutil
+
+    try:
+        info = Path("/proc/cpuinfo").read_text()
+    except OSError:
+        info = ""
+    speed = re.search(r"^cpu MHz\s*: (\d+)", info, re.MULTILINE)
+    name = re.search(r"^model name\s*: (.*)", info, re.MULTILINE)
+    fields = {"user": "user", "nice": "nice", "sys": "system", "idle": "idle", "irq": "irq"}
+    try:
+        processors = psutil.cpu_times(percpu=True)
+    except OSError:  # under a sandbox, where Node.js lists none either
+        return []
+    return [
+        {
+            "model": name[1] if name else platform.machine(),
+            "speed": int(speed[1]) if speed else 0,
+            "times": {key: round(getattr(each, field, 0) * 1000) for key, field in fields.items()},
+        }
+        for each in processors
+    ]
+
+
+def _user() -> dict[str, Any]:
+    import pwd
+
+    found = pwd.getpwuid(os.getuid())
+    return {
+        "uid": found.pw_uid,
+        "gid": found.pw_gid,
+        "username": found.pw_name,
+        "homedir": found.pw_dir,
+        "shell": found.pw_shell,
+    }
+
+
+def _addresses() -> Iterator[tuple[str, str, int]]:
+    """Yield interfaces with their addresses, as ``address/bits``, and scopes."""
+    import fcntl
+
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asked:
+        for _, name in socket.if_nameindex():
+            given = struct.pack("256s", name.encode()[:15])
+            try:
+                address, mask = (
+                    socket.inet_ntoa(fcntl.ioctl(asked, what, given)[20:24])
+                    for what in (_GET_ADDRESS, _GET_MASK)
+                )
+            except OSError:
+                continue  # it has none
+            yield name, f"{address}/{mask}", 0
+    table = Path("/proc/net/if_inet6")
+    for line in table.read_text().splitlines() if table.exists() else ():
+        address, index, bits, _, _, name = line.split()
+        found = IPv6Address(int(address, 16))
+        yield name, f"{found}/{int(bits, 16)}", int(index, 16) if found.is_link_local else 0
+
+
+def _interfaces() -> dict[str, list[dict[str, Any]]]:
+    found: dict[str, list[dict[str, Any]]] = {}
+    for name, address, scope in _addresses():
+        known, hardware = ip_interface(address), Path("/sys/class/net", name, "address")
+        told = {
+            "address": str(known.ip),
+            "netmask": str(known.netmask),
+            "family": f"IPv{known.version}",
+            "mac": hardware.read_text().strip() if hardware.exists() else "00:00:00:00:00:00",
+            "internal": known.ip.is_loopback,
+            "cidr": str(known),
+        }
+        found.setdefault(name, []).append(told | ({"scopeid": scope} if known.version == 6 else {}))
+    return found
+
+
+_ARCHITECTURES = {"x86_64": "x64", "amd64": "x64", "aarch64": "arm64", "i686": "ia32"}
+_SYSTEM: dict[str, Callable[[], Any]] = {
+    "arch": lambda: _ARCHITECTURES.get(platform.machine().lower(), platform.machine()),
+    "availableParallelism": lambda: os.cpu_count() or 1,
+    "cpus": _processors,
+    "endianness": lambda: "LE" if sys.byteorder == "little" else "BE",
+    "errno": lambda: {name: number for number, name in errno.errorcode.items()},
+    "freemem": lambda: _memory("freemem"),
+    "homedir": lambda: str(Path.home()),
+    "hostname": socket.gethostname,
+    "loadavg": lambda: list(os.getloadavg()),
+    "machine": platform.machine,
+    "networkInterfaces": _interfaces,
+    "platform": lambda: sys.platform,
+    "release": platform.release,
+    "signals": lambda: {item.name: item.value for item in signal.Signals},
+    "tmpdir": tempfile.gettempdir,
+    "totalmem": lambda: _memory("totalmem"),
+    "type": platform.system,
+    "uptime": _uptime,
+    "userInfo": _user,
+    "version": platform.version,
+}
+
+SYSTEM_NAMES = tuple(sorted(_SYSTEM.keys() - {"errno", "signals"}))
+"""Functions of the module; the others are told by ``os.constants``."""
+
+
+def system(name: str) -> Any:
+    """Return what a function of the module tells."""
+    return _SYSTEM[name]()
+
+
+__all__ = ("SYSTEM_NAMES", "system")
