@@ -66,6 +66,13 @@ class Expanded:
     problems: tuple[Problem, ...]
     graphs: Mapping[str, Any] = field(default_factory=dict)
 
+    def is_disabled(self, container_id: str) -> bool:
+        """Tell whether a tab or instance is disabled, or is inside one that is."""
+        container = self.containers.get(container_id)
+        if container is None:
+            return False
+        return container.disabled or self.is_disabled(container.parent or "")
+
 
 def expand(entries: Iterable[Mapping[str, Any]]) -> Expanded:
     """Return the nodes of a document with subflow instances and links resolved.
@@ -137,7 +144,9 @@ class _Expansion:
             return
         definition = self.definitions.get(id)
         if definition is None or id in inside:
-            self.problems.append(bad_instance(entry, id, known=definition is not None))
+            tab = self.containers.get(str(entry.get("z", "")))
+            if tab is None or not tab.disabled:
+                self.problems.append(bad_instance(entry, id, known=definition is not None))
             del self.nodes[entry["id"]]
             return
         for child in self.instantiate(entry, definition):

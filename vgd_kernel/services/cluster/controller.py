@@ -21,6 +21,7 @@ from vgd_kernel.services.cluster.errors import WorkerRefusedError
 from vgd_kernel.services.cluster.journals import JournalBook
 from vgd_kernel.services.cluster.leading import Leading
 from vgd_kernel.services.cluster.lease import LEASE_CHECK_S, LEASE_S
+from vgd_kernel.services.cluster.legacy_faults import watch_legacy, with_faults
 from vgd_kernel.services.cluster.link import Link
 from vgd_kernel.services.cluster.machine import PlacementMachine
 from vgd_kernel.services.cluster.machine_events import (
@@ -36,6 +37,7 @@ from vgd_kernel.services.cluster.machine_events import (
     Place,
     Refused,
     Rejected,
+    Reported,
     Settled,
     Show,
     StartOn,
@@ -71,6 +73,8 @@ class Controller:
         trust: Who this server is; without it only workers of this machine are used.
         leading: Whether this server may give orders; one of several may only while it leads.
         vitals: How the workers are, by address.
+        on_link: Called with a worker's address and its new link, or None when that is lost.
+        on_routes: Called with a worker's address and the HTTP routes of its replicas.
     """
 
     def __init__(
@@ -85,6 +89,7 @@ class Controller:
         on_frame: Callable[[str, dict[str, Any]], None],
         on_show: Callable[[str], None],
         on_lost: Callable[[WorkerCard], None],
+        on_refused: Callable[[WorkerCard, str], None],
     ) -> None:
         """Prepare; `start` does the work.
 
@@ -98,6 +103,7 @@ class Controller:
             on_frame: Called with the id of a copy and a live frame of it.
             on_show: Called with a deployment's name when its phase may have changed.
             on_lost: Called with the card of a worker whose link is lost.
+            on_refused: Called with the card of a worker that is refused, and the reason.
         """
         self.machine = PlacementMachine(own_workers=own_workers)
         self.links: dict[str, Link] = {}
@@ -115,8 +121,11 @@ class Controller:
         self._on_frame = on_frame
         self._on_show = on_show
         self._on_lost = on_lost
+        self._on_refused = on_refused
         self.trust: Trust | None = None
         self.vitals: dict[str, Vitals] = {}
+        self.on_link: Callable[[str, Link | None], None] = lambda address, link: None
+        self.on_routes: Callable[[str, dict[str, Any]], None] = lambda address, routes: None
         self.give: Callable[[Iterable[Entry]], list[Entry]] = list
         self.models: Registry | None = None
         self._events: asyncio.Queue[tuple[ClusterEvent, asyncio.Event]] = asyncio.Queue()
@@ -203,15 +212,16 @@ class Controller:
             identity = self.trust.identity if self.trust else None
             link = await Link.connect(card, identity, patience_s=self._silent_after_s)
             self.links[card.address] = link
-            self.post(
-                Joined(link.card, tuple(link.hosted), link.modules | as_modules(link.packages))
-            )
+            self.on_link(card.address, link)
+            hosted = tuple(map(with_faults, link.hosted))
+            self.post(Joined(link.card, hosted, link.modules | as_modules(link.packages)))
             attempted.set()
             await self._use(link)
         except WorkerRefusedError as error:
             rejected = Rejected(card, str(error))
             if self.machine.rejected.get(card.name) != rejected:  # it is tried again and again
                 logger.warning("%s", error)
+                self._on_refused(card, str(error))
                 await self.post(rejected).wait()
             if card.embedded:  # say one of before an upgrade: another takes its place
                 self._on_lost(card)
@@ -230,14 +240,20 @@ class Controller:
         beat = partial(
             keep_beating, link, partial(self._free_on, address), partial(self._hear, address)
         )
-        beating = asyncio.ensure_future(self.leading.accompany(link, beat))
+        tasks = [asyncio.ensure_future(self.leading.accompany(link, beat))]
+        if not link.card.can("faults"):
+            tasks.append(asyncio.ensure_future(watch_legacy(link, self, self._store)))
         try:
-            why = await link.run(self._on_push, silent_after_s=self._silent_after_s)
+            why = await link.run(
+                partial(self._on_push, address), silent_after_s=self._silent_after_s
+            )
         finally:
-            beating.cancel()
-            await asyncio.gather(beating, return_exceptions=True)
+            for task in tasks:
+                task.cancel()
+            await asyncio.gather(*tasks, return_exceptions=True)
             heard_s = self.vitals.pop(address).heard_s
         del self.links[address]
+        self.on_link(address, None)
         self._on_lost(link.card)
         ended = await has_ended(link.card)
         lost_at = time.monotonic()
@@ -256,13 +272,20 @@ class Controller:
             link = self.links[address]
             self.post(Joined(link.card, (), link.modules | as_modules(vitals.packages)))
         self.vitals[address] = vitals
+        for id, (epoch, faults) in vitals.faults.items():
+            copy = self.machine.copy(id)
+            if copy is not None and copy.address == address and copy.faults != faults:
+                self.post(Reported(id, epoch, faults))
 
     def _free_on(self, address: str) -> list[str]:
         """Return the copies on a worker that need not pause when we cannot reach it."""
         copies = self.machine.copies_on(address)
         return [c.id for c in copies if self.machine.when_alone(c) != "once"]
 
-    def _on_push(self, data: dict[str, Any]) -> None:
+    def _on_push(self, address: str, data: dict[str, Any]) -> None:
+        if data["push"] == "routes":
+            self.on_routes(address, data["routes"])
+            return
         name, epoch = str(data["name"]), int(data["epoch"])
         if data["push"] == "state":  # the table knows which run is the newest
             self._states.take_up(name, epoch, data["state"])
