@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import Problem, VgdError
 from vgd_kernel.model.faults import Fault
+from vgd_kernel.model.registry import has_type
 from vgd_kernel.services.cluster.copies import Copy, deployment_of
 from vgd_kernel.services.cluster.link import Link
 from vgd_kernel.services.cluster.machine_events import Reported
@@ -85,7 +86,7 @@ async def watch_legacy(link: Link, controller: Controller, store: Store) -> None
             name = deployment_of(copy.id)
             revision = await asyncio.to_thread(store.deployments.revision, name, copy.runs)
             flow = revision.flow if revision is not None else ()
-            known[key] = time.monotonic(), [entry for entry in flow if entry["type"] in _SOURCES]
+            known[key] = time.monotonic(), [entry for entry in flow if has_type(entry, *_SOURCES)]
             if known[key][1]:
                 return
         since_s, sources = known[key]

@@ -11,6 +11,7 @@ from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.offers import address_of_entry
 from vgd_kernel.model.partitions import cut
 from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.registry import canonical_type, has_type
 from vgd_kernel.services.network.claims import Claim
 
 _QUESTIONS = ("agent", "ask a person", "langgraph")
@@ -50,14 +51,14 @@ def declared_routes(
         environment: The deployment's variables.
         root: What precedes all paths, such as ``/api``; may be empty.
     """
-    if not any(entry["type"] in _TYPES for entry in flow):
+    if not any(has_type(entry, *_TYPES) for entry in flow):
         return []
     routes: dict[Claim, Route] = {}
     for part in cut(flow, placement).partitions:
         expanded = expand(part.entries)
         variables = Environment(expanded, environment)
         for raw in expanded.nodes.values():
-            if raw["type"] not in _TYPES or _is_disabled(expanded, raw):
+            if not has_type(raw, *_TYPES) or _is_disabled(expanded, raw):
                 continue
             entry = variables.substituted(raw)
             for kind, claim in _claims(entry):
@@ -82,7 +83,7 @@ def _claims(entry: Entry) -> Iterator[tuple[str, Claim]]:
     def prefix(path: str) -> str:
         return f"/{path.strip().strip('/')}".rstrip("/")
 
-    type = entry["type"]
+    type = canonical_type(entry)
     if type == "http in" and text("url"):
         method = text("method").upper() or "GET"
         yield "http", Claim("http", method, "/" + text("url").removeprefix("/"))
