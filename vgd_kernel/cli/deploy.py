@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.app import check_flow
-from vgd_kernel.cli.files import read_flow
+from vgd_kernel.cli.files import flow_file, read_flow
 from vgd_kernel.cli.pairs import read_pair, read_pairs
 from vgd_kernel.cli.remote import server
 from vgd_kernel.cli.rollout import add_plan, plan_of, report
@@ -89,6 +89,7 @@ def run(arguments: argparse.Namespace) -> int:
         placement["when_alone"] = arguments.when_alone
     if arguments.bring_packages:
         placement["bring_packages"] = True
+    source = flow_file(arguments.file)
     with server() as client:
         deployment = client.deploy(
             name,
@@ -98,6 +99,8 @@ def run(arguments: argparse.Namespace) -> int:
             strict=arguments.strict,
             kind=arguments.kind,
             rollout=plan_of(arguments),
+            source=source,
+            folder=None if source else Path.cwd(),
         )
         return report(client, deployment, arguments)
 

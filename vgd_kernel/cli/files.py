@@ -32,4 +32,13 @@ def read_flow(file: str) -> FlowDocument:
         raise FlowSyntaxError(f"{file}: {error}") from None
 
 
-__all__ = ("read_flow",)
+def flow_file(name: str) -> Path | None:
+    """Return the absolute path of a FILE argument; None for standard input or a pipe."""
+    is_pipe = name == "-" or name.startswith(("/dev/", "/proc/"))
+    return None if is_pipe else Path(name).parent.resolve() / Path(name).name
+
+
+__all__ = (
+    "flow_file",
+    "read_flow",
+)

@@ -19,6 +19,7 @@ from vgd_kernel.cli.ending import end_soon, run_and_leave
 from vgd_kernel.cli.run import Printer
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine import Run, RunOptions, start
+from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.message import GIVEN_KEY
@@ -104,7 +105,8 @@ async def _run(
     reports: Reports,
 ) -> None:
     watcher.names = {entry["id"]: str(entry.get("name") or entry["type"]) for entry in document}
-    options = RunOptions(name=name, observer=watcher)
+    folder = RunFolder(Path.cwd(), checks_inputs=True)  # the process is in the flow's folder
+    options = RunOptions(name=name, observer=watcher, folder=folder)
     run = await start_run(under_policy(document, "jobs"), installed(), options)
     watcher.apart = _standing_apart(document, run)
     telling = asyncio.ensure_future(_tell(run, watcher, reports))

@@ -13,9 +13,10 @@ from typing import Any
 
 from vgd_kernel.app import check_flow, start_run, under_policy
 from vgd_kernel.cli.ending import end_for_certain
-from vgd_kernel.cli.files import read_flow
+from vgd_kernel.cli.files import flow_file, read_flow
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine import Run, RunOptions
+from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowSyntaxError, MessageError
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord
@@ -152,6 +153,7 @@ async def _run(
         strict=arguments.strict,
         node_time_limit_s=arguments.node_timeout,
         observer=printer,
+        folder=RunFolder.of_file(flow_file(arguments.file)),
     )
     document = under_policy(document, "imported")
     flow_run = await start_run(document, installed(), options, state=arguments.state)

@@ -10,7 +10,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 from vgd_kernel.cli.ending import end_for_certain
-from vgd_kernel.cli.files import read_flow
+from vgd_kernel.cli.files import flow_file, read_flow
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.testing import CaseResults, run_cases
 from vgd_kernel.testing.run_case import CASE_TIMEOUT_S
@@ -42,7 +42,9 @@ async def _run(arguments: argparse.Namespace) -> int:
     played: dict[str, CaseResults] = {}
     for file in arguments.files:
         flow = read_flow(file)
-        played[file] = await run_cases(flow, only=arguments.only, timeout_s=arguments.timeout)
+        played[file] = await run_cases(
+            flow, only=arguments.only, timeout_s=arguments.timeout, file=flow_file(file)
+        )
         for result in played[file]:
             if arguments.json:
                 print(json.dumps({"file": file, **result.to_json()}, ensure_ascii=False))

@@ -7,6 +7,7 @@ from collections.abc import Collection, Coroutine, Hashable, Mapping
 from itertools import takewhile
 from typing import Any
 
+from vgd_kernel.engine.folder_use import FolderUse
 from vgd_kernel.engine.scheduler import Scheduler
 
 
@@ -18,15 +19,19 @@ class Activity:
         begun: Number of tasks that were begun, sources left out.
     """
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, queue: Scheduler) -> None:
+    def __init__(
+        self, loop: asyncio.AbstractEventLoop, queue: Scheduler, folder: FolderUse
+    ) -> None:
         """Watch a queue and what is begun here.
 
         Args:
             loop: Where tasks run.
             queue: The queue.
+            folder: The run's folder, in which tasks run.
         """
         self._loop = loop
         self._queue = queue
+        self._folder = folder
         self._busy = 0
         self.closed = False
         self._waiters: list[asyncio.Future[None]] = []
@@ -100,7 +105,7 @@ class Activity:
         if self.closed:
             work.close()
             return None
-        task = self._loop.create_task(work)
+        task = self._loop.create_task(self._folder.stepping(work))
         self._tasks[task] = owner
         if not source:
             self.begun += 1

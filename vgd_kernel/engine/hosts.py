@@ -9,6 +9,7 @@ from vgd_kernel.engine.node_context import NodeContext, World
 from vgd_kernel.model.context import ContextStore, Scope
 from vgd_kernel.model.events import LogLevel
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.folders import NO_FOLDER, FlowFolder
 from vgd_kernel.model.guests import Guest, Host, RunView
 from vgd_kernel.model.node import Receive
 
@@ -44,6 +45,11 @@ class Hosts:
             id: {**node.entry, "wires": [list(port) for port in node.wires]}
             for id, node in self._world.plan.nodes.items()
         }
+
+    def folder(self) -> FlowFolder:
+        """Return the folder of the run."""
+        folder: FlowFolder = self._world.services.get(FlowFolder, NO_FOLDER)
+        return folder
 
     def label(self, container: str) -> str:
         """Return the name of a tab or subflow instance."""

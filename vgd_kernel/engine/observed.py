@@ -11,6 +11,7 @@ from vgd_kernel.engine.barrier import AfterHandled, Barriers
 from vgd_kernel.engine.commons import Commons
 from vgd_kernel.engine.compile import NodePlan
 from vgd_kernel.engine.counters import NodeCounters
+from vgd_kernel.engine.folder_use import FolderUse
 from vgd_kernel.engine.hooks import Hooks
 from vgd_kernel.engine.lineage import Ancestor, Lineage
 from vgd_kernel.engine.meter import Meter
@@ -31,6 +32,7 @@ class Observed:
 
     hooks: Hooks
     meter: Meter
+    _folder: FolderUse
     _lineage: Lineage
     _metrics: Metrics
     _nodes: dict[str, RunningNode]
@@ -40,9 +42,9 @@ class Observed:
 
     @property
     def problems(self) -> tuple[Problem, ...]:
-        """What was left out, and why."""
-        left_out = self._starter.left_out.values()
-        return (*self._world.plan.problems, *(p for problems in left_out for p in problems))
+        """What was left out, and why; and which input files are missing."""
+        left_out = (p for problems in self._starter.left_out.values() for p in problems)
+        return (*self._world.plan.problems, *left_out, *self._folder.problems)
 
     def reasons(self, node_id: str) -> tuple[Problem, ...]:
         """Return why a node did not start and drops its messages; nothing when it takes them."""

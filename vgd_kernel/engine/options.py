@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.clock import Clock
+from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.ledger import Keeper
 from vgd_kernel.model.context_backend import ContextBackend
 from vgd_kernel.model.events import Event
@@ -47,6 +48,7 @@ class RunOptions:
         counts_by_deploy: The meter notes all counts at each deployment: 10 ms for 1,000 nodes.
         prepare: Called with the run before its nodes start, to look at it from the beginning.
         on_stopped: Awaited when the run has stopped: closes what was opened for it.
+        folder: Where relative paths start; the process's working directory when absent.
     """
 
     name: str = ""
@@ -71,6 +73,7 @@ class RunOptions:
     counts_by_deploy: bool = True
     prepare: Callable[[Run], None] | None = None
     on_stopped: Callable[[], Awaitable[None]] | None = None
+    folder: RunFolder | None = None
 
 
 __all__ = ("RunOptions",)

@@ -18,6 +18,7 @@ from vgd_kernel.engine.deployer import Deployer, PlannedDeployment
 from vgd_kernel.engine.deployment import Deployed
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.engine.feeding import Feeding
+from vgd_kernel.engine.folder_use import FolderUse
 from vgd_kernel.engine.graph_steps import GraphSteps
 from vgd_kernel.engine.hooks import Hooks
 from vgd_kernel.engine.ids import new_ids
@@ -44,6 +45,7 @@ from vgd_kernel.engine.watchdog import Watch
 from vgd_kernel.model.confinement import TRUSTED, Policy
 from vgd_kernel.model.errors import PlatformError, QueueFullError
 from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.model.folders import FlowFolder
 from vgd_kernel.model.hooks import installed_hooks
 from vgd_kernel.model.limits import QueueLimit
 from vgd_kernel.model.message import Message
@@ -76,6 +78,7 @@ class Run(Feeding, Repairable):
         rng = random.Random(options.seed)  # noqa: S311 - ids of messages, not secrets
         self.id = uuid.UUID(int=rng.getrandbits(128), version=4).hex
         self.options = options
+        self._folder = FolderUse(options.folder, self._warn)
         self._stopping = False
         self._stopped = asyncio.Event()
         self._watch = Watch(options.node_time_limit_s, most_entries=2 * options.most_queued)
@@ -85,7 +88,8 @@ class Run(Feeding, Repairable):
         self._make_queue(
             plan, ids, clock.call_soon if isinstance(clock, LoopClock) else loop.call_soon
         )
-        self._world = self._make_world(plan, clock, rng, Activity(loop, self._scheduler))
+        activity = Activity(loop, self._scheduler, self._folder)
+        self._world = self._make_world(plan, clock, rng, activity)
         self.commons.graph_steps = lambda id: GraphSteps(self._world, id, self.lineage)
         self._let_look_in(clock)
         self._starter.attach(self._world, self._scheduler, self._interception)
@@ -122,6 +126,7 @@ class Run(Feeding, Repairable):
             watch=self._watch,
             sampler=Sampler(self._starter.samples),
             bounds=self._limits,
+            around=self._folder.around,
         )
         self._scheduler.one_by_one = options.one_by_one
         self._limits.look = self._scheduler.look
@@ -156,7 +161,9 @@ class Run(Feeding, Repairable):
                 default=options.default_store,
                 warn=self._warn,
             ),
-            services=options.services,
+            services=options.services
+            if options.folder is None
+            else {**options.services, FlowFolder: options.folder},
             new_id=self._lineage.new_id if options.lineage else self._new_id,
             new_ids=self._lineage.new_ids,
             source_id=self._lineage.source_id,
@@ -183,7 +190,8 @@ class Run(Feeding, Repairable):
         """Start all nodes; those that raise are left out and reported. Called once, by `start`."""
         self._deployer.tell_bad_configs()
         self.tracer.configure()
-        self._starter.start(self._nodes.values())
+        self._folder.take(self._world.plan)
+        self._folder.around(self._starter.start)(nodes=self._nodes.values())
 
     def plan(
         self, document: FlowDocument, kind: DeployKind = "full", *, strict: bool | None = None
@@ -226,7 +234,8 @@ class Run(Feeding, Repairable):
                 )
             if planned is None or planned.before is not self._world.plan:
                 planned = self.plan(document, kind, strict=strict)
-            deployed = await self._deployer.deploy(planned)
+            self._folder.take(planned.change.plan)
+            deployed = await self._folder.stepping(self._deployer.deploy(planned))
             if self.options.counts_by_deploy:
                 self.meter.mark()
             self.tracer.configure()
@@ -315,7 +324,8 @@ class Run(Feeding, Repairable):
         self._scheduler.close()
         self.tracer.close()
         self._world.timers.cancel()
-        await close_nodes(self._world)
+        await self._folder.stepping(close_nodes(self._world))
+        self._folder.close()
         await self._starter.hosts.close()
         self._watch.close()
         self._world.activity.settle()

@@ -109,6 +109,7 @@ class Scheduler:
         watch: Watch,
         sampler: Sampler,
         bounds: Bounds | None = None,
+        around: Callable[[Callable[..., None]], Callable[..., None]] | None = None,
     ) -> None:
         """Make an empty queue.
 
@@ -120,6 +121,7 @@ class Scheduler:
             watch: Told when a slice begins and ends, for the time limit of nodes.
             sampler: Times a chunk now and then.
             bounds: How long the queue may become; as long as it likes when absent.
+            around: Wraps the function that handles a slice.
         """
         self._queue: list[Any] = []
         watch.queue = self._queue
@@ -139,6 +141,7 @@ class Scheduler:
         self._waking: Callable[[Sequence[Any]], None] = self._extend_and_wake
         self._extend = CellType(self._waking)
         self._new_id = CellType(new_id)
+        self._drain = self._drain_slice if around is None else around(self._drain_slice)
 
     @property
     def pending(self) -> int:
@@ -324,7 +327,7 @@ class Scheduler:
             self._awake = True
             self._call_soon(self._drain)
 
-    def _drain(self, *, once: bool = False) -> None:
+    def _drain_slice(self, *, once: bool = False) -> None:
         """Handle what is queued, for one slice, or one item."""
         self._awake = False
         if self.paused and not once:

@@ -15,6 +15,7 @@ from vgd_kernel.model.context import ContextStore, Scope
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.events import LogLevel
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.folders import FlowFolder
 from vgd_kernel.model.node import Node, Receive
 from vgd_kernel.model.platform_context import PlatformContext
 
@@ -47,6 +48,9 @@ class RunView(Protocol):
 
     def entries(self) -> Mapping[str, Entry]:
         """Return the nodes that run: subflows expanded, environment values put in, live wires."""
+
+    def folder(self) -> FlowFolder:
+        """Return the folder of the run."""
 
     def label(self, container: str) -> str:
         """Return the name of a tab or subflow instance."""

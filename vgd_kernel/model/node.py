@@ -27,7 +27,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, ClassVar, Literal, Self
+from typing import TYPE_CHECKING, Any, ClassVar, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from pydantic.config import JsonDict
@@ -40,6 +40,12 @@ from vgd_kernel.model.labels import Label
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.port_types import Shape
 from vgd_kernel.model.run_in import RunIn
+
+if TYPE_CHECKING:
+    from vgd_kernel.model.folders import Input
+
+_WITHOUT_FILES = frozenset({"common", "function", "network", "parser", "sequence"})
+"""Categories whose built-in nodes do not leave relative paths to libraries, unless they say so."""
 
 Receive = Callable[[Message], None] | Callable[[Message], Awaitable[None]]
 """What handles one message; ``async def`` when it waits."""
@@ -238,6 +244,22 @@ class Node(BaseModel):
     def is_source(self) -> bool:
         """Tell whether the node may send messages without receiving any."""
         return not self.spec.inputs
+
+    def input_files(self) -> Iterable[Input]:
+        """Return the files that it reads, so that a worker can report missing ones at the start."""
+        return ()
+
+    def uses_folder(self) -> bool:
+        """Tell whether it needs the flow's folder as the working directory of its thread.
+
+        A run without such a node saves the cost of changing the directory.
+        """
+        is_built_in = type(self).__module__.startswith("vgd_kernel.nodes.")
+        return not is_built_in or self.spec.category not in _WITHOUT_FILES
+
+    def runs_file_code(self) -> bool:
+        """Tell whether its author's code mentions files that only a working directory finds."""
+        return False
 
     def starts_late(self) -> bool:
         """Tell whether `start` only compiles: it tells nobody anything and touches nothing.

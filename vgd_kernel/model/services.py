@@ -241,18 +241,20 @@ class FlowLimits:
 
     Attributes:
         kept_messages: Most messages that a node keeps back (join, sort, batch, …); 0: any number.
-        file_folder: Folder that file names without a leading ``/`` start from; empty: where the
-            process runs.
+        file_folder: Folder that file names without a leading ``/`` start from; empty: the
+            flow's folder. Nodes get their paths from `vgd_kernel.model.folders.file_locator`.
         code_files: Whether function nodes in JavaScript may use the modules ``fs`` and
             ``child_process``.
         module_folder: Folder whose ``node_modules`` function nodes find packages in, as in those
             of the folders above; empty: where the process runs.
+        code_folder: Working directory of function nodes that use modules; empty: the process's.
     """
 
     kept_messages: int = 0
     file_folder: str = ""
     code_files: bool = True
     module_folder: str = ""
+    code_folder: str = ""
 
     def has_room(self, kept: int) -> bool:
         """Tell whether a node may keep so many messages."""
@@ -267,7 +269,7 @@ def limits_of(service: Callable[[type[FlowLimits]], FlowLimits]) -> FlowLimits:
     """
     try:
         return service(FlowLimits)
-    except PlatformError:
+    except (PlatformError, KeyError):
         return FlowLimits()
 
 

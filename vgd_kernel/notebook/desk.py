@@ -8,10 +8,12 @@ from typing import TYPE_CHECKING, Any
 from uuid import uuid4
 
 from vgd_kernel.app import runtime_services, secret_store
+from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.cases import cases_of
 from vgd_kernel.model.errors import FlowInvalidError, VgdError
 from vgd_kernel.model.flow import Change
+from vgd_kernel.model.folders import FlowFolder
 from vgd_kernel.model.parts import nodes_of, starts_of
 from vgd_kernel.model.preview import preview
 from vgd_kernel.notebook.drawn.questions import edit_questions
@@ -51,11 +53,13 @@ class Desk:
         self.hosting = Hosting(flow, post)
         secrets = secret_store(flow.registry)
         last = flow.inspection.last_messages = flow.inspection.last_messages or LastMessages()
-        tables = TablePreviews(lambda: flow.registry, last, process_environment, secrets.give)
+        tables = TablePreviews(
+            lambda: flow.registry, last, process_environment, secrets.give, self._services
+        )
         self.questions = Questions(
             {"tests.run": self._run_tests},
             editor_questions(flow.registry, secrets),
-            choice_questions(flow.registry, secrets.give, runtime_services),
+            choice_questions(flow.registry, secrets.give, self._services),
             tables.questions(),
             revision_questions(flow),
             self.hosting.own,
@@ -158,6 +162,12 @@ class Desk:
 
         asyncio.run_coroutine_threadsafe(try_node(engine, node, send), engine_loop().loop)
 
+    def _services(self) -> Mapping[type, Any]:
+        """Return the services that a run would have, with the flow's folder."""
+        folder = RunFolder.of_file(self._flow.source_file())
+        folder.on_warning = lambda text: None  # a run reports them
+        return {**runtime_services(), FlowFolder: folder}
+
     async def _run_tests(self, names: Sequence[str] | None = None) -> list[dict[str, Any]]:
         """Play test cases that the flow carries, all of them or by name."""
         from vgd_kernel.testing import run_case
@@ -166,7 +176,9 @@ class Desk:
         results = []
         for case in cases_of(document):
             if names is None or case.name in names:
-                result = await run_case(document, case, self._flow.registry)
+                result = await run_case(
+                    document, case, self._flow.registry, file=self._flow.source_file()
+                )
                 arrived = {node: preview(msgs) for node, msgs in result.arrived.items()}
                 results.append({**result.to_json(), "arrived": arrived})
         return results

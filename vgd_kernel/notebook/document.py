@@ -12,6 +12,7 @@ from __future__ import annotations
 import logging
 import threading
 from collections.abc import Callable, Mapping
+from pathlib import Path, PurePosixPath
 from typing import Any, Protocol
 
 from vgd_kernel.model.errors import VgdError
@@ -40,8 +41,14 @@ class Comm(Protocol):
 class DocumentFlow(Flow):
     """The flow of a document: what is drawn lies in its own file, and nothing is kept beside it."""
 
+    document_file: Path | None = None
+
     def take_edits(self) -> None:
         """Do nothing: the page hands over the flow as drawn."""
+
+    def source_file(self) -> Path | None:
+        """Return the absolute path of the document, if the server's root folder is known."""
+        return self.document_file
 
 
 class FlowDocumentDesk:
@@ -57,12 +64,19 @@ class FlowDocumentDesk:
         self.flow = DocumentFlow(
             path.rsplit("/", 1)[-1].removesuffix(".json").removesuffix(".flow")
         )
+        self._root = _server_root(path)
+        self._locate(path)
         self._renamed = renamed
         self._comms: list[Comm] = []
         self._shown = Shown()
         self._lock = threading.Lock()
         self.desk = Desk(self.flow, self.post)
         self.flow.serve(self.desk)
+
+    def _locate(self, path: str) -> None:
+        """Note where the document is; the kernel stays where it began when only the file moves."""
+        file = self._root and self._root / path
+        self.flow.document_file = file if file and file.parent.is_dir() else None
 
     def open(self, comm: Comm) -> None:
         """Serve one more page."""
@@ -91,6 +105,7 @@ class FlowDocumentDesk:
                 case "ask":
                     self.desk.ask(dict(data))
                 case "renamed":
+                    self._locate(str(data["path"]))
                     self._renamed(self, str(data["path"]))
         except VgdError as error:
             self.post({"kind": "notice", "level": "error", "message": str(error)})
@@ -102,6 +117,14 @@ class FlowDocumentDesk:
     def _close(self, comm: Comm) -> None:
         with self._lock:
             self._comms.remove(comm)
+
+
+def _server_root(path: str) -> Path | None:
+    """Return the server's root folder, given that this kernel began in the folder of a document."""
+    here, parts = Path.cwd(), PurePosixPath(path).parent.parts
+    if not parts:
+        return here
+    return here.parents[len(parts) - 1] if here.parts[-len(parts) :] == parts else None
 
 
 def register(shell: Any) -> None:

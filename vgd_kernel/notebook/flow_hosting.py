@@ -17,6 +17,7 @@ from vgd_kernel.model.replicated import REPLICATED, is_declared
 from vgd_kernel.model.rollouts import Rollout
 from vgd_kernel.model.secretless import secrets_of
 from vgd_kernel.notebook.drawn import Drawable
+from vgd_kernel.notebook.drawn.notebook import this_notebook
 from vgd_kernel.notebook.portable import portable
 from vgd_kernel.notebook.whole_files import write_whole
 from vgd_kernel.services.finding import path_on_server
@@ -44,6 +45,9 @@ class FlowHosting(Drawable):
 
         def save(self) -> Path:
             """Write the file."""
+
+        def source_file(self) -> Path | None:
+            """Return the absolute path of its file."""
 
         def _tab(self) -> str:
             """Return the id of the first tab, made when there is none."""
@@ -85,6 +89,8 @@ class FlowHosting(Drawable):
         space: str = "",
     ) -> Deployment:
         """Deploy the flow as it is drawn, on the cluster, where it goes on when this kernel ends.
+
+        Relative paths and imports start at the flow's folder, as they do in `run`.
 
         Args:
             name: Name of the deployment; the flow's when absent. The same name again is a new
@@ -168,11 +174,19 @@ class FlowHosting(Drawable):
         name = name or self.name
         entries = portable(self, self.registry, strict=strict)
         connect(space=space).deploy(
-            name, entries, placement, environment, strict=strict, kind=kind, rollout=rollout
-        )
+            name, entries, placement, environment, strict=strict, kind=kind, rollout=rollout,
+            **({} if space else self._origin()),
+        )  # fmt: skip
         if self._desk is not None:
             self._desk.hosting.deployed(name, space)
         return name
+
+    def _origin(self) -> dict[str, Path | None]:
+        """Return the ``source`` and ``folder`` of a deployment, with the folder that a run has."""
+        if (file := self.source_file()) is not None:
+            return {"source": file}
+        notebook = this_notebook()
+        return {"source": notebook and notebook.file, "folder": Path.cwd()}
 
     def promote(
         self,

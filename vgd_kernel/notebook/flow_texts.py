@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import json
 import textwrap
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, Self, cast, get_args
 
+from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.model import FlowDocument, Registry
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.from_notebook import flow_of
@@ -29,6 +31,11 @@ class FlowTexts(Drawable):
 
     name: str
     registry: Registry
+
+    if TYPE_CHECKING:  # what a Flow has
+
+        def source_file(self) -> Path | None:
+            """Return the absolute path of its file."""
 
     def to_python(self, style: Style = "auto", *, example: Any = None) -> str:
         """Return the flow as a Python script.
@@ -53,7 +60,11 @@ class FlowTexts(Drawable):
         document = self._shareable()
         if style == "pandas" or (style == "auto" and is_of_tables(document, self.registry)):
             try:
-                return pandas_script(document, self.registry, self.name, example)
+                write = RunFolder.of_file(self.source_file()).wrap(pandas_script)
+                with ThreadPoolExecutor(1) as thread:  # this one keeps the process's directory
+                    return thread.submit(
+                        write, document, self.registry, self.name, example
+                    ).result()
             except FlowError:
                 if style == "pandas":
                     raise

@@ -15,6 +15,7 @@ from weakref import WeakValueDictionary
 from vgd_kernel.app import start_run
 from vgd_kernel.cli.progress import Progress
 from vgd_kernel.engine import Deployed, DeployKind, NodeCounters, Run, RunOptions
+from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.lineage import Ancestor
 from vgd_kernel.engine.live import FRAMES_PER_SECOND
 from vgd_kernel.engine.newest import Newest
@@ -90,8 +91,11 @@ class LiveRun(Calling, Asking):
         state: State = None,
         inspection: Inspection | None = None,
         part: tuple[Part, str] | None = None,
+        file: Path | None = None,
     ) -> LiveRun:
         """Start a copy of a document on the engine's thread; pinned nodes send what is pinned.
+
+        Relative paths start at the folder of ``file``, or at the working directory without one.
 
         Raises:
             FlowInvalidError: A node's config is wrong; with ``strict``, any part cannot run.
@@ -109,6 +113,7 @@ class LiveRun(Calling, Asking):
         options = RunOptions(
             name=name, strict=strict, observer=keep, prepare=looking.prepare,
             environment=resumed, snapshot=snapshot, services={StepMemory: looking.steps},
+            folder=RunFolder.of_file(file, shares_modules=True),
         )  # fmt: skip
         frozen = FlowDocument(document.entries())
         if path is not None and (before := _KEEPING.get(path)):  # mostly of the same cell

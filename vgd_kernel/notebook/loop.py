@@ -9,6 +9,7 @@ from concurrent import futures
 from functools import cache
 from typing import Any, TypeVar
 
+from vgd_kernel.engine import thread_directory
 from vgd_kernel.model.errors import PlatformError
 
 ResultT = TypeVar("ResultT")
@@ -72,13 +73,18 @@ class EngineLoop:
                 "a node of a flow called the blocking API of its own run; expected a call from "
                 "a notebook cell. Send a message to another node instead."
             )
+        return self._submit(work)
+
+    def _submit(self, work: Coroutine[Any, Any, ResultT]) -> futures.Future[ResultT]:
+        # a thread that has entered a flow's folder no longer follows %cd by itself
+        self.loop.call_soon_threadsafe(thread_directory.follow, thread_directory.directory())
         return asyncio.run_coroutine_threadsafe(work, self.loop)
 
     async def join(self, work: Coroutine[Any, Any, ResultT]) -> ResultT:
         """Run a coroutine on the loop and await its result on the caller's loop."""
         if threading.current_thread() is self._thread:
             return await work
-        return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(work, self.loop))
+        return await asyncio.wrap_future(self._submit(work))
 
     def call(self, function: Callable[..., ResultT], *args: Any) -> ResultT:
         """Call a function on the loop and return its result."""

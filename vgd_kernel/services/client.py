@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import os
+import re
 import time
+import warnings
 from collections.abc import Mapping
 from pathlib import Path
 from types import TracebackType
@@ -38,6 +40,9 @@ from vgd_kernel.services.palette.questions import CHANGING
 
 TIMEOUT_S = 30.0
 """Time for an answer, on top of what a call itself waits."""
+
+_UNKNOWN_PATHS = re.compile(r'field "(source|folder)": Extra inputs')
+"""How a server of release 0.2.0 refuses the fields ``source`` and ``folder``."""
 
 
 class Client(
@@ -234,6 +239,8 @@ class Client(
         strict: bool = False,
         kind: DeployKind = "nodes",
         rollout: Rollout = "at-once",
+        source: str | Path | None = None,
+        folder: str | Path | None = None,
     ) -> Json:
         """Deploy a flow under a name: a new revision, which is started.
 
@@ -246,6 +253,9 @@ class Client(
             strict: Start nothing when anything is wrong; then what runs goes on.
             kind: What may be restarted of what runs.
             rollout: How it takes the place of what runs; see `vgd_kernel.model.rollouts`.
+            source: Its flow file or notebook: absolute, or relative to the server's root folder.
+            folder: Where its relative paths start; the folder of the source when None. When both
+                are None, they stay as before.
         """
         body: Json = {"flow": entries, "strict": strict, "kind": kind}
         if rollout != "at-once":
@@ -254,6 +264,17 @@ class Client(
             body["placement"] = dict(placement)
         if environment is not None:
             body["environment"] = dict(environment)
+        paths = {key: str(path) for key, path in (("source", source), ("folder", folder)) if path}
+        try:
+            return self._call("PUT", _path(name), json=body | paths)
+        except ServerError as error:
+            if not paths or error.status != 400 or not _UNKNOWN_PATHS.search(str(error)):
+                raise
+        warnings.warn(
+            f"The server at {self.url} is too old to run a flow in its own folder, so relative "
+            "paths start at the server's folder. Upgrade and restart the server.",
+            stacklevel=2,
+        )
         return self._call("PUT", _path(name), json=body)
 
     def amended(self, name: str, placement: Json) -> Json | None:

@@ -62,7 +62,7 @@ class FlowItem(pytest.Item):
         Raises:
             Failed: Something differs.
         """
-        result = asyncio.run(run_case(self._document, self._case))
+        result = asyncio.run(run_case(self._document, self._case, file=self.path))
         if not result.passed:
             pytest.fail("\n".join(result.failures), pytrace=False)
 

@@ -6,9 +6,11 @@ import asyncio
 import time
 from collections.abc import Iterable
 from functools import partial
+from pathlib import Path
 
 from vgd_kernel.app import start_run
 from vgd_kernel.engine import Run, RunOptions
+from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.model.cases import Expected, FlowCase, cases_of, find_node
 from vgd_kernel.model.comparison import compare
 from vgd_kernel.model.errors import FlowInvalidError, UnknownNodeError
@@ -46,6 +48,7 @@ async def run_cases(
     *,
     only: str = "",
     timeout_s: float = CASE_TIMEOUT_S,
+    file: Path | None = None,
 ) -> CaseResults:
     """Play the test cases of a flow, each in a run of its own.
 
@@ -54,13 +57,17 @@ async def run_cases(
         registry: The node types; the installed ones when absent.
         only: Only cases with this text in their name.
         timeout_s: Longest real time of one case.
+        file: The flow's file, whose folder relative paths start at; else the working directory.
 
     Raises:
         NodeConfigError: A case is not well-formed.
     """
     wanted = [case for case in cases_of(document) if only in case.name]
     return CaseResults(
-        [await run_case(document, case, registry, timeout_s=timeout_s) for case in wanted]
+        [
+            await run_case(document, case, registry, timeout_s=timeout_s, file=file)
+            for case in wanted
+        ]
     )
 
 
@@ -70,6 +77,7 @@ async def run_case(
     registry: Registry | None = None,
     *,
     timeout_s: float = CASE_TIMEOUT_S,
+    file: Path | None = None,
 ) -> CaseResult:
     """Play one test case; what goes wrong is in the result.
 
@@ -78,6 +86,7 @@ async def run_case(
         case: What to hand in and what to expect.
         registry: The node types; the installed ones when absent.
         timeout_s: Longest real time.
+        file: The flow's file, whose folder relative paths start at; else the working directory.
     """
     types = (registry or installed()).copy()
     types.add(Stub, replace=True)
@@ -85,7 +94,7 @@ async def run_case(
     started_s = time.perf_counter()
     try:
         async with asyncio.timeout(timeout_s):
-            failures = await playing.play(document, types)
+            failures = await playing.play(document, types, RunFolder.of_file(file))
     except TimeoutError:
         failures = [f"still at work after {timeout_s:g} s; stub the nodes that wait for the world"]
     except (FlowInvalidError, UnknownNodeError) as error:
@@ -108,13 +117,17 @@ class _Playing:
         self.arrived: dict[str, list[Message]] = {}
         self.errors: list[str] = []
 
-    async def play(self, document: FlowDocument, registry: Registry) -> list[str]:
+    async def play(
+        self, document: FlowDocument, registry: Registry, folder: RunFolder
+    ) -> list[str]:
         """Play the case and return what differed."""
         case = self.case
         given = [find_node(document, given.node) for given in case.given]
         expected = [find_node(document, expected.node) for expected in case.expect]
         stubs = {find_node(document, node): answers for node, answers in case.stub.items()}
-        options = RunOptions(name=case.name, clock=self.clock, seed=0, observer=self._observe)
+        options = RunOptions(
+            name=case.name, clock=self.clock, seed=0, observer=self._observe, folder=folder
+        )
         run = await start_run(with_stubs(document, stubs), registry, options)
         try:
             _refuse_unfinished(run, document, {*given, *expected})

@@ -22,6 +22,8 @@ export interface DeploymentOptions {
   readonly title: string;
   /** Name of the deployment, from the file's name. */
   name(): string;
+  /** The path of the flow file on the server that has it; its relative paths start there. */
+  source?(): string;
   /** The flow as JSON data. */
   flow(): unknown;
   /** The flow lies in another space, where the person has these permissions. */
@@ -39,6 +41,7 @@ export interface DeploymentOptions {
 
 /** Questions that the server answers, whether the flow is deployed or not. */
 const EDITOR = 'editor.';
+const CHOICES = 'editor.choices';
 
 const NOTHING: Capabilities = { run: false, stop: false, press: false, deploy: false };
 
@@ -141,7 +144,9 @@ export class DeploymentHost implements Host {
     void this.carryOut(async () => {
       const { name, flow, visit } = this.options;
       const { space, groupKey } = this;
-      const body = { flow: flow(), ...fields };
+      // a group's space does not have the files of one's own
+      const source = visit || !space ? this.options.source?.() : undefined;
+      const body = { flow: flow(), ...(source ? { source } : {}), ...fields };
       await this.showChange(this.api.request('PUT', ['deployments', name()], body), true);
       if (!visit) rememberIds(groupKey, space ? [space] : []);
     });
@@ -171,8 +176,10 @@ export class DeploymentHost implements Host {
     if (question === 'hosting.name') return this.options.name();
     if (!question.startsWith(EDITOR)) return await this.asking.ask(question, args);
     // these need no run: the server answers them itself
-    const { api } = this.options;
-    const answer = await api.request('POST', ['editor', question.slice(EDITOR.length)], args);
+    const { api, visit } = this.options;
+    const source = question === CHOICES && !visit ? this.options.source?.() : undefined;
+    const body = source ? { ...args, source } : args;
+    const answer = await api.request('POST', ['editor', question.slice(EDITOR.length)], body);
     return isObject(answer) ? (answer['value'] as Json) : null;
   }
 

@@ -55,6 +55,7 @@ export class DocumentHost implements Host {
     this.presence = options.presence;
     this.deployment = new DeploymentHost({
       ...options,
+      source: () => options.path(),
       isHidden: () => this.running,
       isEdited: () => options.edits.isEdited()
     });

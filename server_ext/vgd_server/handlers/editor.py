@@ -8,7 +8,11 @@ from typing import Any
 from tornado import web
 
 from vgd_kernel.app import deployment_services, secret_store
+from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.model.folders import FlowFolder
+from vgd_kernel.model.origin import Origin
 from vgd_kernel.model.registry import installed
+from vgd_kernel.services.cluster.folders import folder_on_worker
 from vgd_kernel.services.inspection import Questions, choice_questions, editor_questions
 from vgd_kernel.services.secrets import SecretStore
 from vgd_server.access import allowed, has_permission, refusal
@@ -30,17 +34,31 @@ class EditorHandler(VGDHandler):
         if question == "choices" and not await has_permission(self, "deployments:change"):
             raise web.HTTPError(403, refusal("deployments:change"))  # it uses saved secrets
         registry = installed()
-        value = await _answer(question, arguments, secret_store(registry))
+        folder = (
+            await self._folder(arguments.pop("source", None)) if question == "choices" else None
+        )
+        value = await _answer(question, arguments, secret_store(registry), folder)
         if question.startswith("secrets."):
             # deployments may run elsewhere, with secrets of their own
             await _answer(question, arguments, (await self.platform()).secrets)
         self.answer({"value": value})
 
+    async def _folder(self, source: Any) -> RunFolder | None:
+        """Return the folder of the flow file that a form belongs to, as a deployment has it."""
+        if not isinstance(source, str):
+            return None
+        deployments = (await self.platform()).deployments
+        origin = await deployments.origin_of(source, None) or Origin()
+        return folder_on_worker(origin, deployments.root, is_local=True)
 
-async def _answer(question: str, arguments: dict[str, Any], secrets: SecretStore) -> Any:
+
+async def _answer(
+    question: str, arguments: dict[str, Any], secrets: SecretStore, folder: RunFolder | None = None
+) -> Any:
+    own = {} if folder is None else {FlowFolder: folder}
     questions = Questions(
         editor_questions(installed(), secrets),
-        choice_questions(installed(), secrets.give, deployment_services),
+        choice_questions(installed(), secrets.give, lambda: {**deployment_services(), **own}),
     )
     return await questions.answer(f"editor.{question}", arguments)
 

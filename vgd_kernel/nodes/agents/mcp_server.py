@@ -10,8 +10,10 @@ from pydantic import Field
 from vgd_kernel.model import Context, NodeSpec, text_field
 from vgd_kernel.model.addresses import Address
 from vgd_kernel.model.calls import Target
+from vgd_kernel.model.code_paths import command_paths
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
+from vgd_kernel.model.folders import NO_FOLDER, current, folder_of
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.labels import Label
 from vgd_kernel.nodes.agents._calling import COLOR, router_of
@@ -113,7 +115,11 @@ class McpServer(TargetConfig):
         if not words:
             raise FlowError("the mcp server has no URL and no command; expected one. Enter it.")
         address = Address("mcp", f"stdio://{self.name or words[0].rpartition('/')[2]}")
-        process = {"command": words, "env": self.variables, "cwd": self.folder}
+        folder = current.folder if ctx is None else folder_of(ctx.service)
+        directory = folder.locate(self.folder)
+        if not directory and folder is not NO_FOLDER:
+            directory = str(folder.for_code(command_paths(self.command)).directory)
+        process = {"command": words, "env": self.variables, "cwd": directory}
         return self._target(address, ctx, asks_people=True, **process)
 
     def start(self, ctx: Context) -> None:

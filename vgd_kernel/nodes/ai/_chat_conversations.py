@@ -8,13 +8,13 @@ import sqlite3
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Concatenate, TypeVar
 
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.folders import absolute_file
 from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.services import Workplace, Workplaces, limits_of
+from vgd_kernel.model.services import Workplace, Workplaces
 from vgd_kernel.model.witness import witnessing
 from vgd_kernel.nodes.ai._chat_answering import Answering
 from vgd_kernel.nodes.ai._chat_store import ChatStore
@@ -52,8 +52,7 @@ class Conversations:
         self.beginning: set[str] = set()
         self.url = ""
         tab = re.sub(r"\W+", "-", str(ctx.env("NR_FLOW_NAME") or "")).strip("-")[:80] or "flow"
-        folder = Path(limits_of(ctx.service).file_folder).absolute()
-        self._file = folder / (config.file or f"{tab}.chats.sqlite")
+        self._file = absolute_file(ctx.service, config.file or f"{tab}.chats.sqlite", "append")
         self._place: Workplace[ChatStore] | None = None
         self._is_closing = False
         platform(ctx).on_uncaught(self._fail)

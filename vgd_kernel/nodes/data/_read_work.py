@@ -103,7 +103,7 @@ def preview_of(node: ReadTable, msg: Mapping[str, Any]) -> Preview:
 
 def reader(node: ReadTable, ctx: Context) -> Receive:
     """Return the handler; without a wire into the node, it is also called at the start."""
-    locate, stopped, doing = locator(ctx, node.path), threading.Event(), ["reading"]
+    locate, stopped, doing = locator(ctx), threading.Event(), ["reading"]
     ctx.on_close(stopped.set)
 
     def progress(text: str) -> None:
@@ -114,7 +114,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
     async def work(msg: Message) -> Message:
         ticks = ctx.every(_PROGRESS_S, lambda: ctx.status("blue", "ring", doing[0]))
         try:
-            name = "" if _has_content(node, msg) else locate(msg)
+            name = "" if _has_content(node, msg) else locate(name_of(node.path, msg))
             options = replace(options_of(node), progress=progress)
             reading = await asyncio.to_thread(_read, name, msg, options)
         except FlowError as error:

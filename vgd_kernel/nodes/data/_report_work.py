@@ -83,7 +83,7 @@ class Gatherer:
         """Begin with no parts."""
         self._node, self._ctx = node, platform(ctx)
         self._publishing = ctx.service(Publishing)  # type: ignore[type-abstract]  # by protocol
-        self._place = located(ctx)
+        self._place = located(ctx, "write")
         self._older: dict[tuple[str, ...], Part] = {}
         self._fresh: dict[tuple[str, ...], Part] = {}
         self._timer: Timer | None = None
@@ -171,7 +171,7 @@ class Gatherer:
         stem = stem.replace("{date}", today.isoformat()) or _slug(node.heading)
 
         def store() -> Path:
-            own = Path(self._place(stem + suffix)).expanduser().absolute()
+            own = Path(self._place(str(Path(stem + suffix).expanduser()))).absolute()
             places = [own] if node.path.strip() or folder is None else []
             places += [folder / own.name] if folder is not None else []
             for place in places:

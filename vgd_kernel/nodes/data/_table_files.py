@@ -7,10 +7,11 @@ from typing import Any, ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.model import Context, Message, text_field
+from vgd_kernel.model import Context, text_field
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.fields import Item, Text
+from vgd_kernel.model.folders import Access
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.nodes.data._formats.terms import ColumnType
 from vgd_kernel.nodes.storage._files import located
@@ -131,12 +132,11 @@ def name_of(path: str, msg: Mapping[str, Any]) -> str:
     return str(name).strip().strip('"')
 
 
-def locator(ctx: Context, path: str) -> Callable[[Message], str]:
-    """Return what gives the place of the file for a message; empty when it names none."""
-    place = located(ctx)
+def locator(ctx: Context, access: Access = "read") -> Callable[[str], str]:
+    """Return a function from the name of a table file to its path or address."""
+    place = located(ctx, access)
 
-    def locate(msg: Message) -> str:
-        name = name_of(path, msg)
+    def locate(name: str) -> str:
         return name if "://" in name or name.startswith("~") else place(name)
 
     return locate

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import ClassVar, Literal
 
 from pydantic import Field
 
 from vgd_kernel.model import Context, Label, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import NumberText, Text, has_environment
+from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.model.libraries import load_beside
 from vgd_kernel.model.table_preview import Arrival, Preview
 from vgd_kernel.nodes.data._formats.terms import DateOrder, Format, TableError
@@ -93,6 +94,10 @@ class ReadTable(TableFileNode):
         if not self.path or has_environment(self.path):
             raise TableError("its file is named by the message or the environment.")
         return pandas_code(name_of(self.path, {}), options_of(self), result)
+
+    def input_files(self) -> Iterable[Input]:
+        """Return its file."""
+        return inputs_named(name_of(self.path, {}))
 
     def start(self, ctx: Context) -> Receive:
         """Read one file at a time, beside the flow."""

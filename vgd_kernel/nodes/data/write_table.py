@@ -14,6 +14,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text, has_environment
 from vgd_kernel.model.message import READ_FROM
 from vgd_kernel.model.reports import Publishing
+from vgd_kernel.model.services import limits_of
 from vgd_kernel.model.table_preview import Arrival, Preview
 from vgd_kernel.nodes.data._formats.terms import Format, Options, TableError
 from vgd_kernel.nodes.data._frames import to_frame
@@ -22,6 +23,7 @@ from vgd_kernel.nodes.data._table_files import (
     WRITE_TABLE,
     TableFileNode,
     locator,
+    name_of,
     separator_of,
 )
 
@@ -95,7 +97,8 @@ class WriteTable(TableFileNode):
 
     def start(self, ctx: Context) -> Receive:
         """Write one table at a time, beside the flow."""
-        locate = locator(ctx, self.path)
+        locate = locator(ctx, "write")
+        has_setting = bool(limits_of(ctx.service).file_folder)
         publishing = ctx.service(Publishing)  # type: ignore[type-abstract]  # by protocol
 
         def store(value: Any, name: str) -> int:
@@ -109,17 +112,17 @@ class WriteTable(TableFileNode):
 
         async def work(msg: Message) -> Message:
             today = datetime.datetime.fromtimestamp(ctx.time(), datetime.UTC).astimezone().date()
-            name = locate(msg).replace("{date}", today.isoformat())
+            name = name_of(self.path, msg).replace("{date}", today.isoformat())
             if not self.path and msg.get("filename") == msg.get(READ_FROM):
                 name = ""  # a node that was just dropped must not replace the data
             ctx.status("blue", "ring", "writing")
             try:
-                rows = await asyncio.to_thread(store, msg.get("payload"), name)
+                rows = await asyncio.to_thread(store, msg.get("payload"), locate(name))
             except FlowError as error:
                 ctx.status("red", "ring", str(error).partition("; expected")[0][:80])
                 raise
             ctx.status("green", "dot", f"{counted(rows, 'row')} written")
-            msg["filename"] = name
+            msg["filename"] = locate(name) if has_setting else name
             return msg
 
         return ctx.parallel(work, at_once=1)

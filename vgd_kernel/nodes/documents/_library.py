@@ -19,8 +19,9 @@ from vgd_kernel.model.documents import (
     searchable,
 )
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.folders import FlowFolder, absolute_file
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.services import Workplace, Workplaces, limits_of
+from vgd_kernel.model.services import Workplace, Workplaces
 from vgd_kernel.nodes.documents._forms import DEFAULT_FILE
 
 ResultT = TypeVar("ResultT")
@@ -29,9 +30,10 @@ BATCH = 32
 """Texts between two reports of progress, which are also the chances to cancel."""
 
 
-def located(service: FindService, name: str) -> Path:
-    """Return the absolute path of a file name; relative ones start where those of file nodes do."""
-    return Path(limits_of(service).file_folder, Path(name).expanduser()).absolute()
+def model_location(folder: FlowFolder, model: str) -> str:
+    """Return the path of a model if it names a folder, and otherwise its name."""
+    path = model if model.startswith("~") else folder.locate(model)
+    return path if Path(path).is_dir() else model
 
 
 async def collections_in(service: FindService, file: str) -> list[str]:
@@ -41,7 +43,7 @@ async def collections_in(service: FindService, file: str) -> list[str]:
         FlowError: It has none; says where it was looked for, which differs by who is asked.
     """
     vectors: Vectors = service(Vectors)
-    path = located(service, file or DEFAULT_FILE)
+    path = absolute_file(service, file or DEFAULT_FILE)
     if names := await asyncio.to_thread(vectors.collections, path):
         return names
     raise FlowError(f"{path} has no collections yet. Type a name, or give the file's whole path.")
@@ -71,7 +73,7 @@ class Library:
             raise FlowError(
                 f'the embedding model "{embeddings}" is not running; fix it in the form.'
             )
-        self._path = located(service, file or DEFAULT_FILE)
+        self._path = Path() if file is None else absolute_file(service, file or DEFAULT_FILE)
         if file is not None:
             release = self._vectors.hold(self._path)
             ctx.on_close(lambda: asyncio.to_thread(release))

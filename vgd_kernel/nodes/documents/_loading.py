@@ -12,9 +12,10 @@ from urllib.parse import urlsplit
 from vgd_kernel.model import Context, Message, clone
 from vgd_kernel.model.documents import Document, DocumentReader
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.folders import absolute_file
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.well_formed import well_formed
-from vgd_kernel.nodes.documents._library import located, workplace
+from vgd_kernel.nodes.documents._library import workplace
 
 if TYPE_CHECKING:
     from vgd_kernel.nodes.documents.load import Load
@@ -45,7 +46,8 @@ class Loading:
         self._ctx, self._config = ctx, config
         self._reader: DocumentReader = service(DocumentReader)
         self._place = workplace(ctx, lambda: self)
-        self._base = located(service, "")
+        self._service = service
+        self._base = absolute_file(service, "")
         self._patterns = _listed(config.patterns)
         self._turn = asyncio.Lock()
 
@@ -139,6 +141,7 @@ class Loading:
             ).geturl()
             return Plan([Item(name, public, public)])
         root = self._absolute(name)
+        self._base = self._base_of(name, root)
         changed = self._absolute(filename) if own and filename else root
         is_change = "event" in msg and changed.is_relative_to(root)
         return self._plan_path(root, changed if is_change else root, may_be_gone="event" in msg)
@@ -168,7 +171,13 @@ class Loading:
         return Plan(items, self._source(path), is_folder)
 
     def _absolute(self, name: str) -> Path:
-        return Path(os.path.normpath(self._base / os.path.expanduser(name)))  # noqa: PTH111 - never raises
+        return Path(os.path.normpath(absolute_file(self._service, name)))
+
+    def _base_of(self, name: str, path: Path) -> Path:
+        """Return the folder that a name was resolved in, so that a store keeps its source names."""
+        parts = Path(os.path.normpath(name)).parts
+        is_plain = parts and path.parts[-len(parts) :] == parts and not Path(name).is_absolute()
+        return path.parents[len(parts) - 1] if is_plain else absolute_file(self._service, "")
 
     def _source(self, path: Path) -> str:
         """Return a path relative to the project where it can be, so that both can move together."""

@@ -11,7 +11,9 @@ from vgd_kernel.model import Context, Label, NodeSpec, code_field, text_field
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.documents import DEFAULT_EMBEDDINGS, EmbeddingChoice
 from vgd_kernel.model.fields import checked
+from vgd_kernel.model.folders import NO_FOLDER, FlowFolder, folder_of
 from vgd_kernel.nodes.documents._forms import COLOR, EMBEDDING_MODEL
+from vgd_kernel.nodes.documents._library import model_location
 from vgd_kernel.nodes.documents._questions import check_json_object, json_object
 
 
@@ -62,12 +64,14 @@ class EmbeddingModel(NodeWithCredentials):
 
     def start(self, ctx: Context) -> None:
         """Share the choice; the model is loaded by the first node that needs it."""
-        ctx.share(self.choice())
+        ctx.share(self.choice(folder_of(ctx.service)))
 
-    def choice(self) -> EmbeddingChoice:
+    def choice(self, folder: FlowFolder = NO_FOLDER) -> EmbeddingChoice:
         """Return the model as services take it."""
         fields = self.model_dump(include={"kind", "pooling", "question_prefix", "passage_prefix"})
         model, key = self.model.strip() or DEFAULT_EMBEDDINGS, self._credentials["key"]
+        if self.kind == "local":
+            model = model_location(folder, model)
         options = json_object(self.options, "options")
         return EmbeddingChoice(
             model=model, base_url=self.url, api_key=key, options=options, **fields

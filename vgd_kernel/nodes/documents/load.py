@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Iterable
 
 from pydantic import Field
 
 from vgd_kernel.model import Context, Label, Node, NodeSpec, Receive, text_field
+from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.nodes.documents._forms import COLOR, LOAD
 from vgd_kernel.nodes.documents._loading import Loading
 
@@ -63,6 +65,10 @@ class Load(Node):
     metadata: dict[str, str | int | float | bool] = Field(
         default={}, title="Metadata", description="Added to every document, for filters."
     )
+
+    def input_files(self) -> Iterable[Input]:
+        """Return its file."""
+        return inputs_named(self.path)
 
     def start(self, ctx: Context) -> Receive:
         """Work without a limit: a full node stops the sources of its flow, and so itself."""

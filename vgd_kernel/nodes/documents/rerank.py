@@ -14,9 +14,10 @@ from vgd_kernel.model.documents import (
     searchable,
 )
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.folders import folder_of
 from vgd_kernel.model.node import FindService
 from vgd_kernel.nodes.documents._forms import COLOR, MODEL_MODULES, RERANK
-from vgd_kernel.nodes.documents._library import workplace
+from vgd_kernel.nodes.documents._library import model_location, workplace
 from vgd_kernel.nodes.documents._questions import retrieved_question
 
 MOST_PASSAGES = 1000
@@ -56,7 +57,8 @@ class Rerank(Node):
         """Return the handler; the first message loads the model."""
         service: FindService = ctx.service
         vectors: Vectors = service(Vectors)
-        place = workplace(ctx, lambda: vectors.reranker(self.model.strip() or DEFAULT_RERANKER))
+        model = model_location(folder_of(ctx.service), self.model.strip() or DEFAULT_RERANKER)
+        place = workplace(ctx, lambda: vectors.reranker(model))
 
         async def work(msg: Message) -> Message:
             question, passages = retrieved_question(msg), documents_of(msg.get("payload"))

@@ -5,10 +5,13 @@ from __future__ import annotations
 import asyncio
 import re
 from asyncio.subprocess import Process
+from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model import Context, Message, clone
+from vgd_kernel.model.code_paths import command_paths
 from vgd_kernel.model.errors import ThrownError
+from vgd_kernel.model.folders import NO_FOLDER, folder_of
 from vgd_kernel.nodes.function._processes import (
     Processes,
     TooMuchOutputError,
@@ -38,6 +41,13 @@ class Commands:
         self._timeout_s = timeout_s
         self._plain_code = plain_code
         self._processes = Processes()
+        self._folder = folder_of(ctx.service)
+
+    def _directory(self, line: str) -> Path | None:
+        """Return where a command runs: in the flow's folder, if the run has one."""
+        if self._folder is NO_FOLDER:
+            return None
+        return self._folder.for_code(command_paths(line)).directory
 
     def kill(self, msg: Message) -> None:
         """Send a signal to the process that a message names, or to the only one."""
@@ -50,7 +60,7 @@ class Commands:
             code = "ERR_INVALID_ARG_VALUE"
             text = "The argument 'file' cannot be empty. Received ''"
             raise ThrownError(text, kind=f"TypeError [{code}]", code=code)
-        process = await start_shell(line)
+        process = await start_shell(line, self._directory(line))
         self._ctx.status("blue", "dot", f"pid:{process.pid}")
         too_much: TooMuchOutputError | None = None
         output, errors = b"", b""
@@ -103,7 +113,7 @@ class Commands:
         if not arguments:
             raise ThrownError("Cannot read properties of null (reading 'map')", kind="TypeError")
         try:
-            process = await start_program(arguments)
+            process = await start_program(arguments, self._directory(line))
         except OSError as error:
             self._ctx.status("blue", "dot", "pid:undefined")
             self._tell_end(msg, -(error.errno or 0), None)

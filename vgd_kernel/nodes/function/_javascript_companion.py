@@ -13,14 +13,17 @@ from __future__ import annotations
 import re
 from collections.abc import Awaitable
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import Context, Message, Receive
+from vgd_kernel.model.code_paths import quoted_paths
 from vgd_kernel.model.context import Scope
 from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError
+from vgd_kernel.model.folders import NO_FOLDER, folder_of
 from vgd_kernel.model.javascript_companion import Companion, CompanionEndedError, Companions
 from vgd_kernel.model.javascript_libraries import engine_for
-from vgd_kernel.model.services import JavaScript, JavaScriptFactory, limits_of
+from vgd_kernel.model.services import FlowLimits, JavaScript, JavaScriptFactory, limits_of
 from vgd_kernel.nodes.function._javascript import JavaScriptFunction
 from vgd_kernel.nodes.function._javascript_border import Border, border_of
 from vgd_kernel.nodes.function._javascript_code import LOAD_S, faults
@@ -33,6 +36,21 @@ if TYPE_CHECKING:
 
 MOST_AT_ONCE = 256
 """Messages in one call: its 60 us are little then, and all of them fail if the process ends."""
+
+
+def code_limits(ctx: Context, code: str = "") -> FlowLimits:
+    """Return the run's limits, with files and ``node_modules`` starting at the flow's folder."""
+    limits, folder = limits_of(ctx.service), folder_of(ctx.service)
+    if folder is NO_FOLDER or not folder.path.is_dir():
+        return limits
+    modules = folder.path
+    if not any((place / "node_modules").is_dir() for place in (modules, *modules.parents)):
+        modules = folder.for_code([("node_modules", "read")]).directory
+    return replace(
+        limits,
+        module_folder=limits.module_folder or str(modules),
+        code_folder=str(folder.for_code(quoted_paths(code)).directory),
+    )
 
 
 class Shared:
@@ -110,7 +128,7 @@ class CompanionFunction(JavaScriptFunction):
         if ctx.run_id not in _SHARED:
             companions: Companions = engine_for(ctx.service, Companions)
             shared = Shared(border_of(ctx))
-            limits = limits_of(ctx.service)
+            limits = code_limits(ctx, self._config.func + self._config.initialize)
             shared.engine = companions.companion(limits, ctx.process_environment, shared)
             _SHARED[ctx.run_id] = shared
         self._shared = _SHARED[ctx.run_id]

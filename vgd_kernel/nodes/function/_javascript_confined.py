@@ -16,10 +16,10 @@ from vgd_kernel.model.confinement import Policy, SandboxError
 from vgd_kernel.model.errors import ExpressionError, FlowError
 from vgd_kernel.model.javascript_companion import Companions
 from vgd_kernel.model.javascript_libraries import engine_for
-from vgd_kernel.model.services import JavaScript, limits_of
+from vgd_kernel.model.services import JavaScript
 from vgd_kernel.nodes.function._javascript_border import Border
 from vgd_kernel.nodes.function._javascript_code import needs_nodejs
-from vgd_kernel.nodes.function._javascript_companion import CompanionFunction, Shared
+from vgd_kernel.nodes.function._javascript_companion import CompanionFunction, Shared, code_limits
 from vgd_kernel.nodes.function._javascript_host import Answers
 
 if TYPE_CHECKING:
@@ -75,7 +75,7 @@ class ConfinedFunction(CompanionFunction):
         self._shared.functions.append(self)
         self._shared.engine = self._process = companions.confined(
             policy,
-            limits_of(ctx.service),
+            code_limits(ctx),
             policy.visible(ctx.process_environment),
             self._shared,
             needs_nodejs=self._asks_for_contexts,

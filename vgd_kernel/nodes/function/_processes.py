@@ -36,7 +36,7 @@ def _let_commands_hear_interrupts() -> None:
             signal.signal(signal.SIGINT, lambda *_: None)
 
 
-async def start_shell(line: str) -> Process:
+async def start_shell(line: str, directory: Path | None = None) -> Process:
     """Start a line in a shell: bash where there is one."""
     _let_commands_hear_interrupts()
     has_bash = await asyncio.to_thread(Path(_BASH).exists)
@@ -45,11 +45,12 @@ async def start_shell(line: str) -> Process:
         stdin=PIPE,
         stdout=PIPE,
         stderr=PIPE,
+        cwd=directory,
         executable=_BASH if has_bash else None,
     )
 
 
-async def start_program(arguments: list[str]) -> Process:
+async def start_program(arguments: list[str], directory: Path | None = None) -> Process:
     """Start a program without a shell.
 
     Raises:
@@ -57,7 +58,9 @@ async def start_program(arguments: list[str]) -> Process:
     """
     _let_commands_hear_interrupts()
     own = well_formed([*arguments])
-    return await asyncio.create_subprocess_exec(*own, stdin=PIPE, stdout=PIPE, stderr=PIPE)
+    return await asyncio.create_subprocess_exec(
+        *own, stdin=PIPE, stdout=PIPE, stderr=PIPE, cwd=directory
+    )
 
 
 class TooMuchOutputError(ExpressionError):

@@ -12,12 +12,15 @@ import inspect
 import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import lru_cache
+from pathlib import Path
 from types import CodeType
 from typing import Any, Literal
 
 from vgd_kernel.model import UNDEFINED, Context, Message, Receive, Send
+from vgd_kernel.model.code_paths import python_paths
 from vgd_kernel.model.context import DEFAULT_STORE, Emitted, Scope
 from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.folders import NO_FOLDER, folder_of
 from vgd_kernel.model.replicated import REPLICATED, AllCommitted
 from vgd_kernel.model.tool_functions import answering_calls
 from vgd_kernel.nodes.function._python_display import display_of
@@ -184,6 +187,11 @@ class PythonNode:
         self.spawn = ctx.spawn
         self.display = ctx.display
 
+    @property
+    def folder(self) -> Path:
+        """The flow's folder, where relative paths start."""
+        return folder_of(self._ctx.service).path.absolute()
+
     def send(self, result: Emitted, clone: bool = True) -> None:
         """Send a message, or messages per output, at once; what is sent is copied.
 
@@ -276,6 +284,27 @@ def load(source: str | CodeType, namespace: dict[str, Any], *, where: str) -> Fu
     return function
 
 
+def load_in_folder(source: str, namespace: dict[str, Any], ctx: Context, *, where: str) -> Function:
+    """Do what `load` does, for code whose files and imports start at the flow's folder.
+
+    Raises:
+        ExpressionError: See `load`.
+    """
+    folder = folder_of(ctx.service)
+    own = folder if folder is NO_FOLDER else folder.for_code(python_paths(source).paths)
+    namespace |= folder.python_names()
+    if own is folder:  # the run is in it already
+        return load(source, namespace, where=where)
+    with own.entered():
+        return own.wrap(load(source, namespace, where=where))
+
+
+def mentions_files(source: str) -> bool:
+    """Tell whether a source may use relative paths other than through `open`."""
+    mentioned = python_paths(source)
+    return bool(mentioned.paths) or not {"os", "subprocess", "glob"}.isdisjoint(mentioned.modules)
+
+
 def router(ctx: Context) -> Callable[[Any, Any], None]:
     """Return what sends a result, given the id of the incoming message and the result.
 
@@ -337,6 +366,8 @@ __all__ = (
     "compile_code",
     "is_body",
     "load",
+    "load_in_folder",
+    "mentions_files",
     "names",
     "receiver",
     "router",

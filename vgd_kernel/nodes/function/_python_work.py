@@ -11,6 +11,7 @@ from types import CodeType
 from typing import Any
 
 from vgd_kernel.model import Message
+from vgd_kernel.model.folders import current
 from vgd_kernel.nodes.function._python_code import Function, compile_code, load
 from vgd_kernel.nodes.function._python_display import Display
 
@@ -47,7 +48,7 @@ class PythonWork:
 
 @lru_cache(64)
 def _loaded(work: PythonWork) -> Function:
-    names = {"__name__": f"node_{work.start}"}
+    names = {"__name__": f"node_{work.start}"} | current.folder.python_names()
     own = {"display": work.display} if work.display else {}
     return load(work.source, names | own, where=work.where)
 

@@ -9,16 +9,25 @@ from typing import Any, ClassVar, Literal
 from pydantic import Field, model_validator
 
 from vgd_kernel.model import Context, Node, NodeSpec, OutputsFrom, Receive, code_field
+from vgd_kernel.model.code_paths import python_paths
 from vgd_kernel.model.confinement import policy_of, sandbox_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Item, NumberText, Text, checked, doubt, field, number
+from vgd_kernel.model.folders import Input
 from vgd_kernel.model.node import FindService
 from vgd_kernel.nodes.function._forms import FUNCTION
 from vgd_kernel.nodes.function._javascript_ahead import sees_only_message
 from vgd_kernel.nodes.function._javascript_code import unloadable
 from vgd_kernel.nodes.function._javascript_placing import start_javascript
 from vgd_kernel.nodes.function._javascript_simple import only_reads, simple
-from vgd_kernel.nodes.function._python_code import compile_code, is_body, load, names, receiver
+from vgd_kernel.nodes.function._python_code import (
+    compile_code,
+    is_body,
+    load_in_folder,
+    mentions_files,
+    names,
+    receiver,
+)
 from vgd_kernel.nodes.function._python_confined import start_confined
 from vgd_kernel.nodes.function._typescript import script_findings
 
@@ -114,6 +123,20 @@ class Function(Node):
         """Yield the fields whose JavaScript does not parse, or needs a Node.js that is missing."""
         return script_findings(self, service) if self.language != "python" else ()
 
+    def input_files(self) -> Iterable[Input]:
+        """Return the files and modules that Python code names."""
+        sources = (self.func, self.initialize, self.finalize) if self.uses_folder() else ()
+        return [each for source in sources for each in python_paths(source).inputs]
+
+    def uses_folder(self) -> bool:
+        """Tell whether the code runs in this thread and may open files."""
+        return self.language == "python"
+
+    def runs_file_code(self) -> bool:
+        """Tell whether Python code mentions files."""
+        sources = (self.func, self.initialize, self.finalize)
+        return self.uses_folder() and any(map(mentions_files, sources))
+
     def starts_late(self) -> bool:
         """Tell whether its code does nothing before the first message."""
         if self.language != "python":
@@ -138,9 +161,11 @@ class Function(Node):
             if (policy := policy_of(ctx, self.sandbox)).confined:
                 return start_confined(ctx, policy, self.func, self.initialize, self.finalize)
             namespace, where = names(ctx), ctx.name and f"<node {ctx.name}>"
-            function = load(self.func, namespace, where=where)
+            function = load_in_folder(self.func, namespace, ctx, where=where)
             begin, end = (
-                load(code, dict(namespace), where=where and f"{where} {when}") if code else None
+                load_in_folder(code, dict(namespace), ctx, where=where and f"{where} {when}")
+                if code
+                else None
                 for code, when in ((self.initialize, "start"), (self.finalize, "stop"))
             )
         if begin is not None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Self
 
 from pydantic import Field, ValidationInfo, field_validator, model_validator
@@ -16,14 +17,17 @@ from vgd_kernel.model import (
     code_field,
     run_in_field,
 )
+from vgd_kernel.model.code_paths import python_paths
 from vgd_kernel.model.confinement import policy_of, sandbox_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import field, tolerant
+from vgd_kernel.model.folders import Input, folder_of
 from vgd_kernel.model.services import HeavyWork
 from vgd_kernel.nodes.function._python_code import (
     compile_code,
     is_body,
-    load,
+    load_in_folder,
+    mentions_files,
     names,
     receiver,
     router,
@@ -46,6 +50,9 @@ class Python(Node):
     `display`, `on("close", …)`), `context`, `flow`, `global_` (`get`, `set`, `keys`),
     `env("NAME")`, `state`, a dict that survives a restart, and `display(value)`, which shows a
     value below the node, as in a notebook.
+
+    **Files and imports**: relative paths start at the flow's folder (`node.folder`), and
+    `import helpers` finds `helpers.py` there. A new run or deployment loads a changed module.
 
     **Errors** in the code can be caught by a catch node.
 
@@ -100,6 +107,18 @@ class Python(Node):
         """Tell whether the code may send by itself, from timers or tasks of its own."""
         return any(name in self.code for name in ("node.every(", "node.after(", "node.spawn("))
 
+    def input_files(self) -> Iterable[Input]:
+        """Return the files and modules that the code names."""
+        return python_paths(self.code).inputs
+
+    def uses_folder(self) -> bool:
+        """Return True: code may open files."""
+        return True
+
+    def runs_file_code(self) -> bool:
+        """Tell whether the code mentions files and shares its process with other flows."""
+        return self.run_in != "process" and mentions_files(self.code)
+
     def starts_late(self) -> bool:
         """Tell whether it does nothing before the first message."""
         return is_body(self.code) and self.run_in == "loop"
@@ -116,13 +135,16 @@ class Python(Node):
             heavy = ctx.service(HeavyWork)  # type: ignore[type-abstract]  # asked for by protocol
             display = display_from_threads(ctx) if self.run_in == "thread" else None
             work, route = PythonWork(self.code, where, ctx.new_id(), display), router(ctx)
-            return heavy.handler(
-                ctx,
-                self.run_in,
-                work,
-                take=lambda msg: msg,
-                send=lambda msg, result: route(msg.get("_msgid"), result),
-            )
+            folder, mentioned = folder_of(ctx.service), python_paths(self.code)
+            folder.track_modules(mentioned.modules)
+            with folder.for_code(mentioned.paths).entered():
+                return heavy.handler(
+                    ctx,
+                    self.run_in,
+                    work,
+                    take=lambda msg: msg,
+                    send=lambda msg, result: route(msg.get("_msgid"), result),
+                )
         with field(ctx, "code"):
-            function = load(self.code, names(ctx), where=where)
+            function = load_in_folder(self.code, names(ctx), ctx, where=where)
         return receiver(function, ctx)

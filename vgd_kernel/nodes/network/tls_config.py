@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ssl
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import ClassVar, Literal
 
@@ -13,6 +13,7 @@ from vgd_kernel.model import Context, NodeSpec, text_field
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Flag, Text
+from vgd_kernel.model.folders import Input, folder_of, inputs_named
 from vgd_kernel.model.javascript_values import to_text
 from vgd_kernel.model.node import hidden_field
 from vgd_kernel.model.system_errors import described
@@ -75,6 +76,11 @@ class TlsConfig(NodeWithCredentials):
 
     _material: Material = PrivateAttr(default_factory=Material)
 
+    def input_files(self) -> Iterable[Input]:
+        """Return its certificates and key."""
+        files = () if self.certType == "env" else (self.cert, self.key, self.ca)
+        return inputs_named(self.p12) if self.certType == "pfx" else inputs_named(*files)
+
     def start(self, ctx: Context) -> None:
         """Read the files; what is wrong is an error of this node, and its users go without."""
         plain = Material(verify=self.verifyservercert, protocol=self.alpnprotocol.strip())
@@ -105,7 +111,7 @@ class TlsConfig(NodeWithCredentials):
         verify, protocol = self.verifyservercert, self.alpnprotocol.strip()
         passphrase = given["passphrase"]
         if self.certType == "pfx" and (self.p12.strip() or given["p12data"]):
-            data = _file(self.p12) or _base64(given["p12data"])
+            data = _file(ctx, self.p12) or _base64(given["p12data"])
             return from_pkcs12(data, passphrase, verify=verify, protocol=protocol)
         if self.certType == "env":
             names = (self.certEnv, self.keyEnv, self.caEnv)
@@ -114,7 +120,7 @@ class TlsConfig(NodeWithCredentials):
             ]
         elif self.cert.strip() or self.key.strip() or self.ca.strip():
             _check_pair(self.cert.strip(), self.key.strip())
-            texts = [_file(path) for path in (self.cert, self.key, self.ca)]
+            texts = [_file(ctx, path) for path in (self.cert, self.key, self.ca)]
         else:
             texts = [given[name].encode() for name in ("certdata", "keydata", "cadata")]
             _check_pair(*texts[:2])
@@ -131,8 +137,8 @@ def _check_pair(certificate: str | bytes, key: str | bytes) -> None:
         )
 
 
-def _file(path: str) -> bytes:
-    return Path(path.strip()).read_bytes() if path.strip() else b""
+def _file(ctx: Context, path: str) -> bytes:
+    return Path(folder_of(ctx.service).locate(path.strip())).read_bytes() if path.strip() else b""
 
 
 def _base64(text: str) -> bytes:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Literal
 
@@ -10,6 +11,7 @@ from pydantic import Field
 from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text
+from vgd_kernel.model.folders import Input, folder_of, inputs_named
 from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, NotebookRunner
 from vgd_kernel.nodes.notebook._forms import NOTEBOOK
 from vgd_kernel.nodes.notebook._steps import handler
@@ -60,10 +62,15 @@ class Notebook(Node):
         "", title="Executed copy", description="Path; empty: in runs/ next to the notebook."
     )
 
+    def input_files(self) -> Iterable[Input]:
+        """Return its notebook."""
+        return inputs_named(self.notebook)
+
     def start(self, ctx: Context) -> Receive:
         """Ask for the runner of notebooks."""
         runner = ctx.service(NotebookRunner)  # type: ignore[type-abstract]  # asked for by protocol
         values = compile_values(ctx, self.parameters)
+        locate = folder_of(ctx.service).locate
         resumed = ctx.env(RESUMED_SINCE)
         since = {
             "always": 0.0,
@@ -79,10 +86,10 @@ class Notebook(Node):
                     "msg.notebook."
                 )
             return await runner.run(
-                Path(str(path)),
+                Path(locate(str(path))),
                 values(msg),
                 offered=offered,
-                output=Path(self.output) if self.output else None,
+                output=Path(locate(self.output, "write")) if self.output else None,
                 inputs=self.inputs,
                 since=since,
                 progress=lambda text: ctx.status("blue", "dot", text),

@@ -7,15 +7,14 @@ import binascii
 import codecs
 import re
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model import UNDEFINED, Context, Message
 from vgd_kernel.model.errors import FlowError, ThrownError
 from vgd_kernel.model.fields import check_input, field
+from vgd_kernel.model.folders import Access, file_locator
 from vgd_kernel.model.javascript_text import code_units, from_base64
 from vgd_kernel.model.javascript_values import to_text
-from vgd_kernel.model.services import limits_of
 from vgd_kernel.model.system_errors import described
 from vgd_kernel.model.typed import compile_input
 from vgd_kernel.model.well_formed import well_formed
@@ -96,12 +95,12 @@ def compile_filename(value: str, type: str, ctx: Context) -> Callable[[Message],
     return name
 
 
-def located(ctx: Context) -> Callable[[str], str]:
-    """Return what gives the place of a file from its name: relative ones in the set folder.
+def located(ctx: Context, access: Access = "read") -> Callable[[str], str]:
+    """Return what gives the place of a file from its name: see `file_locator`.
 
     It raises ThrownError for a name that no file can have.
     """
-    folder = limits_of(ctx.service).file_folder
+    locate = file_locator(ctx.service, access)
 
     def place(name: str) -> str:
         name = well_formed(name)
@@ -114,7 +113,7 @@ def located(ctx: Context) -> Callable[[str], str]:
                 kind=f"TypeError [{code}]",
                 code=code,
             )
-        return str(Path(folder, name)) if folder and name else name
+        return locate(name)
 
     return place
 

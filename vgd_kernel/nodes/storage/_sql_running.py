@@ -13,12 +13,14 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.chat_models import model_client
 from vgd_kernel.model.circuits import Circuits
+from vgd_kernel.model.code_paths import quoted_paths
 from vgd_kernel.model.confinement import SANDBOX_TYPE, TRUSTED, Policy, Sandboxes, policy_of
 from vgd_kernel.model.databases import Connection, Database, Databases, Result, SqlError
 from vgd_kernel.model.documents import EmbeddingChoice
 from vgd_kernel.model.errors import FlowError, MessageError
+from vgd_kernel.model.folders import absolute_file, folder_of
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.services import ConfigNodes, limits_of
+from vgd_kernel.model.services import ConfigNodes
 from vgd_kernel.nodes.storage._sql_batches import MOST_MESSAGES, Batches
 from vgd_kernel.nodes.storage._sql_models import SqlModels
 
@@ -45,6 +47,8 @@ def handler(node: Sql, ctx: Context) -> Receive:
     circuits = Circuits(ctx) if database.engine == "server" else None
     has_failed = False
 
+    # the connection's thread begins here, and inherits the directory for files that a query names
+    @folder_of(ctx.service).for_code(quoted_paths(f"{node.setup}\n{node.query}")).wrap
     async def transact(msgs: Sequence[Message]) -> list[Result]:
         nonlocal has_failed
         values = [msg["params"] if "params" in msg else msg.get("payload") for msg in msgs]
@@ -134,8 +138,7 @@ def _located(database: Database, service: FindService) -> Database:
     """Relative names start where those of file nodes do."""
     if not database.file:
         return database
-    path = Path(limits_of(service).file_folder, Path(database.file).expanduser())
-    return replace(database, file=str(path.absolute()))
+    return replace(database, file=str(absolute_file(service, database.file)))
 
 
 def _open(

@@ -34,7 +34,7 @@ class Storing:
         self._ctx = platform(ctx)
         self._files = ctx.service(EdgeFiles)  # type: ignore[type-abstract]  # a protocol
         self._size_bytes, self._drops = size_bytes, drops
-        place = located(ctx)(path)
+        place = located(ctx, "append")(path)
         self.file = Opened(ctx, partial(self._files.open_queue, self._ctx.run_name, ctx.id, place))
         self.changed = asyncio.Event()
         self.resets = self.count = self.dropped = 0

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import os
+
 from pydantic import Field
 
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.backups import BackupOrder, Backups
 from vgd_kernel.model.confinement import Policy
+from vgd_kernel.model.folders import folder_of
 from vgd_kernel.model.sizes import size_text
 
 
@@ -53,10 +56,11 @@ class Backup(Node):
     def start(self, ctx: Context) -> Receive:
         """Return the handler."""
         backups = ctx.service(Backups)  # type: ignore[type-abstract]  # asked for by protocol
+        locate = folder_of(ctx.service).locate
         order = BackupOrder(
-            to=self.to,
+            to=locate(os.path.expanduser(self.to), "append"),  # noqa: PTH111 - empty stays empty
             keep=self.keep,
-            passphrase_file=self.passphrase_file,
+            passphrase_file=locate(os.path.expanduser(self.passphrase_file)),  # noqa: PTH111 - likewise
             exclude=tuple(filter(None, map(str.strip, self.exclude.split(",")))),
         )
 

@@ -77,7 +77,7 @@ class Cache(Node):
         """Return the handler; the first message opens the file."""
         files = ctx.service(EdgeFiles)  # type: ignore[type-abstract]  # a protocol
         read_key = compile_input(self.key, self.key_type, ctx)
-        place = (platform(ctx).run_name, ctx.id, located(ctx)(self.file))
+        place = (platform(ctx).run_name, ctx.id, located(ctx, "append")(self.file))
         size_bytes = int(self.size_mib * 2**20)
         file = Opened(
             ctx, partial(files.open_cache, *place, count=self.count, size_bytes=size_bytes)

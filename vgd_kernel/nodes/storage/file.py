@@ -90,7 +90,7 @@ class File(Node):
     def start(self, ctx: Context) -> Receive:
         """Set up the queue of what is to be written."""
         name_of = compile_filename(self.filename, self.filenameType, ctx)
-        place = located(ctx)
+        place = located(ctx, "append" if self.overwriteFile == "false" else "write")
         ctx.on_close(ctx.status)
 
         def prepare(msg: Message) -> Task | None:

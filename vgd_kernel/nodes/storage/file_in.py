@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import errno
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, ClassVar, Literal
 
@@ -25,6 +25,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Flag, Text
+from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.nodes.storage import _files
 from vgd_kernel.nodes.storage._forms import FILE_IN, FILE_IN_LABELS
 
@@ -80,6 +81,10 @@ class FileIn(Node):
     def _check(self) -> FileIn:
         _files.check_filename(self.filename, self.filenameType)
         return self
+
+    def input_files(self) -> Iterable[Input]:
+        """Return its file."""
+        return inputs_named(self.filename) if self.filenameType == "str" else ()
 
     def start(self, ctx: Context) -> Receive:
         """Read each message's file in a task of its own."""

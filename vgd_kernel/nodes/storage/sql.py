@@ -8,11 +8,13 @@ from typing import ClassVar, Literal, Self
 from pydantic import Field
 
 from vgd_kernel.model import Context, NodeSpec, Receive, code_field, config_field, text_field
+from vgd_kernel.model.code_paths import quoted_paths
 from vgd_kernel.model.confinement import Policy, sandbox_field
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.databases import Database, Engine, Output
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
+from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.sql_statements import parse_script
 from vgd_kernel.nodes.storage._sql_batches import MOST_MESSAGES
@@ -117,6 +119,14 @@ class Sql(NodeWithCredentials):
     async def choices(self, field: str, service: FindService) -> Iterable[str]:
         """Return the ``tables`` or the ``preview``, as one JSON text."""
         return [await shown_in_form(self, field, service)]
+
+    def input_files(self) -> Iterable[Input]:
+        """Return its database if it only reads; otherwise a missing one is created."""
+        return inputs_named(self.database().file) if self.read_only else ()
+
+    def runs_file_code(self) -> bool:
+        """Tell whether the query names a file."""
+        return self.engine != "server" and any(quoted_paths(self.query))
 
     def start(self, ctx: Context) -> Receive:
         """Return the handler; the first message opens the database."""

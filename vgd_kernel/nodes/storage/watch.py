@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -11,6 +12,7 @@ from pydantic import Field
 
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import Flag, Text
+from vgd_kernel.model.folders import Input, folder_of, inputs_named
 from vgd_kernel.nodes.storage._watched import Found, Mark, changes, look
 
 LOOK_EVERY_S = 0.2
@@ -42,19 +44,24 @@ class Watch(Node):
     files: Text = text_field("", title="Files", description="Paths, separated by commas.")
     recursive: Flag = Field(default=False, title="Watch folders recursively")
 
+    def input_files(self) -> Iterable[Input]:
+        """Return what it watches."""
+        return inputs_named(*self.files.split(","))
+
     def start(self, ctx: Context) -> Receive | None:
         """Look again and again, off the loop, one look at a time."""
         paths = [path.strip() for path in self.files.split(",")]
         topic = paths[0] if len(paths) == 1 else json.dumps(paths, separators=(",", ":"))
+        places = {path: folder_of(ctx.service).locate(path) for path in paths if path}
         state: dict[str, Mark] | None = None
         looking = False
 
         def compare(before: dict[str, Mark] | None) -> tuple[dict[str, Mark], list[Found]]:
-            after = look([path for path in paths if path], recursive=self.recursive)
+            after = look(list(places.values()), recursive=self.recursive)
             return after, [] if before is None else changes(before, after)
 
         def missing() -> list[str]:
-            return [path for path in paths if not path or not Path(path).exists()]
+            return [path for path in paths if not path or not Path(places[path]).exists()]
 
         async def work() -> None:
             nonlocal state, looking
@@ -64,7 +71,7 @@ class Watch(Node):
                 state, found = await asyncio.to_thread(compare, state)
                 for change in found:
                     await ctx.room()  # nobody looks meanwhile: changes come together then
-                    ctx.send(_message(change, topic, ctx.new_id()))
+                    ctx.send(_message(change, _as_typed(change.path, places), topic, ctx.new_id()))
             finally:
                 looking = False
 
@@ -80,13 +87,21 @@ class Watch(Node):
         return None
 
 
-def _message(change: Found, topic: str, id: str) -> Message:
+def _as_typed(path: str, places: Mapping[str, str]) -> str:
+    """Return a path below a watched one in the form in which that was typed."""
+    for typed, place in places.items():
+        if Path(path).is_relative_to(place):
+            return str(typed / Path(path).relative_to(place))
+    return path
+
+
+def _message(change: Found, path: str, topic: str, id: str) -> Message:
     msg: dict[str, Any] = {
         "_msgid": id,
-        "payload": change.path,
+        "payload": path,
         "topic": topic,
         "file": Path(change.path).name,
-        "filename": change.path,
+        "filename": path,
         "event": change.event,
         "type": change.kind,
     }

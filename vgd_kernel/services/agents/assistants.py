@@ -116,7 +116,7 @@ def deploy_flow(
     client: Client, name: Name, path: FlowPath = "", flow: Entries | None = None
 ) -> Any:
     """Keep a flow file or flow JSON running under a name. A flow with errors is refused."""
-    client.deploy(name, _entries(client, path, flow), strict=True)
+    client.deploy(name, _entries(client, path, flow), strict=True, source=None if flow else path)
     return client.settle(name)
 
 

@@ -10,7 +10,10 @@ from typing import Any, Self
 PROTOCOL = 4
 """Grows when servers and workers of before could not understand what is said on links or wires."""
 
-CAPABILITIES: tuple[str, ...] = ()
+FOLDERS = "folders"
+"""The capability to start the relative paths of a deployment at its folder."""
+
+CAPABILITIES: tuple[str, ...] = (FOLDERS,)
 """What workers of this version can do that those of release 0.2.0 cannot.
 
 A server accepts the workers of the previous release. So an addition to the protocol gets a name
@@ -108,4 +111,4 @@ def describe_labels(labels: Mapping[str, str]) -> str:
     return ", ".join(f"{key}={value}" for key, value in sorted(labels.items()))
 
 
-__all__ = ("CAPABILITIES", "PROTOCOL", "WorkerCard", "describe_labels")
+__all__ = ("CAPABILITIES", "FOLDERS", "PROTOCOL", "WorkerCard", "describe_labels")

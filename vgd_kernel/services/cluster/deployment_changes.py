@@ -33,7 +33,7 @@ class DeploymentChanges(DeploymentViews):
     rollouts: Rollouts
     admit: Callable[[str, int, bool], None]
     _clock: Callable[[], float]
-    _root: Path
+    root: Path
 
     async def put(
         self,
@@ -105,7 +105,7 @@ class DeploymentChanges(DeploymentViews):
         """
         if source is None and folder is None:
             return None
-        return await asyncio.to_thread(_find_origin, self._root, source or "", folder or "")
+        return await asyncio.to_thread(_find_origin, self.root, source or "", folder or "")
 
     async def follow_move(self, old: Path, new: Path) -> list[str]:
         """Update the deployments whose source or folder has moved, and return their names.
@@ -119,9 +119,9 @@ class DeploymentChanges(DeploymentViews):
         """
 
         def update() -> dict[str, list[int]]:
-            before, after = _located(self._root, old), _located(self._root, new)
+            before, after = _located(self.root, old), _located(self.root, new)
             return self._store.deployments.change_origins(
-                lambda origin: origin.moved(before, after, self._root)
+                lambda origin: origin.moved(before, after, self.root)
             )
 
         changed = await asyncio.to_thread(update)

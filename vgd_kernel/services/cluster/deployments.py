@@ -28,6 +28,7 @@ class Deployments(DeploymentChanges):
     """Keeps flows running on workers. All calls on the loop that started it.
 
     Attributes:
+        root: The server's root folder.
         admit: Raises when a deployment may not have so many copies, or may not start (True).
         remarks: Further keys of a deployment's JSON, each a function of its name.
         rollouts: Judges new revisions, and knows how each one did.
@@ -56,7 +57,7 @@ class Deployments(DeploymentChanges):
             root: The server's root folder; the working directory when absent.
         """
         self._store = store
-        self._root = (root or Path()).resolve()
+        self.root = (root or Path()).resolve()
         self.admit = lambda name, copies, starts: None
         self._stopped_for = {}
         self.cluster = cluster

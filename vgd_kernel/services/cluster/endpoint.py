@@ -190,6 +190,8 @@ class Endpoint:
                     strict=request.get("strict", False),
                     wiring=request.get("wiring", UNWIRED),
                     when_alone=request.get("when_alone", "once"),
+                    origin=request.get("origin", {}),
+                    is_local=request.get("is_local", False),
                 )
                 flow = await self._host.start(order, kind=request.get("kind", "nodes"))
                 epoch, seq = request.get("seen", (0, 0))

@@ -8,17 +8,21 @@ import logging
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.model.confinement import TRUSTED, Policy
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
 from vgd_kernel.model.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import Message
+from vgd_kernel.model.origin import Origin
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.wiring import STRUCTURAL_TYPES
+from vgd_kernel.services.cluster.folders import folder_on_worker
 from vgd_kernel.services.cluster.home import Home
 from vgd_kernel.services.cluster.hosted import HostedFlow, Order
 from vgd_kernel.services.cluster.tasks import TaskSet
@@ -183,7 +187,9 @@ class FlowHost:
                     f'"{order.name}" runs here with epoch {running.order.epoch}; expected an epoch '
                     f"above it, saw {order.epoch}. Another server may keep the same deployment."
                 )
-            if running is not None and await self._taken(running, order, kind):
+            origin = Origin.from_json(order.origin)
+            folder = folder_on_worker(origin, Path.cwd(), is_local=order.is_local)
+            if running is not None and await self._taken(running, order, kind, folder):
                 await self._save(running)
                 return running
             await self._stop(order.name)
@@ -194,6 +200,7 @@ class FlowHost:
                 name=order.name,
                 services={**self._services, Policy: policy} if policy.confined else self._services,
                 environment={**policy.visible(self._environment), **order.environment},
+                folder=folder,
             )
             flow = self._flows[order.name] = await self._launch(order, options)
             await self._save(flow)
@@ -242,9 +249,17 @@ class FlowHost:
         if types:
             await asyncio.to_thread(import_all)
 
-    async def _taken(self, running: HostedFlow, order: Order, kind: DeployKind) -> bool:
+    async def _taken(
+        self, running: HostedFlow, order: Order, kind: DeployKind, folder: RunFolder
+    ) -> bool:
         """Let a run take an order; False when it has to start anew."""
-        if not running.can_take(order):
+        present = running.run.options.folder
+        assert present is not None, "every run of a host has a folder"
+        if not running.can_take(order) or not present.can_continue_as(folder):
+            return False
+        # the stable side of a canary is ordered again under its own revision, and keeps its code
+        is_new = order.revision != running.order.revision
+        if is_new and present.modules is not None and present.modules.has_changed():
             return False
         try:
             await running.take(order, kind)

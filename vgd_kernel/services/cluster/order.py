@@ -29,6 +29,8 @@ class Order:
         wiring: Where its wires to other copies lead; see `vgd_kernel.services.cluster.wiring`.
         when_alone: Unless it is ``once``, the flow goes on without a server, also after a reboot.
         resumptions: How often the worker has started this epoch again by itself.
+        origin: The folder of the revision, as `Origin.to_json` writes it.
+        is_local: The server started this worker, so they have the same files.
     """
 
     name: str
@@ -43,6 +45,8 @@ class Order:
     wiring: Mapping[str, Any] = field(default_factory=lambda: UNWIRED)
     when_alone: WhenAlone = "once"
     resumptions: int = 0
+    origin: Mapping[str, Any] = field(default_factory=dict)
+    is_local: bool = False
 
     @property
     def first_number(self) -> int:

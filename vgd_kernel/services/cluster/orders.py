@@ -12,6 +12,7 @@ from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.partitions import Crossing
 from vgd_kernel.model.replicated import is_declared
 from vgd_kernel.services.cluster.copies import deployment_of, partition_of
+from vgd_kernel.services.cluster.folders import problems_of_old_worker
 from vgd_kernel.services.cluster.journals import JournalBook
 from vgd_kernel.services.cluster.link import Link
 from vgd_kernel.services.cluster.machine import PlacementMachine
@@ -20,6 +21,7 @@ from vgd_kernel.services.cluster.machine_events import (
     FollowOn,
     Kept,
     Refused,
+    Restart,
     Started,
     StartOn,
     StopOn,
@@ -118,6 +120,9 @@ class Orders:
             return  # the worker is lost or the deployment removed: the machine hears of it
         try:
             flow, crossings = await self._flow_or_stop(order, revision, link)
+            outdated = problems_of_old_worker(revision.origin, link.card)
+            for problem in outdated:
+                journal.note(str(problem), level="warn")
             copy = self._controller.machine.copy(order.name)
             brings = bool(copy and copy.part and copy.part.placement.bring_packages)
             if copy is not None and (brings or any(each["type"] == "predict" for each in flow)):
@@ -143,6 +148,8 @@ class Orders:
                 wiring=self._wirer.at_start(order.name, crossings),
                 environment=dict(revision.environment),
                 strict=revision.strict,
+                origin=revision.origin.to_json(),
+                is_local=link.card.embedded,
                 kind=order.kind,
                 when_alone=order.when_alone,
                 seen=journal.seen(order.name),
@@ -156,12 +163,22 @@ class Orders:
         except VgdError as error:
             self._controller.post(Refused(order.name, order.epoch, str(error)))
         else:
-            problems = tuple(answer["problems"])
+            problems = (*answer["problems"], *(problem.to_json() for problem in outdated))
             if answer["refused"]:
                 revision_kept, why = int(answer["revision"]), str(answer["refused"])
                 self._controller.post(Kept(order.name, order.epoch, revision_kept, why, problems))
             else:
                 self._controller.post(Started(order.name, order.epoch, problems))
+            await self._restart_if_moved(order, revision)
+
+    async def _restart_if_moved(self, order: StartOn, revision: Revision) -> None:
+        """Restart a replica whose folder moved while it was starting."""
+        if not revision.origin.folder:
+            return
+        read = self._store.deployments.revision
+        now = await asyncio.to_thread(read, revision.deployment, revision.number)
+        if now is not None and not now.origin.runs_like(revision.origin):
+            self._controller.post(Restart(order.name))
 
     async def _flow_or_stop(
         self, order: StartOn, revision: Revision, link: Link

@@ -17,7 +17,7 @@ class FlowSettings(BaseModel):
     node_message_buffer_max_length: int = Field(default=0, ge=0)
     """Most messages that a join, sort or batch node keeps back; 0 for any number."""
     file_working_directory: Path | None = None
-    """Folder that relative file names start from; where the process runs when absent."""
+    """Folder that relative file names start from; the flow's folder when absent."""
     code_files: bool = True
     """Whether JavaScript function nodes and their packages may use files and start commands.
 

@@ -21,6 +21,7 @@ from pydantic import BaseModel
 from vgd_kernel.engine.reports import error_text
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.folders import current
 from vgd_kernel.model.graphs import GraphSettings
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.people import Question
@@ -62,6 +63,7 @@ def _execute(code: str) -> Any:
     """Return code as a module; LangGraph looks the classes of a state up by their module."""
     name = f"vgd_graph_{hashlib.sha256(code.encode()).hexdigest()[:12]}"
     module = sys.modules[name] = ModuleType(name)
+    vars(module).update(current.folder.python_names())
     file = f"<node {name}>"
     linecache.cache[file] = (len(code), None, code.splitlines(keepends=True), file)
     exec(compile(code, file, "exec", dont_inherit=True), vars(module))  # noqa: S102 - its purpose

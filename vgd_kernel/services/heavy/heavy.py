@@ -9,6 +9,7 @@ from typing import Any
 
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.folders import current
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Receive
 from vgd_kernel.model.platform_context import platform
@@ -52,15 +53,17 @@ class Heavy:
     def _call(self, ctx: Context, run_in: RunIn, work: Work) -> Call:
         """Open the place where a node works until it stops."""
         place = self._tasks if run_in == "dask" else self._pool
+        folder = current.folder  # a node starts in its folder
         call: Call
         match run_in:
             case "thread":
-                call = partial(self._pool.in_thread, work)
+                call = partial(self._pool.in_thread, folder.wrap(work))
             case "process":
-                call = _away(partial(self._pool.in_process, _packed(work)))
+                packed = folder.portable(_packed(work), is_remote=False)
+                call = _away(partial(self._pool.in_process, packed))
             case "dask":
                 task = (
-                    _packed(work),
+                    folder.portable(_packed(work), is_remote=True),
                     platform(ctx).resources,
                     ctx.node_type,
                     partial(ctx.log, level="warn"),

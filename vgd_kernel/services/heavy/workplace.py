@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any, Literal
 
 from vgd_kernel.model.context import Context
+from vgd_kernel.model.folders import NO_FOLDER, FlowFolder, folder_of
 from vgd_kernel.services.heavy.work import perform
 
 if TYPE_CHECKING:
@@ -39,9 +40,10 @@ class Bench:
 class OwnThread:
     """Implements `vgd_kernel.model.services.Workplace` in this process."""
 
-    def __init__(self, name: str, make: Callable[[], Any]) -> None:
+    def __init__(self, name: str, make: Callable[[], Any], folder: FlowFolder = NO_FOLDER) -> None:
         """Take the name of the thread, which begins with the first call."""
         self._bench = Bench(make)
+        self._in_folder = folder.wrap(self._bench)
         self._thread = ThreadPoolExecutor(1, thread_name_prefix=name)
 
     async def call(self, function: Callable[..., Any], /, *arguments: Any) -> Any:
@@ -50,7 +52,7 @@ class OwnThread:
         return await asyncio.wrap_future(self._thread.submit(self._perform, call))
 
     def _perform(self, call: Call | None) -> Any:
-        return perform(self._bench, call)
+        return perform(self._in_folder, call)
 
     async def close(self) -> None:
         """Close the thing when the call that is under way has ended."""
@@ -65,12 +67,12 @@ class OwnProcess(OwnThread):
     CLOSE_S = 1.0
     """Time for the thing to close; a run has two seconds to stop."""
 
-    def __init__(self, name: str, make: Callable[[], Any]) -> None:
+    def __init__(self, name: str, make: Callable[[], Any], folder: FlowFolder = NO_FOLDER) -> None:
         """Take the name of the thread that waits for the process."""
         import cloudpickle  # type: ignore[import-untyped]  # it has no types
 
         super().__init__(name, make)
-        self._packed: bytes = cloudpickle.dumps(self._bench)
+        self._packed = folder.portable(cloudpickle.dumps(self._bench), is_remote=False)
         self._process: WorkProcess | None = None
 
     def _perform(self, call: Call | None) -> Any:
@@ -108,7 +110,7 @@ class OwnPlaces:
     ) -> OwnThread:
         """See `Workplaces`."""
         kind = OwnProcess if run_in == "process" else OwnThread
-        place = kind(f"vgd-{ctx.node_type}", make)
+        place = kind(f"vgd-{ctx.node_type}", make, folder_of(ctx.service))
         ctx.on_close(place.close)
         return place
 

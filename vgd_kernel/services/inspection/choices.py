@@ -11,6 +11,7 @@ from vgd_kernel.model.confinement import TRUSTED, Policy
 from vgd_kernel.model.confinement_rules import refuse_overstep
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.folders import folder_of
 from vgd_kernel.model.libraries import need_libraries
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import Registry
@@ -61,7 +62,8 @@ def choice_questions(
         known = {**services(), ConfigNodes: ConfigNodes({each["id"]: load(each) for each in used})}
         try:
             async with asyncio.timeout(LIMIT_S):
-                offered = await node.choices(field, known.__getitem__)
+                ask = folder_of(known.__getitem__).wrap(node.choices)
+                offered = await ask(field, known.__getitem__)
         except TimeoutError:
             raise FlowError(
                 f"no list came within {LIMIT_S:g} s; expected a service that answers. Check its "

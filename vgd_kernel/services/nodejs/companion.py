@@ -11,11 +11,16 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+import json
 import time
+from dataclasses import replace
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.model.code_paths import quoted_paths
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
+from vgd_kernel.model.folders import NO_FOLDER
 from vgd_kernel.model.guests import Guest, RunView
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.network import HttpServer
@@ -154,6 +159,7 @@ class Companion:
             self._view.log("info", "Installing Node-RED's runtime from npm; this is needed once.")
             self._seats.notice("blue", "installing Node-RED's runtime")
         launch = await asyncio.to_thread(quarters.launch, environment)
+        launch = replace(launch, folder=self._directory(launch.folder))
         self._seats.notice()
         handlers: Handlers = {
             **Reports(self._view, self._context, self._tell).handlers(),
@@ -172,6 +178,15 @@ class Companion:
             self._process = None
             self._hold_messages()
         return None if self._is_leaving else ending
+
+    def _directory(self, user_folder: Path | None) -> Path | None:
+        """Return the working directory of Node.js: the flow's folder, if the run has one."""
+        folder = self._view.folder()
+        if folder is NO_FOLDER or not folder.path.is_dir():
+            return user_folder
+        guests = [entry for id, entry in self._view.entries().items() if id in self._seats.by_id]
+        paths = quoted_paths(json.dumps(guests, ensure_ascii=False))
+        return folder.for_code(paths, former=str(user_folder or "")).directory
 
     def _hold_messages(self) -> None:
         for seat in self._seats.by_id.values():
@@ -196,7 +211,9 @@ class Companion:
             process.silence_s = LOADING * self._silence_s
         self._loaded |= needed
         marks = {id: seat.mark() for id, seat in seats.items()}
-        entries, credentials = flat_flow(self._view.entries(), marks, self._view.label)
+        entries, credentials = flat_flow(
+            self._view.entries(), marks, self._view.label, self._view.folder()
+        )
         sources = {name: str(package.folder) for name, package in needed.items()}
         self._deployment = next(self._numbers)
         process.tell("deploy", self._deployment, entries, credentials, sources)

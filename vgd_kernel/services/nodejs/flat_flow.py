@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.folders import NO_FOLDER, FlowFolder
 
 CORE_CONFIGS = frozenset({"tls-config", "http proxy", "mqtt-broker"})
 """Config nodes of the core that community nodes use; Node.js gets a twin of each that they name."""
@@ -27,6 +28,7 @@ def flat_flow(
     entries: Mapping[str, Entry],
     marks: Mapping[str, Mapping[str, Any]],
     label: Callable[[str], str],
+    folder: FlowFolder = NO_FOLDER,
 ) -> tuple[list[Entry], dict[str, Any]]:
     """Return entries for Node-RED, each after those that it uses, and their credentials by id.
 
@@ -35,6 +37,7 @@ def flat_flow(
         marks: Of each guest its ``package``, ``set``, ``start``, whether it ``isConfig``, and the
             fields in which it ``uses`` config nodes.
         label: Gives the name of a container.
+        folder: Where the paths of certificates start.
     """
     flat = {id: _guest(entry, marks[id]) for id, entry in entries.items() if id in marks}
     pending = list(flat.values())
@@ -42,7 +45,7 @@ def flat_flow(
         for id in texts_in(pending.pop()):
             if id not in flat and id in entries and entries[id]["type"] in CORE_CONFIGS:
                 is_shared = any(id in texts_in(entries[k]) for k in entries.keys() - marks - {id})
-                flat[id] = _twin(entries[id], is_shared=is_shared)
+                flat[id] = _twin(entries[id], folder, is_shared=is_shared)
                 pending.append(flat[id])
     containers = dict.fromkeys(entry["z"] for entry in flat.values() if entry.get("z"))
     tabs = [{"id": id, "type": "tab", "label": label(id)} for id in containers]
@@ -75,13 +78,15 @@ def _guest(entry: Entry, mark: Mapping[str, Any]) -> Entry:
     return own | {"z": entry.get("z") or NO_TAB, "x": 0, "y": 0, "wires": wires}
 
 
-def _twin(entry: Entry, *, is_shared: bool) -> Entry:
+def _twin(entry: Entry, folder: FlowFolder, *, is_shared: bool) -> Entry:
     twin = {key: value for key, value in entry.items() if key not in _LEFT_OUT}
     secrets = hashlib.sha256(repr(entry.get("credentials")).encode()).hexdigest()
     twin["_vgd"] = {"package": "node-red", "set": entry["type"], "start": secrets, "uses": ["tls"]}
     if entry["type"] == "tls-config":  # Node.js runs in another folder
         files = {key: str(twin.get(key) or "").strip() for key in ("cert", "key", "ca", "p12")}
-        twin |= {key: str(Path(path).absolute()) for key, path in files.items() if path}
+        twin |= {
+            key: str(Path(folder.locate(path)).absolute()) for key, path in files.items() if path
+        }
     if entry["type"] == "mqtt-broker" and is_shared:
         # a broker drops one of two clients with the same id; announcements are Python's to make
         twin |= {"birthTopic": "", "closeTopic": "", "willTopic": ""}

@@ -50,6 +50,7 @@ export class SpaceCanvas extends ReactWidget {
       live: this.live,
       title: name,
       name: () => (kind === 'flow' ? deploymentName(name) : name),
+      ...(kind === 'flow' ? { source: () => name } : {}),
       flow: () => this.store?.getSnapshot().entries ?? [],
       isHidden: () => false,
       isEdited: () => this.isEdited,

@@ -17,6 +17,7 @@ from pathlib import Path, PurePosixPath
 from typing import IO, Any
 from urllib.parse import unquote, urlsplit
 
+from vgd_kernel.model.folders import current
 from vgd_kernel.nodes.data._formats.terms import Format, Options, TableError, listed
 
 SUFFIXES: dict[str, Format] = {
@@ -97,7 +98,10 @@ def _local(location: str) -> list[Source]:
     elif path.exists():
         raise TableError(f"{location} is a device or a pipe; expected a file or a folder.")
     else:
-        matches = glob.iglob(str(path), recursive=True)  # noqa: PTH207 - the pattern is absolute
+        # the name of the flow's folder is no pattern, whatever characters it has
+        base = next((parent for parent in path.parents if parent.is_dir()), Path())
+        pattern = Path(glob.escape(str(base)), path.relative_to(base))
+        matches = glob.iglob(str(pattern), recursive=True)  # noqa: PTH207 - the pattern is absolute
         names = _in_order(name for name in matches if Path(name).is_file())
     if not names:
         raise _nothing_at(location, path)
@@ -105,6 +109,8 @@ def _local(location: str) -> list[Source]:
 
 
 def _nothing_at(location: str, path: Path) -> TableError:
+    if path.is_absolute() and path.parent.is_relative_to(folder := current.folder.path):
+        location = str(path.relative_to(folder))  # as it was typed
     if path.is_dir():
         return TableError(
             f"the folder {location} has no table; expected files such as .csv, .xlsx or .parquet."

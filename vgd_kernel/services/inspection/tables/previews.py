@@ -19,6 +19,7 @@ from vgd_kernel.engine.compile import NodePlan, Plan, compile_flow
 from vgd_kernel.engine.confining import asked_policy
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.folders import absolute_file, file_locator, folder_of
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.serialise import to_jsonable
 from vgd_kernel.model.table_preview import Arrival, FieldError, Preview, Previews
@@ -73,6 +74,7 @@ class TablePreviews:
         last: LastMessages,
         environment: Callable[[], Mapping[str, str]],
         with_secrets: Callable[[Iterable[Entry]], list[Entry]],
+        services: Callable[[], Mapping[type, Any]] = dict,
     ) -> None:
         """Serve a flow.
 
@@ -81,11 +83,13 @@ class TablePreviews:
             last: What came to its nodes in runs.
             environment: Returns the environment of the process.
             with_secrets: Gives entries the secrets that are saved for them.
+            services: Returns the services of a run, which say where relative paths start.
         """
         self._registry = registry
         self._last = last
         self._environment = environment
         self._with_secrets = with_secrets
+        self._services = services
         self._inputs: _Inputs | None = None
 
     def questions(self) -> Mapping[str, Ask]:
@@ -94,7 +98,8 @@ class TablePreviews:
 
     async def files(self) -> list[str]:
         """Return the paths of the files in and below the flow's folder that may hold tables."""
-        return await asyncio.to_thread(lambda: list(islice(_table_files(), MOST_FILES)))
+        folder = absolute_file(self._services().__getitem__, "")
+        return await asyncio.to_thread(lambda: list(islice(_table_files(folder), MOST_FILES)))
 
     async def preview(
         self,
@@ -111,7 +116,9 @@ class TablePreviews:
             visit: While it is the same, the steps before the node are not worked out again.
             addresses: URLs that may be read.
         """
-        return await asyncio.to_thread(self._answer, flow, entry, visit, addresses)
+        service = self._services().__getitem__
+        answer = folder_of(service).wrap(self._answer)
+        return await asyncio.to_thread(answer, flow, entry, visit, addresses, file_locator(service))
 
     def _answer(
         self,
@@ -119,10 +126,11 @@ class TablePreviews:
         entry: Mapping[str, Any],
         visit: str,
         addresses: Sequence[str],
+        locate: Callable[[str], str],
     ) -> dict[str, Any]:
         others = [each for each in flow if each["id"] != entry["id"]]
         plan, node = self._compile(flow, entry)
-        upstream = Upstream(plan, asked_policy(plan), self._last, addresses)
+        upstream = Upstream(plan, asked_policy(plan), self._last, addresses, locate=locate)
         answer: dict[str, Any] = {"terms": [asdict(t) for t in getattr(node.config, "terms", ())]}
         try:
             inputs, key = self._inputs, (visit, entry["id"], others, upstream.last.count)
@@ -242,11 +250,11 @@ def _texts(value: Any) -> Iterator[str]:
             yield from _texts(item)
 
 
-def _table_files() -> Iterator[str]:
+def _table_files(root: Path) -> Iterator[str]:
     folders = [Path()]
     for folder in islice(folders, MOST_FOLDERS):
         try:
-            with os.scandir(folder) as listing:
+            with os.scandir(root / folder) as listing:
                 items = sorted(islice(listing, 5000), key=lambda item: item.name.lower())
         except OSError:
             continue  # not ours to read

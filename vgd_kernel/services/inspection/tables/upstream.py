@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
@@ -111,6 +111,7 @@ class Upstream:
         addresses: Those that the person has agreed to read.
         is_cut: Some step has only the beginning of its table.
         needs_run: Something comes from a node without a preview, and was never seen.
+        locate: Returns the path for the name of a file, as in a run.
     """
 
     plan: Plan
@@ -119,6 +120,7 @@ class Upstream:
     addresses: Sequence[str]
     is_cut: bool = False
     needs_run: bool = False
+    locate: Callable[[str], str] = str
     _results: dict[str, tuple[Mapping[str, Any], Sequence[Any]]] = field(default_factory=dict)
 
     def arrivals(self, id: str, way: tuple[str, ...] = ()) -> list[Arrival]:
@@ -158,8 +160,22 @@ class Upstream:
             is_read = not hint.get("writes")
             if is_read and _ADDRESS.search(text) and text not in self.addresses:
                 raise UnapprovedAddressError(text)
+            if is_read and text:
+                config = config.model_copy(update={name: self._located(text)})
+            elif is_read and hint.get("widget") == "file":
+                arrivals = [self._with_located_file(arrival) for arrival in arrivals]
         assert isinstance(config, Previews), "only nodes with a preview are asked"
         return config.preview(arrivals)
+
+    def _located(self, text: str) -> str:
+        name = text.strip().strip('"')
+        return name if "://" in name or name.startswith("~") else self.locate(name)
+
+    def _with_located_file(self, arrival: Arrival) -> Arrival:
+        name = arrival.msg.get("filename")
+        if not isinstance(name, str):
+            return arrival
+        return replace(arrival, msg={**arrival.msg, "filename": self._located(name)})
 
     def _last_seen(
         self, id: str, senders: Sequence[tuple[str, str]], previewed: Sequence[Arrival]

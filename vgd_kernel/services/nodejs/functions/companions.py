@@ -61,6 +61,7 @@ class FunctionCompanions:
                 *(name for name, is_granted in rights.items() if is_granted),
             ),
             tuple(options),
+            folder=Path(limits.code_folder) if limits.code_folder else None,
             environment=variables,
             silence_s=self.silence_s,
         )

@@ -1,0 +1,507 @@
+"""The folder of a run: implements `vgd_kernel.model.folders.FlowFolder`.
+
+While a run handles messages, its thread has the folder as its working directory
+(`thread_directory`). Tasks and `asyncio.to_thread` calls that begin there take the folder along,
+and threads and processes inherit it. So `open("t.csv")` in a node means the file beside the flow,
+even when several deployments share a worker.
+
+Where threads cannot have their own directory, `open` resolves relative paths instead, and other
+file operations on relative paths are refused.
+
+Earlier releases started paths at the process's working directory. That is a *former* folder of the
+run: a path that exists only there is still used, with a warning.
+"""
+
+# ruff: noqa: PTH112, PTH117, PTH118, PTH120, PTH121, PTH207 - names stay as typed
+
+from __future__ import annotations
+
+import asyncio
+import builtins
+import contextlib
+import copy
+import functools
+import glob
+import inspect
+import io
+import logging
+import os
+import pickle
+import sys
+from collections.abc import Callable, Coroutine, Generator, Iterable, Iterator, Mapping
+from concurrent.futures import Future, ThreadPoolExecutor
+from pathlib import Path
+from typing import Any, Self, TypeVar, cast
+
+from vgd_kernel.engine import thread_directory
+from vgd_kernel.engine.folder_modules import FolderModules, refresh_shared
+from vgd_kernel.model.folders import NO_FOLDER, Access, CallableT, current
+
+ResultT = TypeVar("ResultT")
+
+READING: tuple[Access, ...] = ("read",)
+APPENDING: tuple[Access, ...] = ("read", "append")
+ANY_ACCESS: tuple[Access, ...] = ("read", "append", "write")
+
+MOST_WARNINGS = 100
+"""Warnings per run; paths from messages could otherwise flood the log."""
+
+logger = logging.getLogger(__name__)
+
+
+class RunFolder:
+    """Where the relative paths of one run start.
+
+    Attributes:
+        path: The folder; absolute.
+        former: Folders where its paths started before, each with the access that continues there.
+        checks_inputs: Report the files that nodes need and that are missing, before they start.
+        modules: What the run has imported from the folder; None before its first Python code.
+        on_warning: Writes a warning to the run's log; called from any thread.
+    """
+
+    def __init__(
+        self,
+        path: Path,
+        former: Mapping[Path, tuple[Access, ...]] | None = None,
+        *,
+        on_workers: str = os.curdir,
+        checks_inputs: bool = False,
+        shares_modules: bool = False,
+    ) -> None:
+        """Prepare a folder.
+
+        Args:
+            path: See the attributes.
+            former: See the attributes.
+            on_workers: The folder relative to the working directory of a Dask worker that does not
+                have ``path``. Empty: tasks stay in the worker's directory.
+            checks_inputs: See the attributes.
+            shares_modules: If the folder is on `sys.path`, as in a notebook, the run uses the same
+                module objects as the rest of the process. Warnings also go to Python's logging.
+        """
+        self.path = path
+        self.former = {place: access for place, access in (former or {}).items() if place != path}
+        self.checks_inputs = checks_inputs
+        self.modules: FolderModules | None = None
+        self.on_warning: Callable[[str], None] | None = None
+        self._prints_warnings = shares_modules
+        self._on_workers = on_workers
+        self._directory = self._home = str(path)
+        self._outside = thread_directory.directory()
+        self._descriptors: dict[Path, int] = {}
+        self._warned: set[str] = set()
+        self._id = os.urandom(8).hex()
+        self._is_shared = shares_modules and any(Path(e).resolve() == path for e in sys.path)
+
+    @classmethod
+    def of_file(cls, file: Path | None, *, shares_modules: bool = False) -> Self:
+        """Return the folder for running a flow file here; the working directory without a file."""
+        here = Path.cwd()
+        folder = here if file is None else file.parent.resolve()
+        return cls(folder, {here: APPENDING}, shares_modules=shares_modules)
+
+    @property
+    def directory(self) -> Path:
+        """See `FlowFolder`."""
+        return Path(self._directory)
+
+    def can_continue_as(self, other: RunFolder) -> bool:
+        """Tell whether relative paths mean the same in another folder."""
+        return (self.path, self.former) == (other.path, other.former)
+
+    def hold(self) -> None:
+        """Keep track of the folders until `close`, so that a run survives ``mv`` in a shell."""
+        for place in (self.path, *self.former) if sys.platform == "linux" else ():
+            with contextlib.suppress(OSError):
+                self._descriptors[place] = os.open(place, os.O_PATH | os.O_DIRECTORY)
+
+    def _follow_move(self) -> bool:
+        """If the folder has moved, continue at its new location and return True."""
+        descriptors, before = self._descriptors, self.path
+        if before not in descriptors or os.path.isdir(before):
+            return False
+        try:
+            now = {old: Path(f"/proc/self/fd/{fd}").readlink() for old, fd in descriptors.items()}
+        except OSError:
+            return False
+        if not now[before].is_dir():  # it was deleted
+            return False
+        self._descriptors = {now[old]: fd for old, fd in descriptors.items()}
+        self.path = now[before]
+        self.former = {now.get(old, old): access for old, access in self.former.items()}
+        self._directory = self._home = str(now.get(Path(self._home), self._home))
+        if self.modules is not None:
+            self.modules.move(now)
+        self.warn(f"The flow's folder has moved from {before} to {self.path}; the run follows it.")
+        return True
+
+    # paths
+
+    def locate(self, name: str, access: Access = "read") -> str:
+        """See `FlowFolder`."""
+        if not name or os.path.isabs(name):
+            return name
+        self._follow_move()
+        place = self._place_of(name, access, self.former) if self.former else self.path
+        if place != self.path:
+            self.warn(
+                f"{name} is not in the flow's folder {self.path}, so {place / name} is used. "
+                "Relative paths start at the flow's folder; move the file or change the path."
+            )
+        return os.path.join(place, name)
+
+    def _place_of(self, name: str, access: Access, former: Mapping[Path, Iterable[Access]]) -> Path:
+        if exists(self.path, name):
+            return self.path
+        parent = os.path.dirname(name)
+        for place, allowed in former.items():
+            # such as sales/t.csv in a flow in sales/
+            is_ours = Path(os.path.normpath(place / name)).is_relative_to(self.path)
+            if exists(place, name):
+                if is_ours or access in allowed:
+                    return place
+                if "append" in allowed and exists(self.path, parent):
+                    self.warn(
+                        f"{name} is written to the flow's folder {self.path}. {place / name} is "
+                        "not updated; use an absolute path if you meant that file."
+                    )
+            is_only_parent = not exists(self.path, parent) and exists(place, parent)
+            if parent and is_only_parent and (is_ours or "append" in allowed):
+                return place
+        return self.path
+
+    def for_code(self, paths: Iterable[tuple[str, Access]], *, former: str = "") -> RunFolder:
+        """See `FlowFolder`."""
+        self._follow_move()
+        earlier = {Path(former): ANY_ACCESS} if former else self.former
+        relative = [each for each in paths if each[0] and not os.path.isabs(each[0])]
+        if not earlier or any(exists(self.path, name) for name, _ in relative):
+            return self
+        for name, access in relative:
+            if (place := self._place_of(name, access, earlier)) != self.path:
+                self.warn(
+                    f"{name} is not in the flow's folder {self.path}, so the code that uses it "
+                    f"runs in {place}. Relative paths start at the flow's folder; move the file "
+                    "or change the path."
+                )
+                self.python_names()  # both have the same modules
+                moved = copy.copy(self)
+                moved._descriptors = {}
+                moved._directory = moved._home = str(place)
+                return moved
+        return self
+
+    def warn(self, text: str) -> None:
+        """Log a warning once."""
+        if text not in self._warned and len(self._warned) < MOST_WARNINGS:
+            self._warned.add(text)
+            if self.on_warning is not None:
+                self.on_warning(text)
+            if self.on_warning is None or self._prints_warnings:  # a script reads no run's log
+                logger.warning("%s", text)
+
+    # the working directory
+
+    @property
+    def is_enterable(self) -> bool:
+        """Whether `entered` can make the folder the working directory."""
+        return self._directory == thread_directory.directory() or thread_directory.is_supported()
+
+    def call(self, function: Callable[..., ResultT], /, *arguments: Any, **named: Any) -> ResultT:
+        """Call a function `entered`."""
+        if current.folder is self:
+            return function(*arguments, **named)
+        state = self._enter()
+        try:
+            return function(*arguments, **named)
+        finally:
+            self._leave(*state)
+
+    @contextlib.contextmanager
+    def entered(self) -> Iterator[None]:
+        """See `FlowFolder`."""
+        self.prepare_code()
+        state = self._enter()
+        try:
+            yield
+        finally:
+            self._leave(*state)
+
+    def _enter(self) -> tuple[Any, str, str]:
+        outer, before = current.folder, thread_directory.directory()
+        current.folder = self
+        if before == self._directory:
+            return outer, before, before
+        inside = thread_directory.change(self._directory)
+        if inside != self._directory and self._follow_move():
+            inside = thread_directory.change(self._directory)
+        return outer, before, inside
+
+    def _leave(self, outer: Any, before: str, inside: str) -> None:
+        current.folder = outer
+        now = thread_directory.directory()
+        if now != inside and now:  # the code called os.chdir, which holds for the rest of the run
+            self._directory = now
+        if now != before:
+            thread_directory.change(before)
+
+    def wrap(self, function: CallableT) -> CallableT:
+        """See `FlowFolder`."""
+        self.prepare_code()
+        if not inspect.iscoroutinefunction(function):
+            return cast("CallableT", functools.partial(self.call, function))
+
+        async def wrapped(*arguments: Any) -> Any:
+            return await self.stepping(function(*arguments))
+
+        return cast("CallableT", wrapped)
+
+    def stepping(self, work: Coroutine[Any, Any, ResultT]) -> Coroutine[Any, Any, ResultT]:
+        """Return a coroutine each step of which runs `entered`."""
+        return _Steps(work, self)
+
+    def prepare_code(self) -> None:
+        """Get the process ready for code that opens files by itself."""
+        is_enterable = self.is_enterable
+        if self.former or not is_enterable:
+            _redirect_open()
+        if not is_enterable:
+            _refuse_relative_paths()
+
+    def path_to_open(self, name: str, mode: str) -> str:
+        """Return the path that `open` is to use for a name."""
+        if self._directory != self._home:  # the code has changed its directory
+            return name
+        appends = "a" in mode or ("r" in mode and "+" in mode)
+        path = self.locate(name, "append" if appends else "read" if "r" in mode else "write")
+        here = thread_directory.directory()
+        has_moved = here != self._home and thread_directory.is_supported()
+        return name if has_moved or path == os.path.join(here, name) else path
+
+    # modules
+
+    def python_names(self) -> dict[str, Any]:
+        """See `FlowFolder`."""
+        if self._is_shared:
+            return {}
+        if self.modules is None:
+            self.prepare_code()
+            self.modules = FolderModules([self.path, *self.former], self.warn)
+        return {"__builtins__": self.modules.builtins}
+
+    def track_modules(self, names: Iterable[str]) -> None:
+        """See `FlowFolder`."""
+        self.python_names()
+        if self.modules is not None:
+            self.modules.track(names)
+
+    def begin(self, loop: asyncio.AbstractEventLoop) -> None:
+        """Get ready to run code on a loop."""
+        self.prepare_code()
+        self.python_names()
+        if self._is_shared:
+            refresh_shared(self.path)
+        if loop.get_task_factory() is None:
+            loop.set_task_factory(_create_task)
+            loop.set_default_executor(_Executor(thread_name_prefix="asyncio"))
+
+    def close(self) -> None:
+        """Release the run's modules and folders."""
+        while self._descriptors:
+            os.close(self._descriptors.popitem()[1])
+        if self.modules is not None:
+            self.modules.close()
+
+    # other processes
+
+    def portable(self, work: bytes, *, is_remote: bool) -> bytes:
+        """See `FlowFolder`."""
+        import cloudpickle  # type: ignore[import-untyped]  # it has no types
+
+        former = {str(place): access for place, access in self.former.items()}
+        place = (
+            self._id, str(self.path), self._directory, tuple(former.items()), self._on_workers,
+            self._is_shared, is_remote,
+        )  # fmt: skip
+        loaded: list[Any] = []
+
+        def perform(value: Any) -> Any:  # pickled by value, so a worker of release 0.2.0 can run it
+            import os
+            import pickle
+
+            if not loaded:
+                try:
+                    from vgd_kernel.engine.folder import load_portable
+                except ImportError:
+                    if former and os.path.isdir(place[1]) and not os.path.samefile(place[1], "."):
+                        raise RuntimeError(
+                            f"This Dask worker is too old to run code in the folder {place[1]}. "
+                            "Upgrade it, or start it in that folder."
+                        ) from None
+                    loaded.append(pickle.loads(work))  # noqa: S301 - from our own client
+                else:
+                    loaded.append(load_portable(work, *place))
+            return loaded[0](value)
+
+        packed: bytes = cloudpickle.dumps(perform)
+        return packed
+
+
+def load_portable(work: bytes, *place: Any) -> Callable[[Any], Any]:
+    """Return the function that `RunFolder.portable` has sent, running in its folder."""
+    folder, is_remote = _folder_of_run(*place), place[-1]
+    function: Callable[[Any], Any] | None = None
+
+    def perform(value: Any) -> Any:
+        nonlocal function
+        if not is_remote and folder.directory.is_dir():  # the process does one thing at a time
+            os.chdir(folder.directory)
+        with folder.entered():
+            folder.python_names()
+            function = function or pickle.loads(work)  # noqa: S301 - from our own process or client
+            return function(value)
+
+    return perform
+
+
+@functools.lru_cache(64)
+def _folder_of_run(
+    run: str,
+    path: str,
+    directory: str,
+    former: tuple[tuple[str, tuple[Access, ...]], ...],
+    on_workers: str,
+    is_shared: bool,
+    is_remote: bool,
+) -> RunFolder:
+    """Return one folder for all nodes of a run; ``run`` only tells runs apart."""
+    here, earlier = Path.cwd(), {Path(place): access for place, access in former}
+    if is_remote and not (on_workers and os.path.isdir(path)):
+        own = here / on_workers
+        return RunFolder(own if own.is_dir() else here, {here: APPENDING})
+    earlier = {here: APPENDING, **earlier} if is_remote else earlier
+    folder = RunFolder(Path(path), earlier, shares_modules=is_shared and not is_remote)
+    folder._directory = folder._home = directory
+    return folder
+
+
+def exists(folder: Path, name: str) -> bool:
+    """Tell whether a folder has a file, a folder or a match of a pattern."""
+    if os.path.lexists(os.path.join(folder, name)):
+        return True
+    is_pattern = glob.has_magic(name) and "\0" not in name
+    return is_pattern and any(glob.iglob(name, root_dir=folder, recursive=True))
+
+
+def outside(function: Callable[[], ResultT]) -> ResultT:
+    """Call a function in the process's own working directory, even from the code of a run."""
+    folder = current.folder
+    if not isinstance(folder, RunFolder):
+        return function()
+    inside, current.folder = thread_directory.directory(), NO_FOLDER
+    thread_directory.follow(folder._outside)
+    try:
+        return function()
+    finally:
+        current.folder = folder
+        thread_directory.follow(inside)
+
+
+class _Steps(Coroutine[Any, Any, ResultT]):
+    """A coroutine whose steps run in a folder."""
+
+    def __init__(self, work: Coroutine[Any, Any, ResultT], folder: RunFolder) -> None:
+        self._work = work
+        self._folder = folder
+
+    def send(self, value: Any) -> Any:
+        return self._folder.call(self._work.send, value)
+
+    def throw(self, *error: Any) -> Any:
+        return self._folder.call(self._work.throw, *error)
+
+    def close(self) -> None:
+        self._work.close()
+
+    def __await__(self) -> Generator[Any, None, ResultT]:
+        return cast("Generator[Any, None, ResultT]", self)
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> Any:
+        return self._folder.call(self._work.send, None)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._work, name)  # asyncio and anyio inspect cr_frame and the like
+
+
+def _create_task(loop: asyncio.AbstractEventLoop, work: Any, **options: Any) -> asyncio.Task[Any]:
+    folder = current.folder
+    if isinstance(folder, RunFolder) and not isinstance(work, _Steps) and asyncio.iscoroutine(work):
+        work = folder.stepping(cast("Coroutine[Any, Any, Any]", work))
+    return asyncio.Task(work, loop=loop, **options)
+
+
+class _Executor(ThreadPoolExecutor):
+    """Runs each call in the folder and working directory of the thread that submitted it."""
+
+    def submit(self, fn: Callable[..., ResultT], /, *args: Any, **kwargs: Any) -> Future[ResultT]:
+        folder, directory = current.folder, thread_directory.directory()
+
+        def call() -> ResultT:
+            thread_directory.follow(directory)
+            current.folder = folder
+            try:
+                return fn(*args, **kwargs)
+            finally:
+                current.folder = NO_FOLDER
+
+        return super().submit(call)
+
+
+@functools.cache
+def _redirect_open() -> None:
+    """Let `open` find the current run's files where its working directory alone does not."""
+    original = io.open
+
+    def open_in_folder(file: Any, mode: str = "r", *arguments: Any, **named: Any) -> Any:
+        folder = current.folder
+        is_path = isinstance(file, str | os.PathLike) and not named.get("opener")
+        if isinstance(folder, RunFolder) and is_path and isinstance(name := os.fspath(file), str):
+            path = name if os.path.isabs(name) else folder.path_to_open(name, mode)
+            file = file if path == name else path
+        return original(file, mode, *arguments, **named)
+
+    # like the built-in function, a partial does not become a method in a class
+    replacement = functools.update_wrapper(functools.partial(open_in_folder), original)
+    builtins.open = io.open = replacement  # type: ignore[assignment]  # same arguments
+
+
+_DIR_FD_AT = {"os.mkdir": 2, "os.remove": 1, "os.rmdir": 1, "os.rename": 2}
+_AUDITED = frozenset({"os.listdir", "os.scandir", "sqlite3.connect", *_DIR_FD_AT})
+
+
+@functools.cache
+def _refuse_relative_paths() -> None:
+    """Refuse file operations of runs that would use the process's working directory."""
+
+    def audit(event: str, arguments: tuple[Any, ...]) -> None:
+        if event not in _AUDITED or not isinstance(folder := current.folder, RunFolder):
+            return
+        path = os.curdir if arguments[0] is None else arguments[0]
+        has_descriptor = event in _DIR_FD_AT and arguments[_DIR_FD_AT[event]] != -1
+        if has_descriptor or not isinstance(path, str | Path) or folder.is_enterable:
+            return
+        if not os.path.isabs(path) and not str(path).startswith((":memory:", "file:")) and path:
+            raise PermissionError(
+                f"{event} cannot use the relative path {str(path)!r}: this system has no "
+                "per-thread working directory, so it would not start at the flow's folder "
+                f"{folder.path}. Use node.folder / PATH, or run the node in a process."
+            )
+
+    sys.addaudithook(audit)
+
+
+__all__ = ("ANY_ACCESS", "APPENDING", "READING", "RunFolder", "exists", "load_portable", "outside")

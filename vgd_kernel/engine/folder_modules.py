@@ -1,0 +1,321 @@
+"""Imports of the Python modules beside a flow, separately for each run.
+
+Two deployments in one process may each have a ``helpers.py``, and a new revision needs the changed
+file, so these modules cannot be in `sys.modules`. A run keeps its own, and its code gets an
+``__import__`` that knows them. For `pickle`, `dataclasses` and `importlib.import_module`, which
+look modules up by name, `sys.modules` holds an alias that forwards to the current run's module.
+
+Installed packages take precedence, as they do over a worker's working directory.
+"""
+
+from __future__ import annotations
+
+import builtins
+import importlib
+import os
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from importlib import machinery
+from importlib.util import module_from_spec, resolve_name
+from pathlib import Path
+from types import ModuleType
+from typing import Any
+
+from vgd_kernel.model.folders import current
+
+_LOADERS = (
+    (machinery.ExtensionFileLoader, machinery.EXTENSION_SUFFIXES),
+    (machinery.SourceFileLoader, machinery.SOURCE_SUFFIXES),
+)
+
+_aliases_lock = threading.Lock()
+_alias_users: dict[str, set[FolderModules]] = {}
+_process_modules: dict[str, ModuleType] = {}
+"""The process's own modules whose place in `sys.modules` an alias has taken."""
+
+_refreshed_s: dict[Path, float] = {}
+
+
+class FolderModules:
+    """The modules that one run has imported from its folder."""
+
+    def __init__(self, folders: Sequence[Path], warn: Callable[[str], None]) -> None:
+        """Take the flow's folder followed by its former ones, and a function that logs warnings."""
+        self._folders = folders
+        self._warn = warn
+        self._lock = threading.RLock()
+        self._homes: dict[str, Path | None] = {}
+        self._modules: dict[str, ModuleType] = {}
+        self._loading: set[str] = set()
+        self._stamps: dict[Path, tuple[int, int] | None] = {}
+        self.builtins = {**vars(builtins), "__import__": self._import}
+        if _Finder not in sys.meta_path:
+            sys.meta_path.insert(0, _Finder)
+        for former in folders[1:]:  # a notebook may have imported its own module of the same name
+            for name in _imported_from(former):
+                if any(_stamp_of(folders[0] / (name.partition(".")[0] + s)) for s in ("", ".py")):
+                    self._publish(name)
+
+    def has(self, name: str) -> bool:
+        """Tell whether a module, or its top-level package, comes from the flow's folder."""
+        top = name.partition(".")[0]
+        if top not in self._homes:
+            self._homes[top] = self._home_of(top)
+        return self._homes[top] is not None
+
+    def _home_of(self, name: str) -> Path | None:
+        if name in sys.stdlib_module_names or name == "vgd_kernel" or not name.isidentifier():
+            return None
+        own = self._folders[0]
+        self._stamp((own / f"{name}.py", own / name / "__init__.py"))  # it may be added later
+        suffixes = ("", *machinery.all_suffixes())
+        homes = (h for h in self._folders if any(_stamp_of(h / (name + s)) for s in suffixes))
+        specs = [(home, spec) for home in homes if (spec := _find(name, [str(home)]))]
+        if not specs:
+            return None
+        # a folder without __init__.py counts only if there is no module of that name
+        home, spec = min(specs, key=lambda each: each[1].loader is None)
+        if self._is_installed(name):
+            if spec.loader is not None and home == own:
+                self._warn(
+                    f"{spec.origin} is not imported, because an installed package is also named "
+                    f"{name}. Rename it."
+                )
+            return None
+        if home != own:
+            self._warn(
+                f"The module {name} is not in the flow's folder {own}, so it is imported from "
+                f"{home}. Move it next to the flow."
+            )
+        return home
+
+    def _is_installed(self, name: str) -> bool:
+        others = [entry for entry in sys.path if entry and Path(entry) not in self._folders]
+        finders = (each for each in sys.meta_path if each not in (_Finder, machinery.PathFinder))
+        return machinery.PathFinder.find_spec(name, others) is not None or any(
+            finder.find_spec(name, None) for finder in finders if hasattr(finder, "find_spec")
+        )
+
+    def _import(
+        self,
+        name: str,
+        globals: Mapping[str, Any] | None = None,
+        locals: Mapping[str, Any] | None = None,
+        fromlist: Sequence[str] | None = (),
+        level: int = 0,
+    ) -> ModuleType:
+        package = (globals or {}).get("__package__") if level else None
+        absolute = resolve_name("." * level + name, package) if level else name
+        if not self.has(absolute):
+            if absolute in _alias_users and absolute not in _process_modules:  # another run's
+                raise ModuleNotFoundError(f"No module named {absolute!r}", name=absolute)
+            return builtins.__import__(name, globals, locals, fromlist or (), level)
+        module = self.load(absolute)
+        if not fromlist:
+            return self.load(absolute.partition(".")[0])
+        for child in getattr(module, "__all__", ()) if "*" in fromlist else fromlist:
+            if not hasattr(module, child) and _find(child, getattr(module, "__path__", ())):
+                self.load(f"{absolute}.{child}")
+        return module
+
+    def load(self, name: str) -> ModuleType:
+        """Return a module for which `has` is true, importing it if necessary.
+
+        Raises:
+            Exception: It does not exist, or its code raised.
+        """
+        module = self._modules.get(name)
+        if module is not None and name not in self._loading:
+            return module
+        with self._lock:
+            parent, _, child = name.rpartition(".")
+            package = self.load(parent) if parent else None
+            if name in self._modules:
+                return self._modules[name]
+            search = getattr(package, "__path__", ()) if package else [str(self._homes[name])]
+            self._stamp(Path(folder, f"{child}.py") for folder in search)
+            spec = _find(name, search)
+            if spec is None:
+                raise ModuleNotFoundError(f"No module named {name!r}", name=name)
+            module = self._execute(spec)
+            if package is not None:
+                setattr(package, child, module)
+            return module
+
+    def _execute(self, spec: machinery.ModuleSpec) -> ModuleType:
+        self._loading.add(spec.name)
+        module = self._modules[spec.name] = module_from_spec(spec)
+        self._publish(spec.name)
+        try:
+            if isinstance(spec.loader, machinery.SourceFileLoader):
+                file = Path(spec.loader.path)
+                self._stamp((file,))
+                vars(module)["__builtins__"] = self.builtins
+                # not from cached bytecode, which misses an edit within the same second
+                code = compile(file.read_bytes(), file, "exec", dont_inherit=True)
+                exec(code, vars(module))  # noqa: S102 - the flow's code imports it
+            elif spec.loader is not None:
+                spec.loader.exec_module(module)
+        except BaseException:
+            del self._modules[spec.name]
+            raise
+        finally:
+            self._loading.discard(spec.name)
+        return module
+
+    def _publish(self, name: str) -> None:
+        with _aliases_lock:
+            _alias_users.setdefault(name, set()).add(self)
+            if type(module := sys.modules.get(name)) is not _Alias:
+                if module is not None:
+                    _process_modules[name] = module
+                sys.modules[name] = _Alias(name)
+
+    def track(self, names: Iterable[str]) -> None:
+        """Let `has_changed` cover modules that are imported elsewhere, and those beside them."""
+        for name in filter(self.has, names):
+            home = self._homes[name] or self._folders[0]
+            packages = {home / name, *(file.parent for file in home.glob("*/__init__.py"))}
+            self._stamp(home.glob("*.py"))
+            self._stamp(file for package in packages for file in package.rglob("*.py"))
+
+    def _stamp(self, files: Iterable[Path]) -> None:
+        for file in files:
+            self._stamps.setdefault(file, _stamp_of(file))
+
+    def has_changed(self) -> bool:
+        """Tell whether the file of an imported module was changed, added or deleted since."""
+        return any(_stamp_of(file) != stamp for file, stamp in tuple(self._stamps.items()))
+
+    def move(self, places: Mapping[Path, Path]) -> None:
+        """Look for further modules in the new locations of folders."""
+        self._folders = [places.get(folder, folder) for folder in self._folders]
+        self._homes = {name: home and places.get(home, home) for name, home in self._homes.items()}
+
+    def close(self) -> None:
+        """Remove the aliases that no other run needs."""
+        with _aliases_lock:
+            for name, users in tuple(_alias_users.items()):
+                users.discard(self)
+                if not users:
+                    del _alias_users[name]
+                    sys.modules.pop(name, None)
+                    if name in _process_modules:
+                        sys.modules[name] = _process_modules.pop(name)
+
+
+def _modules_with(name: str) -> FolderModules | None:
+    """Return the modules of the current run if they include a name."""
+    modules: FolderModules | None = getattr(current.folder, "modules", None)
+    return modules if modules is not None and modules.has(name) else None
+
+
+class _Alias(ModuleType):
+    """Forwards to the current run's module; outside of runs, to the process's own."""
+
+    def __getattribute__(self, attribute: str) -> Any:
+        name: str = super().__getattribute__("__name__")
+        if attribute != "__spec__" and (modules := _modules_with(name)):
+            return getattr(modules.load(name), attribute)
+        if name not in _process_modules and not attribute.startswith("__"):
+            _import_for_process(name)
+        if name in _process_modules and attribute != "__spec__":
+            return getattr(_process_modules[name], attribute)
+        return super().__getattribute__(attribute)
+
+    def __setattr__(self, attribute: str, value: Any) -> None:
+        name: str = super().__getattribute__("__name__")
+        if type(value) is _Alias:  # the import system binds a submodule, as `load` has done
+            return
+        if modules := _modules_with(name):
+            setattr(modules.load(name), attribute, value)
+        elif name in _process_modules:
+            setattr(_process_modules[name], attribute, value)
+        else:
+            super().__setattr__(attribute, value)
+
+
+def _import_for_process(name: str) -> None:
+    """Import from `sys.path` a module whose name an alias has taken."""
+    parent = name.rpartition(".")[0]
+    search = getattr(_process_modules.get(parent), "__path__", []) if parent else None
+    spec = machinery.PathFinder.find_spec(name, search)
+    if spec is not None:
+        module = _process_modules[name] = module_from_spec(spec)
+        try:
+            if spec.loader is not None:
+                spec.loader.exec_module(module)
+        except BaseException:
+            del _process_modules[name]
+            raise
+
+
+class _Finder:
+    """Lets the import system find the current run's modules, for `importlib.import_module`."""
+
+    @classmethod
+    def find_spec(
+        cls, name: str, path: Sequence[str] | None, target: ModuleType | None = None, /
+    ) -> machinery.ModuleSpec | None:
+        modules = _modules_with(name)
+        if modules is None or (path is not None and _find(name, path) is None):
+            return None
+        return machinery.ModuleSpec(name, cls)  # type: ignore[arg-type]  # its own loader
+
+    @staticmethod
+    def create_module(spec: machinery.ModuleSpec) -> None:
+        return None
+
+    @staticmethod
+    def exec_module(module: ModuleType) -> None:
+        name = module.__name__
+        modules = _modules_with(name)
+        assert modules is not None, "only the modules of the current run are found"
+        sys.modules[name] = _Alias(name)
+        modules.load(name)
+
+
+def _find(name: str, folders: Iterable[str]) -> machinery.ModuleSpec | None:
+    """Look for a module without the import system's cache of directory listings."""
+    specs = (machinery.FileFinder(folder, *_LOADERS).find_spec(name) for folder in folders)
+    return next(filter(None, specs), None)
+
+
+def _stamp_of(file: Path) -> tuple[int, int] | None:
+    try:
+        status = file.stat()
+    except OSError:
+        return None
+    return status.st_mtime_ns, status.st_size
+
+
+def _imported_from(folder: Path) -> dict[str, Path]:
+    """Return the files of the modules in `sys.modules` that were found in a folder."""
+    files = {}
+    for name, module in tuple(sys.modules.items()):
+        file = vars(module).get("__file__") if type(module) is ModuleType else None
+        top = name.partition(".")[0]
+        own = (f"{folder}{os.sep}{top}.py", f"{folder}{os.sep}{top}{os.sep}")
+        if isinstance(file, str) and file.startswith(own) and top not in ("vgd_kernel", "__main__"):
+            files[name] = Path(file)
+    return files
+
+
+def refresh_shared(folder: Path) -> None:
+    """Forget the modules of a folder on `sys.path` if one of them changed since the last run."""
+    since_s, _refreshed_s[folder] = _refreshed_s.get(folder), time.time()
+    if since_s is None:
+        return
+    files = _imported_from(folder)
+    edited = [file for file in files.values() if (_stamp_of(file) or (0,))[0] > since_s * 1e9]
+    for file in edited:
+        for cached in file.parent.glob(f"__pycache__/{file.stem}.*.pyc"):
+            cached.unlink(missing_ok=True)
+    for name in files if edited else ():
+        del sys.modules[name]
+    importlib.invalidate_caches()
+
+
+__all__ = ("FolderModules", "refresh_shared")

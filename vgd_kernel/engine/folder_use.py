@@ -1,0 +1,146 @@
+"""How a run uses its folder: when it enters it, and which input files are missing."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import os
+import socket
+import sys
+import threading
+from collections.abc import Callable, Coroutine, Iterator
+from importlib.machinery import PathFinder
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Any, TypeVar
+
+from vgd_kernel.engine.compile import Plan
+from vgd_kernel.engine.folder import RunFolder, exists
+from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.folders import Input
+
+ResultT = TypeVar("ResultT")
+
+
+class FolderUse:
+    """Enters a run's folder around its work, once it has a node that may open files by itself.
+
+    Attributes:
+        problems: A warning for each input of a node that this machine lacks.
+    """
+
+    def __init__(self, folder: RunFolder | None, warn: Callable[[str], None]) -> None:
+        """Take the folder, if the run has one, and a function that logs on the run's loop."""
+        self.problems: tuple[Problem, ...] = ()
+        self._folder = folder
+        self._entered: RunFolder | None = None
+        self._warn = warn
+        self._loop = asyncio.get_running_loop()
+        self._thread = threading.current_thread()
+        if folder is not None:
+            folder.on_warning = self._warn_from_any_thread
+            folder.hold()
+
+    def _warn_from_any_thread(self, text: str) -> None:
+        if threading.current_thread() is self._thread:
+            self._warn(text)
+            return
+        with contextlib.suppress(RuntimeError):  # the loop is closed
+            self._loop.call_soon_threadsafe(self._warn, text)
+
+    def take(self, plan: Plan) -> None:
+        """Get ready for the nodes of a plan, before they start."""
+        folder = self._folder
+        if folder is None:
+            return
+        configs = {id: node.config for id, node in plan.nodes.items() if node.config is not None}
+        if self._entered is None and any(config.uses_folder() for config in configs.values()):
+            self._entered = folder
+            folder.begin(self._loop)
+        if not folder.path.is_dir():
+            folder.warn(
+                f"The flow's folder {folder.path} does not exist anymore. Deploy the flow again "
+                "from its new location."
+            )
+        if not folder.is_enterable:
+            for id in (id for id, config in configs.items() if config.runs_file_code()):
+                folder.warn(
+                    f'Node "{configs[id].name or id}" cannot have {folder.path} as its working '
+                    "directory, because this system has no per-thread one. open() and pandas find "
+                    "the flow's files, but os.path, subprocesses and native libraries start at "
+                    f"{Path.cwd()}. Use absolute paths there, or run the node in a process."
+                )
+        if folder.checks_inputs:
+            self.problems = tuple(
+                _missing(id, config.spec.type, each, folder)
+                for id, config in configs.items()
+                for each in dict.fromkeys(config.input_files())
+                if not _has(folder, each) and not _may_be_written(each, plan)
+            )
+            for problem in self.problems:
+                self._warn(str(problem))
+
+    def around(self, function: Callable[..., ResultT]) -> Callable[..., ResultT]:
+        """Return a function that runs in the folder; without a folder, the function itself."""
+        if self._folder is None:
+            return function
+
+        def call(**named: Any) -> ResultT:
+            folder = self._entered
+            return function(**named) if folder is None else folder.call(function, **named)
+
+        return call
+
+    def stepping(self, work: Coroutine[Any, Any, ResultT]) -> Coroutine[Any, Any, ResultT]:
+        """Return a coroutine that runs in the folder."""
+        return work if self._entered is None else self._entered.stepping(work)
+
+    def close(self) -> None:
+        """Release what the run has imported."""
+        if self._folder is not None:
+            self._folder.close()
+
+
+def _has(folder: RunFolder, needed: Input) -> bool:
+    places, name = (folder.path, *folder.former), needed.name
+    if not needed.is_module:
+        return any(exists(place, os.path.expanduser(name)) for place in places)  # noqa: PTH111 - never raises
+    if any(exists(place, f"{name}.py") for place in places):
+        return True
+    if PathFinder.find_spec(name, [*map(str, places), *sys.path]):
+        return True
+    try:
+        return find_spec(name) is not None
+    except ValueError:  # the alias of another run's module
+        return False
+
+
+def _may_be_written(needed: Input, plan: Plan) -> bool:
+    """Tell whether a node that does not read a file mentions it, and so may create it."""
+    return not needed.is_module and any(
+        any(isinstance(text, str) and needed.name in text for text in _settings(node.entry))
+        and needed not in node.config.input_files()
+        for node in plan.nodes.values()
+        if node.config is not None and node.config.spec.category != "common"
+    )
+
+
+def _settings(entry: Entry) -> Iterator[Any]:
+    return (value for key, value in entry.items() if key not in ("id", "type", "z", "name", "info"))
+
+
+def _missing(node: str, type: str, needed: Input, folder: RunFolder) -> Problem:
+    what = f"the module {needed.name}" if needed.is_module else needed.name
+    return Problem(
+        severity="warning",
+        node=node,
+        type=type,
+        field="",
+        seen=f"{what} is missing in {folder.path} on {socket.gethostname()}",
+        expected="the flow's files on the machine that runs it",
+        action="Copy it there, or run the flow on a worker that has it.",
+    )
+
+
+__all__ = ("FolderUse",)

@@ -1,0 +1,87 @@
+"""Finds the paths and modules that code or a command line mentions, without running it."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import lru_cache
+
+from vgd_kernel.model.folders import Access, Input
+
+_PATH = re.compile(r"(?!.*://)[^\0\n]{0,200}(?:\w/[^\0\n]{0,200}|\w\.[A-Za-z]\w{0,9})")
+_WORD = re.compile(r"""(>+\s*)?(?:"([^"]*)"|'([^']*)'|([^\s"'<>|;&()=]+))""")
+_STRING = re.compile(r"""(["'`])([^"'`\n]+)\1""")
+_USES_OPEN = re.compile(r"open|(read|to)_(csv|excel|json|pickle|feather|fwf)")
+_READS = re.compile(r"read_\w+|load|loadtxt|genfromtxt")
+_LOOKS = re.compile(r"connect|exists|isfile|isdir|listdir|scandir|walk|i?glob|Path")
+
+
+@dataclass(frozen=True, slots=True)
+class PythonPaths:
+    """What Python code mentions.
+
+    Attributes:
+        paths: Strings that may be paths, except those that go straight to `open`.
+        inputs: Files that it reads and modules that it imports, outside of ``try`` blocks.
+        modules: The top-level names of all modules that it imports.
+    """
+
+    paths: tuple[tuple[str, Access], ...] = ()
+    inputs: tuple[Input, ...] = ()
+    modules: tuple[str, ...] = ()
+
+
+@lru_cache(1024)
+def python_paths(source: str) -> PythonPaths:
+    """Return what a source mentions; nothing if it does not parse."""
+    try:
+        nodes = list(ast.walk(ast.parse(source)))
+    except (SyntaxError, ValueError):
+        return PythonPaths()
+    guarded = {inner for node in nodes if isinstance(node, ast.Try) for inner in ast.walk(node)}
+    paths: dict[str, Access] = {}
+    inputs: list[Input] = []
+    modules: list[str] = []
+    opened: set[ast.AST] = set()
+    for node in nodes:  # a call comes before its arguments
+        needs: list[Input] = []
+        match node:
+            case ast.Import(names=aliases):
+                needs = [Input(alias.name.partition(".")[0], is_module=True) for alias in aliases]
+            case ast.ImportFrom(module=str(module), level=0):
+                needs = [Input(module.partition(".")[0], is_module=True)]
+            case ast.Call(args=[ast.Constant(value=str(name)) as first, *_]) if "://" not in name:
+                called = getattr(node.func, "attr", None) or getattr(node.func, "id", "")
+                if _USES_OPEN.fullmatch(called):
+                    opened.add(first)
+                elif _READS.fullmatch(called) or _LOOKS.fullmatch(called):
+                    paths[name] = "append" if called == "Path" else "read"
+                is_read = _opens_to_read(node) if called == "open" else _READS.fullmatch(called)
+                needs = [Input(name)] if is_read and _PATH.fullmatch(name) else []
+            case ast.Constant(value=str(name)) if node not in opened and _PATH.fullmatch(name):
+                paths.setdefault(name, "append")
+        modules += [need.name for need in needs if need.is_module]
+        inputs += [] if node in guarded else needs
+    return PythonPaths(tuple(paths.items()), tuple(inputs), tuple(modules))
+
+
+def _opens_to_read(call: ast.Call) -> bool:
+    modes = [*call.args[1:2], *(word.value for word in call.keywords if word.arg == "mode")]
+    return all(isinstance(mode, ast.Constant) and "r" in str(mode.value) for mode in modes)
+
+
+def command_paths(line: str) -> Iterator[tuple[str, Access]]:
+    """Yield the words of a command line that may be paths."""
+    for redirection, *forms in _WORD.findall(line):
+        if _PATH.fullmatch(word := "".join(forms)):
+            yield word, "append" if ">>" in redirection else "write" if redirection else "read"
+
+
+def quoted_paths(code: str) -> Iterator[tuple[str, Access]]:
+    """Yield the string literals of JavaScript or SQL that may be paths."""
+    return ((text, "read") for _, text in _STRING.findall(code) if _PATH.fullmatch(text))
+
+
+__all__ = ("PythonPaths", "command_paths", "python_paths", "quoted_paths")

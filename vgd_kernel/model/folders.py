@@ -1,0 +1,160 @@
+"""The folder of a flow, where its relative paths start.
+
+Several flows share one process, so a node cannot rely on the process's working directory. It passes
+each path through `file_locator`, and gives child processes `FlowFolder.directory`. Code that opens
+files by itself, such as that of a Python node, runs with the folder as the working directory of its
+thread; see `vgd_kernel.engine.folder`.
+"""
+
+from __future__ import annotations
+
+import os
+import threading
+from collections.abc import Callable, Iterable
+from contextlib import AbstractContextManager, nullcontext
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Literal, Protocol, TypeVar
+
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.services import limits_of
+
+CallableT = TypeVar("CallableT", bound=Callable[..., Any])
+
+Access = Literal["read", "append", "write"]
+"""How a path is used; databases count as ``read``, and deleting counts as ``write``."""
+
+
+@dataclass(frozen=True, slots=True)
+class Input:
+    """A file, folder or pattern that a node needs, or with ``is_module`` a module it imports."""
+
+    name: str
+    is_module: bool = False
+
+
+class FlowFolder(Protocol):
+    """The service that resolves the relative paths of a run."""
+
+    @property
+    def path(self) -> Path:
+        """The folder."""
+
+    @property
+    def directory(self) -> Path:
+        """The working directory for code and child processes; see `for_code`."""
+
+    def locate(self, name: str, access: Access = "read") -> str:
+        """Return the path to open for a name. Safe from any thread.
+
+        A file that exists only where the flow's paths started before is used there, with a warning.
+        """
+
+    def for_code(self, paths: Iterable[tuple[str, Access]], *, former: str = "") -> FlowFolder:
+        """Return the folder for code or a command that mentions some paths and opens them itself.
+
+        If the paths exist only where they started before, that is its `directory`, with a warning.
+
+        Args:
+            paths: Strings in the code that may be paths.
+            former: The directory where such code ran before, if it differs from that of the flow.
+        """
+
+    def entered(self) -> AbstractContextManager[None]:
+        """Make it this thread's working directory for a block, which must not await."""
+
+    def wrap(self, function: CallableT) -> CallableT:
+        """Return a function or coroutine function that runs `entered`."""
+
+    def portable(self, work: bytes, *, is_remote: bool) -> bytes:
+        """Return a pickled function that runs in this folder in another process."""
+
+    def python_names(self) -> dict[str, Any]:
+        """Return the globals with which Python code imports the modules in this folder."""
+
+    def track_modules(self, names: Iterable[str]) -> None:
+        """Note modules that another process imports for this run, so that changes are detected."""
+
+
+class _WorkingDirectory:
+    """The `FlowFolder` of a run without one: paths start where the process runs, as in Node-RED."""
+
+    path = directory = Path()
+
+    def locate(self, name: str, access: Access = "read") -> str:
+        return name
+
+    def for_code(self, paths: Iterable[tuple[str, Access]], *, former: str = "") -> FlowFolder:
+        return self
+
+    def entered(self) -> AbstractContextManager[None]:
+        return nullcontext()
+
+    def wrap(self, function: CallableT) -> CallableT:
+        return function
+
+    def portable(self, work: bytes, *, is_remote: bool) -> bytes:
+        return work
+
+    def python_names(self) -> dict[str, Any]:
+        return {}
+
+    def track_modules(self, names: Iterable[str]) -> None:
+        pass
+
+
+NO_FOLDER: FlowFolder = _WorkingDirectory()
+
+
+class _Current(threading.local):
+    folder = NO_FOLDER
+
+
+current = _Current()
+"""``current.folder`` is the folder that this thread has entered."""
+
+
+def folder_of(service: Callable[[Any], Any]) -> FlowFolder:
+    """Return the folder of a run, given ``ctx.service``."""
+    try:
+        folder: FlowFolder = service(FlowFolder)
+    except (PlatformError, KeyError):
+        return NO_FOLDER
+    return folder
+
+
+def file_locator(service: Callable[[Any], Any], access: Access = "read") -> Callable[[str], str]:
+    """Return a function from the name of a data file to its path, given ``ctx.service``.
+
+    Relative names start at the flow's folder, unless the setting ``file_working_directory`` names
+    another one.
+    """
+    folder = folder_of(service)
+    if setting := limits_of(service).file_folder:
+        base = folder.locate(setting)
+        return lambda name: name and str(Path(base, name))
+    return lambda name: folder.locate(name, access)
+
+
+def absolute_file(service: Callable[[Any], Any], name: str, access: Access = "read") -> Path:
+    """Return the absolute path of a data file, whose name may start with ``~``."""
+    expanded = os.path.expanduser(name)  # noqa: PTH111 - never raises
+    return Path(file_locator(service, access)(expanded or os.curdir)).absolute()
+
+
+def inputs_named(*names: str) -> list[Input]:
+    """Return the inputs for the values of path fields, without empty ones and URLs."""
+    return [Input(name.strip()) for name in names if name.strip() and "://" not in name]
+
+
+__all__ = (
+    "NO_FOLDER",
+    "Access",
+    "FlowFolder",
+    "Input",
+    "absolute_file",
+    "current",
+    "file_locator",
+    "folder_of",
+    "inputs_named",
+)
