@@ -15,6 +15,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.folders import absolute_file
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.services import Workplace, Workplaces
+from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.model.witness import witnessing
 from vgd_kernel.nodes.ai._chat_answering import Answering
 from vgd_kernel.nodes.ai._chat_store import ChatStore
@@ -143,12 +144,14 @@ class Conversations:
     def obstacle(self) -> str:
         """Return the failure of a node that did not start, unless an answer can come without it."""
         ctx, failures = platform(self.ctx), []
+        if fault := ctx.obstacle(lambda entry: entry["type"] in _ANSWERING):
+            return str(fault)
         reached, ahead = {ctx.id}, [ctx.id]
         while ahead:
             for id, config in ctx.receivers(ahead.pop()):
                 if failure := witnessing(ctx).failure(id):
                     failures.append(failure)
-                elif config is not None and config.spec.type in _ANSWERING:
+                elif builtin_type(config) in _ANSWERING:
                     return ""
                 elif config is not None and id not in reached:
                     reached.add(id)

@@ -31,8 +31,11 @@ class HttpIn(Node):
     - **accept file uploads**: a POST of `multipart/form-data` has its files in `msg.req.files`
     - **do not parse the body**: `msg.payload` is always a buffer
 
-    A body that does not match its content type is answered with 500 and a warning. All http in
-    nodes of a process listen on the same port, see the setting `http_port`.
+    A body that does not match its content type is answered with 500 and a warning.
+
+    All deployments of a server answer at one address, on port 1880 by default (the setting
+    `http_port`); deploying shows the URL. A run uses the same port, or a free one while a server
+    has it, which the node's status then shows.
     """
 
     spec = NodeSpec(
@@ -64,6 +67,7 @@ class HttpIn(Node):
         """Listen."""
         if not self.url:
             ctx.log("missing path", level="warn")
+            ctx.report_fault("it has no URL. Enter the path that it should answer.")
             return
         send, body = ctx.send, self.method != "get"
 
@@ -73,6 +77,10 @@ class HttpIn(Node):
         def handle(request: HttpRequest, response: HttpResponse) -> None:
             if not ctx.has_room:
                 response.answer(503, [("Retry-After", "1")], b"the queue of the flow is full")
+                return
+            if fault := ctx.obstacle(_responds):  # the caller would wait for its timeout
+                warn(f"A request was refused with 503. {fault}")
+                response.answer(503, [], b"a node of the flow is not running; see the flow's log")
                 return
             response.warn = warn
             msg: dict[str, Any] = {"_msgid": ctx.new_id(), "req": request, "res": response}
@@ -97,6 +105,14 @@ class HttpIn(Node):
         except FlowError as error:
             ctx.status("red", "ring", str(error).partition(";")[0])
             ctx.error(error)
+            return
+        if server.detour:
+            ctx.status("yellow", "dot", f"on port {server.port}")
+            ctx.log(server.detour, level="warn")
+
+
+def _responds(entry: Mapping[str, Any]) -> bool:
+    return bool(entry["type"] == "http response")
 
 
 __all__ = ("HttpIn",)

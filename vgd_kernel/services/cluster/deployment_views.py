@@ -12,6 +12,7 @@ from vgd_kernel.model.message import Message
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.catalogue import Catalogue
 from vgd_kernel.services.cluster.cluster import Cluster
+from vgd_kernel.services.cluster.condition import condition_of
 from vgd_kernel.services.cluster.controller import Controller
 from vgd_kernel.services.cluster.conversing import Conversations
 from vgd_kernel.services.cluster.describing import (
@@ -23,6 +24,7 @@ from vgd_kernel.services.cluster.errors import UnknownDeploymentError
 from vgd_kernel.services.cluster.journals import Journal, JournalBook
 from vgd_kernel.services.cluster.vitals import Vitals
 from vgd_kernel.services.cluster.watching import Frame, Watchers
+from vgd_kernel.services.gateway.service import Gateway
 from vgd_kernel.services.store import Revision, Store
 
 REPLAYED = 200
@@ -39,6 +41,7 @@ class DeploymentViews:
 
     cluster: Cluster
     controller: Controller
+    gateway: Gateway
     remarks: dict[str, Callable[[str], Any]]
     _stopped_for: dict[str, str]
     _store: Store
@@ -68,12 +71,15 @@ class DeploymentViews:
         """
         known = self._catalogue.get(name)
         described = describe_deployment(known, self.controller.machine, self.controller.vitals)
+        http = self.gateway.describe(name)
+        described |= {**http, "problems": [*described["problems"], *http["problems"]]}
         if not self.controller.leading.is_held and described["desired"] == "running":
             for each in (described, *described["partitions"]):
                 state = "waiting" if each["state"] == "starting" else each["state"]
                 each.update(state=state, reason=NO_LEADER)
+                each["condition"] = condition_of(state, NO_LEADER, ())
         if described["desired"] == "stopped" and name in self._stopped_for:
-            described["reason"] = self._stopped_for[name]
+            described["reason"] = described["condition"]["reason"] = self._stopped_for[name]
         return described | {key: remark(name) for key, remark in self.remarks.items()}
 
     def workers(self) -> dict[str, Any]:

@@ -10,10 +10,13 @@ from typing import Any, Protocol
 from vgd_kernel.model.errors import VgdError, WorkerLostError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.partitions import Crossing
+from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.replicated import is_declared
+from vgd_kernel.services.cluster.condition import faults_of
 from vgd_kernel.services.cluster.copies import deployment_of, partition_of
 from vgd_kernel.services.cluster.folders import problems_of_old_worker
 from vgd_kernel.services.cluster.journals import JournalBook
+from vgd_kernel.services.cluster.legacy_faults import with_faults
 from vgd_kernel.services.cluster.link import Link
 from vgd_kernel.services.cluster.machine import PlacementMachine
 from vgd_kernel.services.cluster.machine_events import (
@@ -29,6 +32,7 @@ from vgd_kernel.services.cluster.machine_events import (
 from vgd_kernel.services.cluster.packages import bring_packages
 from vgd_kernel.services.cluster.states import StateBook, parts, to_rows
 from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.services.cluster.type_names import named_for
 from vgd_kernel.services.cluster.wirer import Wirer
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.serving.registry import Registry
@@ -125,7 +129,7 @@ class Orders:
                 journal.note(str(problem), level="warn")
             copy = self._controller.machine.copy(order.name)
             brings = bool(copy and copy.part and copy.part.placement.bring_packages)
-            if copy is not None and (brings or any(each["type"] == "predict" for each in flow)):
+            if copy is not None and (brings or any(has_type(each, "predict") for each in flow)):
                 if brings:
                     await bring_packages(link, flow, journal.note)
                 if self._controller.models is not None:
@@ -144,7 +148,7 @@ class Orders:
                 name=order.name,
                 epoch=order.epoch,
                 revision=order.revision,
-                flow=flow,
+                flow=named_for(link.card, flow),
                 wiring=self._wirer.at_start(order.name, crossings),
                 environment=dict(revision.environment),
                 strict=revision.strict,
@@ -164,11 +168,13 @@ class Orders:
             self._controller.post(Refused(order.name, order.epoch, str(error)))
         else:
             problems = (*answer["problems"], *(problem.to_json() for problem in outdated))
+            faults = faults_of(with_faults(answer))
             if answer["refused"]:
                 revision_kept, why = int(answer["revision"]), str(answer["refused"])
-                self._controller.post(Kept(order.name, order.epoch, revision_kept, why, problems))
+                kept = Kept(order.name, order.epoch, revision_kept, why, problems, faults)
+                self._controller.post(kept)
             else:
-                self._controller.post(Started(order.name, order.epoch, problems))
+                self._controller.post(Started(order.name, order.epoch, problems, faults))
             await self._restart_if_moved(order, revision)
 
     async def _restart_if_moved(self, order: StartOn, revision: Revision) -> None:
