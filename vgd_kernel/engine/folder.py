@@ -440,7 +440,7 @@ class _Steps(Coroutine[Any, Any, ResultT]):
 def _create_task(loop: asyncio.AbstractEventLoop, work: Any, **options: Any) -> asyncio.Task[Any]:
     folder = current.folder
     if isinstance(folder, RunFolder) and not isinstance(work, _Steps) and asyncio.iscoroutine(work):
-        work = folder.stepping(cast("Coroutine[Any, Any, Any]", work))
+        work = folder.stepping(work)
     return asyncio.Task(work, loop=loop, **options)
 
 
@@ -476,7 +476,7 @@ def _redirect_open() -> None:
 
     # like the built-in function, a partial does not become a method in a class
     replacement = functools.update_wrapper(functools.partial(open_in_folder), original)
-    builtins.open = io.open = replacement  # type: ignore[assignment]  # same arguments
+    builtins.open = io.open = replacement
 
 
 _DIR_FD_AT = {"os.mkdir": 2, "os.remove": 1, "os.rmdir": 1, "os.rename": 2}

@@ -53,7 +53,7 @@ def python_paths(source: str) -> PythonPaths:
             case ast.ImportFrom(module=str(module), level=0):
                 needs = [Input(module.partition(".")[0], is_module=True)]
             case ast.Call(args=[ast.Constant(value=str(name)) as first, *_]) if "://" not in name:
-                called = getattr(node.func, "attr", None) or getattr(node.func, "id", "")
+                called = str(getattr(node.func, "attr", None) or getattr(node.func, "id", ""))
                 if _USES_OPEN.fullmatch(called):
                     opened.add(first)
                 elif _READS.fullmatch(called) or _LOOKS.fullmatch(called):

@@ -186,7 +186,7 @@ class FlowHosting(Drawable):
         if (file := self.source_file()) is not None:
             return {"source": file}
         notebook = this_notebook()
-        return {"source": notebook and notebook.file, "folder": Path.cwd()}
+        return {"source": notebook.file if notebook else None, "folder": Path.cwd()}
 
     def promote(
         self,

@@ -55,7 +55,7 @@ class EditorHandler(VGDHandler):
 async def _answer(
     question: str, arguments: dict[str, Any], secrets: SecretStore, folder: RunFolder | None = None
 ) -> Any:
-    own = {} if folder is None else {FlowFolder: folder}
+    own: dict[type, Any] = {} if folder is None else {FlowFolder: folder}
     questions = Questions(
         editor_questions(installed(), secrets),
         choice_questions(installed(), secrets.give, lambda: {**deployment_services(), **own}),

@@ -1,0 +1,278 @@
+"""Runs of several folders in one process: their files, their code and their imports."""
+
+import asyncio
+import os
+import sqlite3
+import sys
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+import pytest_asyncio
+
+from vgd_kernel.engine import RunOptions, start, thread_directory
+from vgd_kernel.engine.folder import ANY_ACCESS, APPENDING, READING, RunFolder
+from vgd_kernel.equipment import runtime_services
+from vgd_kernel.model import FlowDocument, function_node, installed
+from vgd_kernel.model.events import DebugMessage, LogRecord
+
+pytestmark = pytest.mark.asyncio
+
+per_thread = pytest.mark.skipif(
+    not thread_directory.is_supported(), reason="this system denies unshare(CLONE_FS)"
+)
+
+
+class Flow:
+    """One node, and a debug node behind it."""
+
+    def __init__(self):
+        self.values, self.logs = [], []
+
+    def observe(self, event):
+        if isinstance(event, DebugMessage):
+            self.values.append(event.value)
+        elif isinstance(event, LogRecord) and event.level in ("warn", "error"):
+            self.logs.append(event.text)
+
+    async def ask(self, **msg):
+        """Return the payload that comes of a message, or else the last line of the log."""
+        self.values.clear()
+        self.run.send("node", msg)
+        await self.run.idle()
+        return self.values[0] if self.values else self.logs[-1]
+
+
+@pytest.fixture
+def root(tmp_path, monkeypatch):
+    """Return the process's directory; it and its folders a and b[1] each have t.txt and helpers."""
+    for name, folder in (("root", tmp_path), ("a", tmp_path / "a"), ("b", tmp_path / "b[1]")):
+        folder.mkdir(exist_ok=True)
+        (folder / "t.txt").write_text(name)
+        (folder / "t.csv").write_text(f"place,n\n{name},1\n")
+        (folder / "own_code.py").write_text(f"PLACE = {name!r}\nclass Thing:\n    place = PLACE\n")
+    monkeypatch.chdir(tmp_path)
+    return tmp_path
+
+
+@pytest_asyncio.fixture
+async def launch(root):
+    flows = []
+
+    async def launch(name, node, *, former=APPENDING, registry=None, **options):
+        flow = Flow()
+        entries = [
+            {"id": "tab", "type": "tab"},
+            {"id": "node", "z": "tab", "wires": [["out"]], **node},
+            {"id": "out", "type": "debug", "z": "tab", "wires": []},
+        ]
+        folder = RunFolder(root / name, {root: former}, **options)
+        options = RunOptions(services=runtime_services(), observer=flow.observe, folder=folder)
+        flow.run = await start(FlowDocument(entries), registry or installed(), options)
+        flows.append(flow)
+        return flow
+
+    yield launch
+    for flow in flows:
+        await flow.run.stop()
+
+
+def python(expression, imports="", **fields):
+    return {"type": "python", "code": f"{imports}\nreturn {{'payload': {expression}}}", **fields}
+
+
+THREAD = """
+import threading
+seen = []
+thread = threading.Thread(target=lambda: seen.append(open_text('t.txt')))
+thread.start(); thread.join()
+"""
+READ = "from pathlib import Path\ndef open_text(name): return Path(name).read_text()\n"
+LATER = (
+    READ + "import asyncio\nasync def later():\n await asyncio.sleep(0); return open_text('t.txt')"
+)
+
+CODE = {
+    "open": python("open_text('t.txt')", READ),
+    "await": python("await later()", LATER),
+    "task": python("await asyncio.create_task(later())", LATER),
+    "to_thread": python("await asyncio.to_thread(open_text, 't.txt')", LATER),
+    "own thread": python("seen[0]", READ + THREAD),
+    "subprocess": python("subprocess.getoutput('cat t.txt')", "import subprocess"),
+    "in a thread": python("open_text('t.txt')", READ, run_in="thread"),
+    "in a process": python("open_text('t.txt')", READ, run_in="process"),
+    "at start": {
+        "type": "python",
+        "code": READ + "TEXT = open_text('t.txt')\ndef handle(msg): return {'payload': TEXT}",
+    },
+    "function": {
+        "type": "function", "language": "python",
+        "func": "import own_code\nreturn {'payload': own_code.PLACE}",
+    },
+    "import": python("own_code.PLACE", "import own_code"),
+    "import in a thread": python("PLACE", "from own_code import PLACE", run_in="thread"),
+    "import in a process": python("PLACE", "from own_code import PLACE", run_in="process"),
+    "import_module": python("importlib.import_module('own_code').PLACE", "import importlib"),
+    "unpickle": python(r"pickle.loads(b'cown_code\nThing\n.').place", "import pickle"),
+    "pickle": python("pickle.loads(pickle.dumps(own_code.Thing())).place", "import pickle, own_code"),
+    "exec": {"type": "exec", "command": "cat t.txt", "addpay": "", "wires": [["out"], [], []]},
+    "file in": {"type": "file in", "filename": "t.txt", "filenameType": "str", "format": "utf8"},
+}  # fmt: skip
+
+
+@per_thread
+@pytest.mark.parametrize("node", CODE.values(), ids=CODE)
+async def test_each_run_of_a_process_has_its_own_files_and_modules(launch, root, node):
+    flows = [await launch(name, node) for name in ("a", "b[1]", ".")]
+    for _ in range(2):
+        assert await asyncio.gather(*(flow.ask() for flow in flows)) == ["a", "b", "root"]
+    assert [flow.logs for flow in flows] == [[], [], []]
+    assert Path.cwd() == await asyncio.to_thread(Path.cwd) == root
+
+
+@per_thread
+async def test_a_node_type_of_a_package_is_in_the_folder_without_doing_anything(launch):
+    @function_node(category="function")
+    def reader(payload: str) -> str:
+        """Reads a file."""
+        return Path(payload).read_text()
+
+    registry = installed().copy()
+    registry.add(reader)
+    flow = await launch("a", {"type": "reader"}, registry=registry)
+    assert await flow.ask(payload="t.txt") == "a"
+
+
+@per_thread
+async def test_a_query_finds_the_files_and_the_database_of_its_folder(launch, root):
+    query = {"type": "sql", "engine": "duckdb", "query": "SELECT place FROM 't.csv'"}
+    flows = [await launch(name, query) for name in ("a", ".")]
+    assert [await flow.ask() for flow in flows] == [[{"place": "a"}], [{"place": "root"}]]
+    await (await launch("a", {"type": "sql", "file": "d.db", "query": "CREATE TABLE t (n)"})).ask()
+    assert [path.parent.name for path in root.rglob("d.db")] == ["a"]
+
+
+async def test_tables_are_read_and_written_in_a_folder_with_any_name(launch, root):
+    flow = await launch("b[1]", {"type": "read table", "path": "*.csv", "atStart": False})
+    table = await flow.ask()
+    assert list(table["place"]) == ["b"]
+    await (await launch("b[1]", {"type": "write table", "path": "u.csv"})).ask(payload=table)
+    assert [path.parent.name for path in root.rglob("u.csv")] == ["b[1]"]
+    missing = await launch("a", {"type": "read table", "path": "no.csv", "atStart": False})
+    assert "there is no file no.csv" in await missing.ask()
+
+
+async def test_packages_import_their_parts_and_a_new_run_gets_the_changed_code(launch, root):
+    package = root / "a" / "own_package"
+    package.mkdir()
+    (package / "__init__.py").write_text("from .part import Row\n")
+    part = (
+        "from __future__ import annotations\nimport dataclasses, own_code\n"
+        "@dataclasses.dataclass\nclass Row:\n    text: str = own_code.PLACE + '{}'\n"
+    )
+    node = python("own_package.part.Row().text", "import own_package.part")
+    (package / "part.py").write_text(part.format(1))
+    first = await launch("a", node)
+    assert await first.ask() == "a1"
+    assert not first.run.options.folder.modules.has_changed()
+    (package / "part.py").write_text(part.format(22))
+    assert first.run.options.folder.modules.has_changed()
+    second = await launch("a", node)
+    assert (await first.ask(), await second.ask()) == ("a1", "a22")
+    assert "No module named 'own_package" in await (await launch("b[1]", node)).ask()
+    for flow in (first, second):
+        await flow.run.stop()
+    assert not {"own_package", "own_package.part", "own_code"} & sys.modules.keys()
+
+
+async def test_a_file_beside_the_flow_hides_no_installed_module(launch, root):
+    for name in ("json", "pydantic"):
+        (root / "a" / f"{name}.py").write_text("raise SystemExit")
+    flow = await launch("a", python("json.dumps(1)", "import json, pydantic"))
+    assert await flow.ask() == "1"
+    assert ["pydantic.py is not imported" in line for line in flow.logs] == [True]
+
+
+OLD_PLACE = {
+    "file in": {"type": "file in", "filename": "old.txt", "filenameType": "str", "format": "utf8"},
+    "open": python("open_text(msg['name'])", READ),
+    "import": python("old_code.TEXT", "import old_code"),
+    "exec": {"type": "exec", "command": "cat old.txt", "addpay": "", "wires": [["out"], [], []]},
+    "os.path": python("os.path.exists('old.txt') and 'old'", "import os"),
+}
+
+
+@per_thread
+@pytest.mark.parametrize("node", OLD_PLACE.values(), ids=OLD_PLACE)
+async def test_what_exists_only_in_the_old_place_is_used_with_one_warning(launch, root, node):
+    (root / "old.txt").write_text("old")
+    (root / "old_code.py").write_text("TEXT = 'old'")
+    flow = await launch("a", node, former=READING)
+    assert [await flow.ask(name="old.txt") for _ in range(2)] == ["old", "old"]
+    assert ["is not in the flow's folder" in line for line in flow.logs] == [True]
+
+
+@pytest.mark.parametrize(
+    ("former", "name", "overwrites", "expected"),
+    [
+        (READING, "log.txt", False, "a/log.txt"),
+        (APPENDING, "log.txt", False, "log.txt"),
+        (APPENDING, "log.txt", True, "a/log.txt"),
+        (ANY_ACCESS, "log.txt", True, "log.txt"),
+        (ANY_ACCESS, "new.txt", True, "a/new.txt"),
+        (READING, "a/new.txt", True, "a/new.txt"),
+    ],
+)
+async def test_a_file_in_the_old_place_is_written_only_by_a_flow_that_wrote_there(
+    launch, root, former, name, overwrites, expected
+):
+    (root / "log.txt").write_text("old\n")
+    node = {"type": "file", "filename": name, "filenameType": "str", "overwriteFile": overwrites}
+    await (await launch("a", node, former=former)).ask(payload="written")
+    files = [path for path in root.rglob("*.txt") if "written" in path.read_text()]
+    assert files == [root / expected]
+
+
+async def test_a_database_in_the_old_place_is_not_replaced_by_an_empty_one(launch, root):
+    with closing(sqlite3.connect(root / "d.db")) as database:
+        database.execute("CREATE TABLE t AS SELECT 7 AS n")
+    flow = await launch("a", {"type": "sql", "file": "d.db", "query": "SELECT n FROM t"})
+    assert await flow.ask() == [{"n": 7}]
+    assert not (root / "a" / "d.db").exists()
+
+
+@per_thread
+@pytest.mark.parametrize("kind", ["open", "file in", "import"])
+async def test_a_run_follows_its_folder_and_never_falls_into_another_one(launch, root, kind):
+    flow = await launch("a", CODE[kind])
+    (root / "a").rename(root / "moved")
+    assert await flow.ask() == "a"
+    assert "has moved" in flow.logs[0]
+
+
+@per_thread
+async def test_code_in_a_deleted_folder_writes_nowhere_else(launch, root):
+    flow = await launch("gone", python("os.mkdir('made')", "import os"))
+    assert "made" in await flow.ask()
+    assert "does not exist anymore" in flow.logs[0]
+    assert not (root / "made").exists()
+
+
+async def test_without_directories_for_threads_code_finds_its_file_or_says_why_not(
+    launch, monkeypatch
+):
+    monkeypatch.setattr(thread_directory, "_unshare", lambda: None)
+    for kind in ("open", "to_thread", "in a thread", "in a process", "exec", "import"):
+        assert await (await launch("a", CODE[kind])).ask() == "a", kind
+    flow = await launch("a", python("os.listdir('.')", "import os"))
+    assert "cannot use the relative path" in await flow.ask()
+    assert "no per-thread" in flow.logs[0]
+    assert os.listdir(".")  # noqa: PTH208 - outside of runs nothing is refused
+
+
+async def test_missing_inputs_are_named_before_the_first_message(launch):
+    code = "import absent, own_code, json\nopen('no.txt'); open('t.txt'); open('new.txt', 'w')"
+    flow = await launch("a", {"type": "python", "code": code}, checks_inputs=True)
+    missing = [problem.seen.partition(" is missing")[0] for problem in flow.run.problems]
+    assert missing == ["the module absent", "no.txt"]
+    assert len(flow.logs) == 2

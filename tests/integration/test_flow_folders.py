@@ -1,0 +1,120 @@
+"""A flow in a subfolder uses the same files however it is started."""
+
+import json
+import subprocess
+import sys
+from functools import partial
+
+import pytest
+from served_folder import always_up
+from steady import PATIENCE_S
+
+from vgd_kernel import Flow
+from vgd_kernel.engine.folder import ANY_ACCESS
+from vgd_kernel.model.errors import PlatformError, ServerError
+from vgd_kernel.model.origin import Origin
+from vgd_kernel.services.client import Client
+from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.folders import folder_on_worker, problems_of_old_worker
+
+CODE = """
+import pandas as pd, own_code
+return {"payload": [msg["payload"]["place"][0], pd.read_csv("t.csv")["place"][0], own_code.PLACE]}
+"""
+FLOW = [
+    {"id": "tab", "type": "tab"},
+    {"id": "read", "type": "read table", "z": "tab", "path": "t.csv", "atStart": False,
+     "wires": [["code"]]},
+    {"id": "code", "type": "python", "z": "tab", "code": CODE, "wires": [["out"]]},
+    {"id": "out", "type": "debug", "z": "tab", "name": "out", "wires": []},
+]  # fmt: skip
+
+
+@pytest.fixture
+def project(tmp_path):
+    root = tmp_path / "project"
+    for name, folder in (("root", root), ("sales", root / "sales"), ("stock", root / "stock")):
+        folder.mkdir()
+        (folder / "t.csv").write_text(f"place,n\n{name},1\n")
+        (folder / "own_code.py").write_text(f"PLACE = {name!r}")
+        (folder / f"{name}.flow.json").write_text(json.dumps(FLOW))
+    return root
+
+
+def vgd(folder, *arguments):
+    command = (sys.executable, "-P", "-m", "vgd_kernel.cli.main", *arguments)
+    done = subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=PATIENCE_S)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def answer(client, name):
+    assert client.settle(name, timeout_s=PATIENCE_S)["state"] == "running"
+    after = client.messages(name)["next"]
+    client.send(name, "read")
+    return client.messages(name, after=after, wait_s=PATIENCE_S)["messages"][0]["value"]
+
+
+def test_runs_from_another_folder_use_the_files_of_the_flow(project, monkeypatch):
+    out = vgd(project, "run", "sales/sales.flow.json", "--inject", "read", "--until-idle", "--json")
+    assert json.loads(out)["msg"]["payload"] == ["sales"] * 3
+    monkeypatch.chdir(project)
+    flow = Flow.load("stock/stock.flow.json")
+    monkeypatch.chdir(project / "sales")
+    with flow.run() as run:
+        run.send("read")
+        run.wait()
+        assert [msg["payload"] for msg in run.messages("out")] == [["stock"] * 3]
+
+
+def test_deployments_on_one_worker_keep_their_folders_through_moves_and_restarts(project):
+    with always_up(project) as (_, api), Client(api.removesuffix("vgd/api"), "t") as client:
+        ask = partial(answer, client)
+        vgd(project / "sales", "deploy", "sales.flow.json", "--wait", str(PATIENCE_S))
+        client.deploy("stock", FLOW, source="stock/stock.flow.json")
+        client.deploy("plain", FLOW)
+        assert [ask(name) for name in ("sales", "stock", "plain")] == [
+            [place] * 3 for place in ("sales", "stock", "root")
+        ]
+        shown = client.deployment("sales")
+        assert (shown["source"], shown["folder"]) == ("sales/sales.flow.json", "sales")
+        assert client.deployment("plain")["folder"] is None
+        with pytest.raises(ServerError, match="does not exist on the server"):
+            client.deploy("stock", FLOW, folder="typo")
+
+        (project / "sales" / "own_code.py").write_text("PLACE = 'changed'")
+        client.deploy("sales", FLOW)
+        assert ask("sales") == ["sales", "sales", "changed"]
+
+        client._call("PATCH", "../../api/contents/sales", json={"path": "stock/sales"})
+        assert client.deployment("sales")["folder"] == "stock/sales"
+        assert ask("sales") == ["sales", "sales", "changed"]
+        client.rollback("sales", 1)
+        assert ask("sales") == ["sales", "sales", "changed"]
+    moved = project.rename(project.with_name("moved"))
+    with always_up(moved) as (_, api), Client(api.removesuffix("vgd/api"), "t") as client:
+        assert answer(client, "sales") == ["sales", "sales", "changed"]
+
+
+def test_a_remote_worker_uses_its_copy_of_the_folder_or_else_its_own_directory(project):
+    def place(origin):
+        return folder_on_worker(origin, project, is_local=False).path
+
+    assert place(Origin(folder="sales")) == project / "sales"
+    assert place(Origin(folder="renamed", renamed_from=("sales",))) == project / "sales"
+    assert place(Origin(folder="absent")) == place(Origin(folder="/tmp")) == project
+    assert folder_on_worker(Origin(folder="sales"), project, is_local=False).checks_inputs
+
+
+def test_a_redeployed_flow_of_an_earlier_release_keeps_writing_its_files(project):
+    origin = Origin(folder="sales").after(Origin())
+    assert folder_on_worker(origin, project, is_local=True).former == {project: ANY_ACCESS}
+
+
+def test_a_worker_that_ignores_folders_is_never_used_silently():
+    card = partial(WorkerCard, "old", "localhost", 1, 2, "token", version="0.2.0")
+    assert problems_of_old_worker(Origin(folder="."), card()) == []
+    (problem,) = problems_of_old_worker(Origin(folder="sales"), card())
+    assert 'ignores the folder "sales"' in str(problem)
+    with pytest.raises(PlatformError, match="Restart the server"):
+        problems_of_old_worker(Origin(folder="sales"), card(embedded=True))

@@ -1,0 +1,95 @@
+"""Every field of a built-in node that names a file starts at the flow's folder."""
+
+import importlib
+import pkgutil
+import re
+
+import pytest
+
+import vgd_kernel.nodes
+from vgd_kernel.engine import RunOptions, start
+from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.equipment import runtime_services
+from vgd_kernel.model import FlowDocument, Node, installed
+
+PATH_FIELDS = {
+    ("backup", "to"): {},
+    ("backup", "passphrase_file"): {},
+    ("cache", "file"): {},
+    ("chat in", "file"): {},
+    ("evaluate", "file"): {},
+    ("file", "filename"): {"filenameType": "str"},
+    ("file in", "filename"): {"filenameType": "str"},
+    ("load", "path"): {},
+    ("mcp server", "folder"): {"command": "true"},
+    ("notebook", "notebook"): {},
+    ("notebook", "output"): {"notebook": "absent.ipynb"},
+    ("outbox", "file"): {},
+    ("read table", "path"): {},
+    ("report", "path"): {},
+    ("retrieve", "file"): {},
+    ("sql", "file"): {},
+    ("tls-config", "ca"): {},
+    ("tls-config", "cert"): {"key": "absent.pem"},
+    ("tls-config", "key"): {"cert": __file__},
+    ("tls-config", "p12"): {"certType": "pfx"},
+    ("vector store", "file"): {},
+    ("watch", "files"): {},
+    ("write table", "path"): {},
+}
+"""The fields that name files, each with what else its node needs in order to get to it."""
+
+OTHER_FIELDS = {
+    ("agent", "url"), ("ask a person", "url"), ("backup", "exclude"), ("chat in", "page"),
+    ("file", "createDir"), ("file", "filenameType"), ("file", "overwriteFile"),
+    ("file in", "filenameType"), ("http in", "upload"), ("langgraph", "url"), ("load", "encoding"),
+    ("load", "patterns"), ("notebook", "inputs"), ("notebook", "reuse"),
+    ("read table", "file_column"), ("read table", "join_columns"), ("vector store", "prune"),
+    ("watch", "recursive"), ("websocket-client", "path"), ("websocket-listener", "path"),
+}  # fmt: skip
+"""Fields that only sound like it."""
+
+
+def test_every_field_that_sounds_like_a_path_is_listed():
+    fields = set()
+    for module in pkgutil.walk_packages(vgd_kernel.nodes.__path__, "vgd_kernel.nodes."):
+        members = {} if "._" in module.name else vars(importlib.import_module(module.name))
+        for cls in members.values():
+            if isinstance(cls, type) and issubclass(cls, Node) and cls.__module__ == module.name:
+                fields |= {
+                    (cls.spec.type, name)
+                    for name, info in cls.model_fields.items()
+                    if re.search(
+                        r"(?i)path|file|folder|director", f"{name} {info.title} {info.description}"
+                    )
+                }
+    assert fields == PATH_FIELDS.keys() | OTHER_FIELDS, "pass new paths through `file_locator`"
+
+
+class Recording(RunFolder):
+    def __init__(self, path):
+        super().__init__(path)
+        self.names = []
+
+    def locate(self, name, access="read"):
+        self.names.append(name)
+        return super().locate(name, access)
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(("type", "field"), PATH_FIELDS)
+async def test_a_path_is_resolved_by_the_flows_folder(type, field, tmp_path, monkeypatch):
+    for name in ("flow", "process"):
+        (tmp_path / name).mkdir()
+    monkeypatch.chdir(tmp_path / "process")
+    folder = Recording(tmp_path / "flow")
+    entry = {"id": "n", "type": type, "z": "t", field: "probe.csv", **PATH_FIELDS[type, field]}
+    document = FlowDocument([{"id": "t", "type": "tab"}, entry])
+    options = RunOptions(services=runtime_services(), folder=folder, observer=lambda event: None)
+    run = await start(document, installed(), options)
+    if not any(name.startswith("probe") for name in folder.names):
+        run.send("n", {"payload": [{"n": 1}]})
+        await run.idle()
+    await run.stop()
+    assert any(name.startswith("probe") for name in folder.names)
+    assert list((tmp_path / "process").iterdir()) == []
