@@ -7,11 +7,14 @@ import signal
 import subprocess
 import sys
 import time
+from contextlib import ExitStack
 from pathlib import Path
 
+import httpx
 import nbformat
 import pytest
 from hub_driver import QUICK
+from processes import a_free_port
 from steady import PATIENCE_S, is_alive, wait_until
 
 from vgd_kernel.cli.main import main
@@ -221,3 +224,37 @@ def test_the_server_of_this_process_is_found_by_its_process_id(tmp_path, monkeyp
     assert (place.url, place.token) == ("http://127.0.0.1:1/base/", "secret")
     assert find_server({}, 1 << 22) is None
     assert find_server({"JPY_PARENT_PID": str(os.getppid())}, 1 << 22) == place
+
+
+def test_a_job_follows_a_rename_on_a_server_that_forwards(tmp_path, free_port, capsys, monkeypatch):
+    flow = [
+        {"id": "t", "type": "tab"},
+        {"id": "in", "type": "inject", "z": "t", "wires": [["out"]]},
+        {"id": "out", "type": "debug", "z": "t", "name": "out", "wires": []},
+    ]
+    (tmp_path / "untitled.flow.json").write_text(json.dumps(flow))
+    with ExitStack() as servers:
+        holder = JupyterServer(tmp_path, free_port)
+        servers.callback(holder.end, signal.SIGTERM)
+        job = holder.client.create_job("untitled.flow.json", name="daily")
+        other = JupyterServer(tmp_path, a_free_port())
+        servers.callback(other.end, signal.SIGTERM)
+
+        def vgd(*arguments):
+            return command(holder.client, capsys, *arguments, monkeypatch=monkeypatch)
+
+        httpx.patch(
+            f"{other.client.url}api/contents/untitled.flow.json?token=secret",
+            json={"path": "cities.flow.json"},
+            timeout=PATIENCE_S,
+        ).raise_for_status()
+        assert holder.client.job(job["id"])["target"] == "cities.flow.json"
+        (tmp_path / "untitled.flow.json").write_text("[]")
+        code, out, _ = vgd("job", "run", "daily", "--json")
+        assert (code, list(json.loads(out)["results"])) == (0, ["out"])
+
+        (tmp_path / "cities.flow.json").unlink()
+        code, out, err = vgd("job", "list")
+        assert code == 0
+        assert "cities.flow.json (missing)" in out
+        assert "Restore it" in err
