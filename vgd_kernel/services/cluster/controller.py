@@ -21,6 +21,7 @@ from vgd_kernel.services.cluster.errors import WorkerRefusedError
 from vgd_kernel.services.cluster.journals import JournalBook
 from vgd_kernel.services.cluster.leading import Leading
 from vgd_kernel.services.cluster.lease import LEASE_CHECK_S, LEASE_S
+from vgd_kernel.services.cluster.legacy_faults import watch_legacy, with_faults
 from vgd_kernel.services.cluster.link import Link
 from vgd_kernel.services.cluster.machine import PlacementMachine
 from vgd_kernel.services.cluster.machine_events import (
@@ -36,6 +37,7 @@ from vgd_kernel.services.cluster.machine_events import (
     Place,
     Refused,
     Rejected,
+    Reported,
     Settled,
     Show,
     StartOn,
@@ -85,6 +87,7 @@ class Controller:
         on_frame: Callable[[str, dict[str, Any]], None],
         on_show: Callable[[str], None],
         on_lost: Callable[[WorkerCard], None],
+        on_refused: Callable[[WorkerCard, str], None],
     ) -> None:
         """Prepare; `start` does the work.
 
@@ -98,6 +101,7 @@ class Controller:
             on_frame: Called with the id of a copy and a live frame of it.
             on_show: Called with a deployment's name when its phase may have changed.
             on_lost: Called with the card of a worker whose link is lost.
+            on_refused: Called with the card of a worker that is refused, and the reason.
         """
         self.machine = PlacementMachine(own_workers=own_workers)
         self.links: dict[str, Link] = {}
@@ -115,6 +119,7 @@ class Controller:
         self._on_frame = on_frame
         self._on_show = on_show
         self._on_lost = on_lost
+        self._on_refused = on_refused
         self.trust: Trust | None = None
         self.vitals: dict[str, Vitals] = {}
         self.give: Callable[[Iterable[Entry]], list[Entry]] = list
@@ -203,15 +208,15 @@ class Controller:
             identity = self.trust.identity if self.trust else None
             link = await Link.connect(card, identity, patience_s=self._silent_after_s)
             self.links[card.address] = link
-            self.post(
-                Joined(link.card, tuple(link.hosted), link.modules | as_modules(link.packages))
-            )
+            hosted = tuple(map(with_faults, link.hosted))
+            self.post(Joined(link.card, hosted, link.modules | as_modules(link.packages)))
             attempted.set()
             await self._use(link)
         except WorkerRefusedError as error:
             rejected = Rejected(card, str(error))
             if self.machine.rejected.get(card.name) != rejected:  # it is tried again and again
                 logger.warning("%s", error)
+                self._on_refused(card, str(error))
                 await self.post(rejected).wait()
             if card.embedded:  # say one of before an upgrade: another takes its place
                 self._on_lost(card)
@@ -230,12 +235,15 @@ class Controller:
         beat = partial(
             keep_beating, link, partial(self._free_on, address), partial(self._hear, address)
         )
-        beating = asyncio.ensure_future(self.leading.accompany(link, beat))
+        tasks = [asyncio.ensure_future(self.leading.accompany(link, beat))]
+        if not link.card.can("faults"):
+            tasks.append(asyncio.ensure_future(watch_legacy(link, self, self._store)))
         try:
             why = await link.run(self._on_push, silent_after_s=self._silent_after_s)
         finally:
-            beating.cancel()
-            await asyncio.gather(beating, return_exceptions=True)
+            for task in tasks:
+                task.cancel()
+            await asyncio.gather(*tasks, return_exceptions=True)
             heard_s = self.vitals.pop(address).heard_s
         del self.links[address]
         self._on_lost(link.card)
@@ -256,6 +264,10 @@ class Controller:
             link = self.links[address]
             self.post(Joined(link.card, (), link.modules | as_modules(vitals.packages)))
         self.vitals[address] = vitals
+        for id, (epoch, faults) in vitals.faults.items():
+            copy = self.machine.copy(id)
+            if copy is not None and copy.address == address and copy.faults != faults:
+                self.post(Reported(id, epoch, faults))
 
     def _free_on(self, address: str) -> list[str]:
         """Return the copies on a worker that need not pause when we cannot reach it."""
