@@ -331,6 +331,7 @@ class Platform:
         """Update the jobs, revisions and deployments that name a file or folder that has moved."""
         await self.schedule.follow_move(move)
         await asyncio.to_thread(self.revisions.follow_move, move.old, move.new)
+        await self.deployments.follow_move(move.old, move.new)
 
     def has_work(self) -> bool:
         """Tell whether somebody counts on this process: a deployment runs, a job runs or waits."""

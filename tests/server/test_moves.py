@@ -6,6 +6,7 @@ import json
 import pytest
 
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.services import NotebookResult, NotebookRunner
 
 
 @pytest.fixture
@@ -79,3 +80,38 @@ async def test_a_move_by_other_means_can_be_reported_once_it_has_happened(call, 
     assert await call("POST", "/moves", body=move) == move
     job = await call("GET", "/jobs/{id}", id=id)
     assert (job["target"], job["problem"]) == ("b.flow.json", "")
+
+
+class Notebooks:
+    """Notes which notebooks it is asked to run."""
+
+    def __init__(self):
+        self.asked = asyncio.Queue()
+
+    async def run(self, notebook, parameters, **options):
+        self.asked.put_nowait(notebook.name)
+        return NotebookResult(notebook, {}, 0.0, False)
+
+
+async def test_deployments_follow_their_notebooks_and_their_source(
+    call, rename, keeper, jp_root_dir, monkeypatch
+):
+    monkeypatch.chdir(jp_root_dir)  # as the server's own workers do
+    notebooks = keeper.services[NotebookRunner] = Notebooks()
+    start = {"id": "i", "type": "inject", "z": "t", "once": True, "wires": [["n"]]}
+    body = {"flow": [*workflow("a.ipynb"), start], "source": "sub/w.flow.json"}
+    (jp_root_dir / "sub").mkdir()
+    (jp_root_dir / "sub/a.ipynb").write_text("{}")
+    (jp_root_dir / "sub/w.flow.json").write_text(json.dumps(body["flow"]))
+    await call("PUT", "/deployments/{name}", name="w", body=body, expect=201)
+    assert await notebooks.asked.get() == "a.ipynb"
+    await rename("sub/a.ipynb", "sub/b.ipynb")
+    (jp_root_dir / "sub/a.ipynb").write_text("{}")
+    assert await notebooks.asked.get() == "b.ipynb"
+
+    await call("POST", "/deployments/{name}/stop", name="w")
+    await rename("sub/w.flow.json", "v.flow.json")
+    deployment = await call("GET", "/deployments/{name}", name="w")
+    assert (deployment["source"], deployment["desired"]) == ("v.flow.json", "stopped")
+    revision = await call("GET", "/deployments/{name}/revisions/{number}", name="w", number=1)
+    assert revision["flow"][1]["notebook"] == "sub/b.ipynb"

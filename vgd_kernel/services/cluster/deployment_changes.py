@@ -20,6 +20,8 @@ from vgd_kernel.services.cluster.deployment_views import DeploymentViews
 from vgd_kernel.services.cluster.errors import UnknownWorkerError
 from vgd_kernel.services.cluster.machine_events import Drain, Restart, Want
 from vgd_kernel.services.cluster.watching import REMOVED
+from vgd_kernel.services.moves import Move
+from vgd_kernel.services.moves.notebook_nodes import retarget
 from vgd_kernel.services.rollouts.service import Rollouts
 from vgd_kernel.services.store import Revision
 
@@ -108,10 +110,10 @@ class DeploymentChanges(DeploymentViews):
         return await asyncio.to_thread(_find_origin, self._root, source or "", folder or "")
 
     async def follow_move(self, old: Path, new: Path) -> list[str]:
-        """Update the deployments whose source or folder has moved, and return their names.
+        """Update the deployments whose source, folder or notebooks moved, and return their names.
 
-        All revisions are updated, so a rollback finds its files too. Replicas whose folder changed
-        are restarted there with their state.
+        All revisions are updated, so a rollback finds its files too. Replicas whose folder or
+        notebook nodes changed are restarted with their state.
 
         Args:
             old: The absolute path that a file or folder had.
@@ -120,21 +122,28 @@ class DeploymentChanges(DeploymentViews):
 
         def update() -> dict[str, list[int]]:
             before, after = _located(self._root, old), _located(self._root, new)
-            return self._store.deployments.change_origins(
-                lambda origin: origin.moved(before, after, self._root)
-            )
+            table, root = self._store.deployments, self._root
+
+            def retargeted(revision: Revision) -> list[Entry]:
+                origin = revision.origin
+                folders = root / origin.folder, root / origin.moved(before, after, root).folder
+                return retarget(revision.flow, Move(before, after), folders=folders, root=root)
+
+            flows = table.change_flows("notebook", retargeted)
+            origins = table.change_origins(lambda origin: origin.moved(before, after, root))
+            return {name: flows.get(name, []) + origins.get(name, []) for name in origins | flows}
 
         changed = await asyncio.to_thread(update)
         for name, revisions in changed.items():
             async with self.rollouts.changing(name):
                 if name not in self._catalogue:
                     continue
-                folder = (await self._catalogue.refresh(name)).origin.folder
+                await self._catalogue.refresh(name)
                 item = self.controller.machine.items.get(name)
                 copies = [] if item is None else list(item.wanted())
                 moved = [c.id for c in copies if not {c.runs, c.ordered}.isdisjoint(revisions)]
                 if moved:
-                    self.journal(name).note(f'The flow has moved to the folder "{folder}".')
+                    self.journal(name).note(f'Restarting because "{old}" has moved to "{new}".')
                 for id in moved:
                     await self.controller.post(Restart(id)).wait()
         return list(changed)

@@ -30,7 +30,7 @@ class Revision:
     Attributes:
         deployment: Name of the deployment.
         number: 1, 2, ...
-        flow: Entries of the flow document.
+        flow: Entries of the flow document. The paths in its notebook nodes follow their files.
         placement: What the flow asks of its workers, around what its parts say.
         environment: Environment variables that the flow sees.
         owner: Who made it.
@@ -148,6 +148,29 @@ class DeploymentTable:
                 for update in updates:
                     connection.execute(
                         "UPDATE revision SET origin = ? WHERE deployment = ? AND number = ?", update
+                    )
+        return changed
+
+    def change_flows(
+        self, node_type: str, change: Callable[[Revision], list[Entry]]
+    ) -> dict[str, list[int]]:
+        """Replace the flow of each revision with a type of node, when files that it names move.
+
+        Returns:
+            For each deployment that changed, the revisions that did.
+        """
+        rows = self._database.read(f"{_REVISIONS} WHERE instr(flow, ?)", (json.dumps(node_type),))
+        changed: dict[str, list[int]] = {}
+        updates = []
+        for revision in map(_revision, rows):
+            if (flow := change(revision)) != revision.flow:
+                updates.append((json.dumps(flow), revision.deployment, revision.number))
+                changed.setdefault(revision.deployment, []).append(revision.number)
+        if updates:
+            with self._database.transaction() as connection:
+                for update in updates:
+                    connection.execute(
+                        "UPDATE revision SET flow = ? WHERE deployment = ? AND number = ?", update
                     )
         return changed
 
