@@ -187,7 +187,12 @@ class MoveFollower:
 
         root = self._root
         if move.old.suffix == ".ipynb" or move.new.is_dir():
-            flows, _ = flows_on_disk(self._manager)
+            flows, skipped = flows_on_disk(self._manager)
+            if skipped:
+                logger.warning(
+                    "%s has too many folders to search them all for notebook nodes that name %s.",
+                    root, move.old,
+                )  # fmt: skip
             retarget_files([root / flow["path"] for flow in flows], move, root)
         elif move.new.suffix == ".json" and not move.new.is_symlink():
             retarget_files([move.new], move, root)
