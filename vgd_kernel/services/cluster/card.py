@@ -10,7 +10,15 @@ from typing import Any, Self
 PROTOCOL = 4
 """The version of links and wires. Raising it cuts off all older workers: prefer a capability."""
 
-CAPABILITIES: tuple[str, ...] = ("faults",)
+HTTP_TUNNEL = "http-tunnel"
+"""The worker reports its HTTP routes, and takes requests from the server's gateway."""
+
+CAPABILITIES: tuple[str, ...] = (
+    HTTP_TUNNEL,
+    "faults",
+    "qualified-types",
+    "send-to-button",
+)
 """What workers of this version can do that those of release 0.2.0 cannot.
 
 A server accepts the workers of the previous release. So an addition to the protocol gets a name
@@ -108,4 +116,4 @@ def describe_labels(labels: Mapping[str, str]) -> str:
     return ", ".join(f"{key}={value}" for key, value in sorted(labels.items()))
 
 
-__all__ = ("CAPABILITIES", "PROTOCOL", "WorkerCard", "describe_labels")
+__all__ = ("CAPABILITIES", "HTTP_TUNNEL", "PROTOCOL", "WorkerCard", "describe_labels")
