@@ -113,5 +113,5 @@ async def test_deployments_follow_their_notebooks_and_their_source(
     await rename("sub/w.flow.json", "v.flow.json")
     deployment = await call("GET", "/deployments/{name}", name="w")
     assert (deployment["source"], deployment["desired"]) == ("v.flow.json", "stopped")
-    revision = await call("GET", "/deployments/{name}/revisions/{number}", name="w", number=1)
+    revision = await call("GET", "/deployments/{name}/revisions/{revision}", name="w", revision=1)
     assert revision["flow"][1]["notebook"] == "sub/b.ipynb"
