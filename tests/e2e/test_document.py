@@ -192,6 +192,8 @@ def test_deploy_from_the_document_runs_on_the_cluster_and_shows_live(lab: Lab, p
     deployed = lab.fetch("vgd/api/deployments/deployed")
     assert isinstance(deployed, dict)
     assert (deployed["state"], deployed["worker"] != "") == ("running", True)
+    page.evaluate(RENAME, [name, "moved on.flow.json"])  # the canvas keeps its deployment
+    expect(page.locator(".lm-DockPanel-tabBar")).to_contain_text("moved on.flow.json")
     editor.get_by_test_id("tool-stop").click()
     wait_for(lambda: lab.fetch("vgd/api/deployments/deployed")["state"] == "stopped", 60, "stop")
 

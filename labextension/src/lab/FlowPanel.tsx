@@ -8,6 +8,7 @@ import type { JSX } from 'react';
 import { PALETTE_CHANGED } from '../canvas/community/events.js';
 import { calmSchedule } from '../canvas/schedule.js';
 import { FlowEditor, type CommandRunner } from '../canvas/FlowEditor.js';
+import { deploymentOf } from '../model/deploymentName.js';
 import { parseEntries } from '../model/parse.js';
 import { Live } from '../model/live.js';
 import { SharedPresence } from '../model/presence.js';
@@ -50,6 +51,7 @@ export class FlowPanel extends ReactWidget {
   private readonly history: ServerHistory;
   private readonly presence: SharedPresence;
   private path: string;
+  private deployments: readonly Readonly<Record<string, unknown>>[] = [];
   private readonly live = new Live(calmSchedule());
   /** The commands of the editor, while it is drawn. */
   commands: CommandRunner | null = null;
@@ -69,7 +71,7 @@ export class FlowPanel extends ReactWidget {
     this.history = new ServerHistory(
       options.api,
       () => context.path,
-      () => deploymentName(context.path)
+      () => deploymentOf(context.localPath, this.deployments)
     );
     this.path = context.path;
     this.host = new DocumentHost({
@@ -79,7 +81,10 @@ export class FlowPanel extends ReactWidget {
       api: options.api,
       live: this.live,
       title: PathExt.basename(context.path),
-      name: () => deploymentName(context.path),
+      name: () => deploymentOf(context.localPath, this.deployments),
+      onList: deployments => {
+        this.deployments = deployments;
+      },
       flow: () => parseEntries(context.model.toString()),
       openAsText: () => {
         options.openAsText();
@@ -195,9 +200,4 @@ export class FlowPanel extends ReactWidget {
     this.path = options.context.path;
     this.host.renamed();
   }
-}
-
-/** `flows/first.flow.json` is deployed as `first`. */
-export function deploymentName(path: string): string {
-  return PathExt.basename(path).replace(/(\.flow)?\.json$/, '');
 }

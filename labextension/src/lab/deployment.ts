@@ -29,6 +29,8 @@ export interface DeploymentOptions {
   readonly readOnly?: string;
   /** Hears which revision is deployed, and whether it has just been deployed from here. */
   onRevision?(revision: number, isOwn: boolean): void;
+  /** Hears the deployments of the person's own space, before `name` is asked. */
+  onList?(deployments: readonly Readonly<Record<string, unknown>>[]): void;
   /** Something else is shown: the canvas must not see this now. */
   isHidden(): boolean;
   /** The flow is not what was deployed from here. */
@@ -189,7 +191,7 @@ export class DeploymentHost implements Host {
     this.options.live.say('info', 'Press Deploy to start the deployment.');
   }
 
-  /** The file has another name now, so another deployment is meant. */
+  /** The file has another name now; it keeps a deployment that names it as its source. */
   renamed(): void {
     this.disconnect();
     void this.refresh();
@@ -214,6 +216,7 @@ export class DeploymentHost implements Host {
       this.looks.answered = look;
       const list: unknown = isObject(all) ? all['deployments'] : null;
       const found = Array.isArray(list) ? list.filter(isObject) : [];
+      if (!this.space) this.options.onList?.(found);
       const own = found.find(deployment => deployment['name'] === name());
       if (own) this.show(own);
       else if (!this.options.isHidden()) live.take(stateFrame(false, 'Not deployed', []));

@@ -149,7 +149,7 @@ export class DocumentHost implements Host {
     return Promise.resolve(true);
   }
 
-  /** The file has another name now: another deployment is meant, and the kernel takes the name. */
+  /** The file has another name now: its deployment is looked up, and the kernel takes the name. */
   renamed(): void {
     this.deployment.renamed();
     this.kernel.renamed().catch((error: unknown) => {

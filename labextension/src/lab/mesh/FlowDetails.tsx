@@ -5,7 +5,7 @@ import { isObject, objectsOf, textOf } from '../../model/entry.js';
 import { DeploymentItem } from '../cluster/DeploymentItem.js';
 import { LogLines } from '../cluster/LogLines.js';
 import { ClusterContext, ClusterStore } from '../cluster/store.js';
-import { deploymentName } from '../FlowPanel.js';
+import { deploymentOf } from '../../model/deploymentName.js';
 import { useSide } from '../sidebar/store.js';
 import { useChange } from '../sidebar/useChange.js';
 import { useRepeated } from '../sidebar/useRepeated.js';
@@ -30,8 +30,10 @@ export function FlowDetails({ name, store, open }: FlowProps): JSX.Element {
   const findFiles = useCallback(async () => {
     const answer = await store.api.request('GET', ['flows']);
     const paths = objectsOf(isObject(answer) ? answer['flows'] : null).map(f => textOf(f['path']));
+    const all = await store.api.request('GET', ['deployments']);
+    const listed = objectsOf(isObject(all) ? all['deployments'] : null);
     return () => {
-      setFiles(paths.filter(path => deploymentName(path) === name));
+      setFiles(paths.filter(path => deploymentOf(path, listed) === name));
     };
   }, [store, name]);
   useRepeated(store, findFiles, false);

@@ -12,7 +12,7 @@ import { checkEntries } from '../../model/parse.js';
 import { reasonOf } from '../../model/reason.js';
 import type { Api } from '../api.js';
 import { DeploymentHost } from '../deployment.js';
-import { deploymentName } from '../FlowPanel.js';
+import { deploymentName } from '../../model/deploymentName.js';
 import { flowIcon } from '../icon.js';
 import { StillFlow } from '../output/stillFlow.js';
 import type { Shown } from './hub.js';
