@@ -35,7 +35,7 @@ class DeploymentChanges(DeploymentViews):
     rollouts: Rollouts
     admit: Callable[[str, int, bool], None]
     _clock: Callable[[], float]
-    _root: Path
+    root: Path
 
     async def put(
         self,
@@ -108,7 +108,7 @@ class DeploymentChanges(DeploymentViews):
         """
         if source is None and folder is None:
             return None
-        return await asyncio.to_thread(_find_origin, self._root, source or "", folder or "")
+        return await asyncio.to_thread(_find_origin, self.root, source or "", folder or "")
 
     async def follow_move(self, old: Path, new: Path) -> list[str]:
         """Update the deployments whose source, folder or notebooks moved, and return their names.
@@ -122,8 +122,8 @@ class DeploymentChanges(DeploymentViews):
         """
 
         def update() -> dict[str, list[int]]:
-            before, after = _located(self._root, old), _located(self._root, new)
-            table, root = self._store.deployments, self._root
+            before, after = _located(self.root, old), _located(self.root, new)
+            table, root = self._store.deployments, self.root
 
             def retargeted(revision: Revision) -> list[Entry]:
                 origin = revision.origin
