@@ -88,7 +88,8 @@ thread = threading.Thread(target=lambda: seen.append(open_text('t.txt')))
 thread.start(); thread.join()
 """
 READ = "from pathlib import Path\ndef open_text(name): return Path(name).read_text()\n"
-LATER = (
+LATER = READ + "import asyncio\nasync def later(): await asyncio.sleep(0); return open_text(N)\n"
+LATER += "N = 't.txt'"
     READ + "import asyncio\nasync def later():\n await asyncio.sleep(0); return open_text('t.txt')"
 )
 
@@ -210,6 +211,8 @@ async def test_what_exists_only_in_the_old_place_is_used_with_one_warning(launch
     flow = await launch("a", node, former=READING)
     assert [await flow.ask(name="old.txt") for _ in range(2)] == ["old", "old"]
     assert ["is not in the flow's folder" in line for line in flow.logs] == [True]
+    is_declared = node in (OLD_PLACE["file in"], OLD_PLACE["import"])
+    assert [problem.code for problem in flow.run.problems] == ["file"] * is_declared
 
 
 @pytest.mark.parametrize(

@@ -81,6 +81,9 @@ def print_deployment(deployment: dict[str, Any], columns: Sequence[str], *, as_j
     print_rows([deployment if as_json else shown(deployment)], columns, as_json=as_json)
     for fault in shown(deployment)["faults"][1:]:
         say(f"vgd: {fault['text']}", error=True)
+    for problem in deployment["problems"]:
+        if problem.get("code") == "file":  # only the worker can know these
+            say(f"vgd: warning: {problem['text']}", error=True)
 
 
 def report(client: Client, deployment: dict[str, Any], arguments: argparse.Namespace) -> int:

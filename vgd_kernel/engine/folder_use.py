@@ -6,16 +6,15 @@ import asyncio
 import contextlib
 import os
 import socket
-import sys
 import threading
 from collections.abc import Callable, Coroutine, Iterator
-from importlib.machinery import PathFinder
+from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, TypeVar
 
 from vgd_kernel.engine.compile import Plan
-from vgd_kernel.engine.folder import RunFolder, exists
+from vgd_kernel.engine.folder import RunFolder, exists, outside
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.folders import Input
@@ -27,7 +26,7 @@ class FolderUse:
     """Enters a run's folder around its work, once it has a node that may open files by itself.
 
     Attributes:
-        problems: A warning for each input of a node that this machine lacks.
+        problems: A warning for each input of a node that is not in the folder.
     """
 
     def __init__(self, folder: RunFolder | None, warn: Callable[[str], None]) -> None:
@@ -71,15 +70,31 @@ class FolderUse:
                     "the flow's files, but os.path, subprocesses and native libraries start at "
                     f"{Path.cwd()}. Use absolute paths there, or run the node in a process."
                 )
-        if folder.checks_inputs:
-            self.problems = tuple(
-                _missing(id, config.spec.type, each, folder)
-                for id, config in configs.items()
-                for each in dict.fromkeys(config.input_files())
-                if not _has(folder, each) and not _may_be_written(each, plan)
-            )
-            for problem in self.problems:
-                self._warn(str(problem))
+        if folder.checks_inputs or folder.former:
+            self.problems = tuple(self._check_inputs(folder, plan))
+
+    def _check_inputs(self, folder: RunFolder, plan: Plan) -> Iterator[Problem]:
+        for id, node in plan.nodes.items():
+            for needed in dict.fromkeys(node.config.input_files()) if node.config else ():
+                place = next((p for p in (folder.path, *folder.former) if _has(p, needed)), None)
+                if place == folder.path or (needed.is_module and _is_installed(needed.name)):
+                    continue
+                what = f"the module {needed.name}" if needed.is_module else needed.name
+                problem = partial(Problem, "warning", id, str(node.entry["type"]), "", code="file")
+                if place is not None:  # the log gets a warning when it is used
+                    yield problem(
+                        f"{what} is not in the flow's folder {folder.path}, but in {place}",
+                        "it next to the flow",
+                        "It is used where it is; move it or change the path.",
+                    )
+                elif folder.checks_inputs and not _may_be_written(needed, plan):
+                    missing = problem(
+                        f"{what} is missing in {folder.path} on {socket.gethostname()}",
+                        "the flow's files on the machine that runs it",
+                        "Copy it there, or run the flow on a worker that has it.",
+                    )
+                    self._warn(str(missing))
+                    yield missing
 
     def around(self, function: Callable[..., ResultT]) -> Callable[..., ResultT]:
         """Return a function that runs in the folder; without a folder, the function itself."""
@@ -102,18 +117,19 @@ class FolderUse:
             self._folder.close()
 
 
-def _has(folder: RunFolder, needed: Input) -> bool:
-    places, name = (folder.path, *folder.former), needed.name
-    if not needed.is_module:
-        return any(exists(place, os.path.expanduser(name)) for place in places)  # noqa: PTH111 - never raises
-    if any(exists(place, f"{name}.py") for place in places):
-        return True
-    if PathFinder.find_spec(name, [*map(str, places), *sys.path]):
-        return True
+def _has(place: Path, needed: Input) -> bool:
+    if needed.is_module:
+        return exists(place, f"{needed.name}.py") or exists(place, needed.name)
+    return exists(place, os.path.expanduser(needed.name))  # noqa: PTH111 - never raises
+
+
+def _is_installed(module: str) -> bool:
+    """Tell whether a module can be imported from somewhere else than the working directory."""
     try:
-        return find_spec(name) is not None
+        spec = outside(partial(find_spec, module))
     except ValueError:  # the alias of another run's module
         return False
+    return spec is not None and Path(spec.origin or "/").parent != Path.cwd()
 
 
 def _may_be_written(needed: Input, plan: Plan) -> bool:
@@ -128,19 +144,6 @@ def _may_be_written(needed: Input, plan: Plan) -> bool:
 
 def _settings(entry: Entry) -> Iterator[Any]:
     return (value for key, value in entry.items() if key not in ("id", "type", "z", "name", "info"))
-
-
-def _missing(node: str, type: str, needed: Input, folder: RunFolder) -> Problem:
-    what = f"the module {needed.name}" if needed.is_module else needed.name
-    return Problem(
-        severity="warning",
-        node=node,
-        type=type,
-        field="",
-        seen=f"{what} is missing in {folder.path} on {socket.gethostname()}",
-        expected="the flow's files on the machine that runs it",
-        action="Copy it there, or run the flow on a worker that has it.",
-    )
 
 
 __all__ = ("FolderUse",)

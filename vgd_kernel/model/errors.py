@@ -32,6 +32,7 @@ Severity = Literal["error", "warning"]
 ProblemCode = Literal[
     "config",
     "cut",
+    "file",
     "unknown-type",
     "missing-target",
     "missing-tab",

@@ -88,13 +88,16 @@ async def run_case(
         timeout_s: Longest real time.
         file: The flow's file, whose folder relative paths start at; else the working directory.
     """
+    file = file or getattr(document, "source_file", lambda: None)()  # a `Flow` knows its file
     types = (registry or installed()).copy()
     types.add(Stub, replace=True)
     playing = _Playing(case, VirtualClock(EPOCH_S if case.epoch_s is None else case.epoch_s))
     started_s = time.perf_counter()
     try:
         async with asyncio.timeout(timeout_s):
-            failures = await playing.play(document, types, RunFolder.of_file(file))
+            failures = await playing.play(
+                document, types, RunFolder.of_file(file, shares_modules=True)
+            )
     except TimeoutError:
         failures = [f"still at work after {timeout_s:g} s; stub the nodes that wait for the world"]
     except (FlowInvalidError, UnknownNodeError) as error:

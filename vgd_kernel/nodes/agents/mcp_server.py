@@ -79,7 +79,7 @@ class McpServer(TargetConfig):
     url: str = text_field(title="URL", description="Of a server that runs; or give a command.")
     command: str = text_field(title="Command", description="Starts a server that speaks on stdio.")
     variables: dict[str, str] = Field(default={}, title="Environment variables")
-    folder: str = text_field(title="Working folder")
+    folder: str = text_field(title="Working folder", description="Empty: the flow's folder.")
     login: Literal["none", "token", "key", "password", "client", "person"] = login_field()  # type: ignore[assignment]  # one more
     issuer: str = text_field(title="Issuer", description="URL of who gave out the client id.")
     own_url: str = own_url_field()

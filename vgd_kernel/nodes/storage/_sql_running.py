@@ -136,7 +136,7 @@ def _policy_of_draft(node: Sql, service: FindService) -> Policy:
 
 
 def _located(database: Database, service: FindService) -> Database:
-    """Relative names start where those of file nodes do."""
+    """Return a database with the absolute path of its file."""
     if not database.file:
         return database
     return replace(database, file=str(absolute_file(service, database.file)))

@@ -46,7 +46,9 @@ def problems_of_old_worker(origin: Origin, card: WorkerCard) -> list[Problem]:
     if card.embedded:
         raise PlatformError(f"{seen}. Restart the server, which replaces its workers.")
     action = "Upgrade it; until then, relative paths start at its working directory."
-    return [Problem("warning", "", "", "", seen, "a worker of version 0.3 or later", action)]
+    return [
+        Problem("warning", "", "", "", seen, "a worker of version 0.3 or later", action, "file")
+    ]
 
 
 __all__ = ("folder_on_worker", "problems_of_old_worker")

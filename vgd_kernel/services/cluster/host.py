@@ -192,6 +192,8 @@ class FlowHost:
                     f"above it, saw {order.epoch}. Another server may keep the same deployment."
                 )
             origin = Origin.from_json(order.origin)
+            if self._services.get(Policy, TRUSTED).confined and Path(origin.folder).is_absolute():
+                origin = Origin()  # a confined flow may not choose a folder outside the root
             folder = folder_on_worker(origin, Path.cwd(), is_local=order.is_local)
             if running is not None and await self._taken(running, order, kind, folder):
                 await self._save(running)
