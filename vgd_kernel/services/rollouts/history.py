@@ -89,6 +89,10 @@ class History:
         watch.counts = is_wanted and (watch.counts or is_up or is_degraded or has_failed)
         watch.is_up, watch.is_degraded, watch.is_healthy = is_up, is_degraded, is_healthy
 
+    def is_up(self, name: str) -> bool:
+        """Tell whether a deployment was up at the last `watch`."""
+        return name in self._watches and self._watches[name].is_up
+
     def end_failed(self, outcome: Outcome) -> None:
         """Count the life of a failed revision as an incident, unless its outage is one."""
         if not self._spend(outcome.flow).down_s and not outcome.incidents:

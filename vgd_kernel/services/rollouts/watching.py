@@ -148,14 +148,19 @@ class Watching:
         partitions = {partition_of(copy.id) for copy in copies}
         running = [copy for copy in copies if copy.phase in ("running", "updating")]
         is_running = partitions <= {partition_of(copy.id) for copy in running}
-        is_up = partitions <= {partition_of(c.id) for c in running if not failures(c.faults)}
+        has_no_failure = partitions <= {
+            partition_of(c.id) for c in running if not failures(c.faults)
+        }
+        is_ready = partitions <= {partition_of(copy.id) for copy in running if not copy.faults}
+        # while sources are starting, it stays as it was: a new revision is no outage
+        is_up = is_ready or (has_no_failure and self._history.is_up(name))
         if not is_running:
             followed.checks = []
         self._history.watch(
             name,
             is_wanted=self._catalogue.get(name).row.desired == "running",
             is_up=is_up,
-            is_degraded=is_running and not is_up,
+            is_degraded=is_running and not has_no_failure,
             has_failed=failed is not None,
             is_healthy=all(check.verdict != "worse" for check in followed.checks),
         )
