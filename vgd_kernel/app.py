@@ -26,6 +26,7 @@ from vgd_kernel.settings import (
     Settings,
     identity_folder,
     models_folder,
+    ports_folder,
     process_environment,
     read_settings,
     revisions_file,
@@ -38,6 +39,7 @@ from vgd_kernel.settings import (
 if TYPE_CHECKING:
     from vgd_kernel.services.cluster.cluster import Cluster
     from vgd_kernel.services.cluster.trust import Trust
+    from vgd_kernel.services.moves import Move
     from vgd_kernel.services.schedule.running.on_worker import Delivery, Order
     from vgd_kernel.services.store.recording import Sequencer
 
@@ -162,6 +164,7 @@ class Platform:
     """Deployments and schedule over one state folder, in whichever process it is started.
 
     Attributes:
+        root: The folder that notebooks and flows are below, resolved.
         store: What survives.
         deployments: Keeps flows running on workers.
         schedule: Runs notebooks by the clock.
@@ -202,9 +205,11 @@ class Platform:
         from vgd_kernel.services.cluster.cluster import DaskCluster
         from vgd_kernel.services.cluster.deployments import Deployments
         from vgd_kernel.services.cluster.embedded import EmbeddedCluster
+        from vgd_kernel.services.gateway.ports import Ports
         from vgd_kernel.services.healing.service import Healing
         from vgd_kernel.services.mesh.opening import is_wanted
         from vgd_kernel.services.mesh.survey import Survey
+        from vgd_kernel.services.network.port_holders import PortHolders
         from vgd_kernel.services.rights.standing import Standing
         from vgd_kernel.services.schedule.courier import Courier
         from vgd_kernel.services.schedule.running.cluster_runs import ClusterRuns
@@ -221,6 +226,7 @@ class Platform:
         from vgd_kernel.services.usage.meter import Meter
         from vgd_kernel.services.usage.service import Usage
 
+        self.root = root.resolve()
         folder = state_folder(settings, root)
         settle(folder, root, revisions_file(settings))
         self.store = Store(folder, settings.store, sequencer=sequencer)
@@ -237,7 +243,13 @@ class Platform:
             cluster or DaskCluster(settings.cluster, embedded, trust, settings.mesh, cluster_id),
             journal_size=settings.store.journal_size,
             contexts=settings.context,
+            root=root,
         )
+        # the spaces of a hub share one machine's ports, unless each is a pod
+        is_pod = "KUBERNETES_SERVICE_HOST" in whole_environment()
+        is_space = bool(settings.schedule.space_name) and not is_pod
+        holders = PortHolders(ports_folder(settings))
+        self._ports = Ports(settings.network, folder, root.resolve(), holders, is_space=is_space)
         self.secrets = SecretStore(secrets_folder(settings), installed(), _external(settings))
         policy = settings.sandbox.policy("deployments")
         self.deployments.controller.give = lambda entries: confined(
@@ -313,6 +325,7 @@ class Platform:
         """Take up what was there before."""
         await self.usage.start()
         await self.deployments.start()
+        await self.deployments.gateway.start(self._ports)
         if self._listens:  # workers of other machines may come
             self.deployments.ensure_cluster()
         await self.schedule.start()
@@ -322,6 +335,11 @@ class Platform:
         self.collector.start()
         self.survey.start()
         return self
+
+    async def follow_move(self, move: Move) -> None:
+        """Update the jobs, revisions and deployments that name a file or folder that has moved."""
+        await self.schedule.follow_move(move)
+        await asyncio.to_thread(self.revisions.follow_move, move.old, move.new)
 
     def has_work(self) -> bool:
         """Tell whether somebody counts on this process: a deployment runs, a job runs or waits."""

@@ -665,6 +665,40 @@ paths:
         "204": {description: Moved.}
         "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Refused"}
+  /moves:
+    post:
+      summary: Let jobs, revisions, deployments and shares follow a file or folder that has moved.
+      description: >-
+        The server does this itself for renames through Jupyter's contents API. Call it after moving
+        a file by other means. It moves and changes no file. If `path` exists again, the request
+        also needs `jobs:change` and `deployments:change`.
+      operationId: followMove
+      x-permission: flows:change
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [path, to]
+              additionalProperties: false
+              properties:
+                path: {type: string, minLength: 1, description: "Where it was: absolute, or relative to the server's folder."}
+                to: {type: [string, "null"], minLength: 1, description: "Where it is now; null if it was deleted, which withdraws its shares."}
+      responses:
+        "200":
+          description: Both paths relative to the server's folder; null for one outside it.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [path, to]
+                additionalProperties: false
+                properties:
+                  path: {type: [string, "null"]}
+                  to: {type: [string, "null"]}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
   /flow-revisions/{number}:
     parameters:
       - {name: number, in: path, required: true, schema: {type: integer, minimum: 1}, description: As the list of revisions tells it.}
@@ -717,7 +751,7 @@ paths:
         "404": {$ref: "#/components/responses/Refused"}
     put:
       summary: Deploy a flow, a new revision, which is started.
-      description: Placement and environment are those of the last revision when they are absent.
+      description: Placement, environment, source and folder are those of the last revision when they are absent.
       operationId: putDeployment
       x-permission: deployments:change
       requestBody:
@@ -735,6 +769,8 @@ paths:
                 strict: {type: boolean, default: false, description: Start nothing when anything is wrong; what runs goes on.}
                 kind: {enum: [nodes, flows, full], default: nodes, description: "What may be restarted of what runs: the nodes that changed, also those that are wired to them, or all."}
                 rollout: {$ref: "#/components/schemas/RolloutPlan"}
+                source: {type: string, description: "The flow file or notebook, relative to the server's root folder or absolute. The deployment follows when the server moves it."}
+                folder: {type: string, description: "Where the flow's relative paths start; the folder of the source by default. If the server does not have the source's folder or an absolute folder, paths start at the worker's working directory."}
       responses:
         "200": {$ref: "#/components/responses/Deployment"}
         "201": {$ref: "#/components/responses/Deployment"}
@@ -2214,6 +2250,7 @@ components:
         title: {type: string, description: The name of a job when it was shared; else as `name`.}
         to: {type: string}
         may: {enum: [look, run, edit]}
+        deployment: {type: string, description: "Only for a flow that was renamed after it was shared: the deployment that the share still opens."}
         by: {type: string}
         created: {type: number}
         permissions: {type: array, items: {type: string}, description: "For its receiver: what it gives within their role."}
@@ -2405,6 +2442,8 @@ components:
         owner: {type: string}
         created: {type: number}
         updated: {type: number}
+        source: {type: [string, "null"], description: "Its flow file or notebook, relative to the server's root folder if it is inside it."}
+        folder: {type: [string, "null"], description: "Where its relative paths start; null for the worker's working directory."}
         healing:
           type: object
           properties:
@@ -2413,6 +2452,20 @@ components:
             set_aside: {type: integer}
         problems: {type: array, items: {$ref: "#/components/schemas/Problem"}}
         partitions: {type: array, items: {$ref: "#/components/schemas/Partition"}}
+        urls:
+          type: array
+          description: Where its webhooks, WebSockets and pages answer; empty while it is stopped.
+          items:
+            type: object
+            required: [node, name, kind, method, url]
+            additionalProperties: false
+            properties:
+              node: {type: string, description: Id of the node; empty when only its worker knows the route.}
+              name: {type: string, description: Name of the node.}
+              kind: {enum: [http, websocket, chat, dashboard, offer, questions]}
+              method: {type: string, description: Uppercase; empty for WebSockets and offers.}
+              url: {type: string, description: "May contain parameters, such as /orders/:id."}
+        url_notes: {type: array, items: {type: string}, description: Why a URL has another port or path than usual.}
         rollout: {oneOf: [{$ref: "#/components/schemas/Rollout"}, {type: "null"}]}
         verdict: {type: string, description: How its last change ended; empty when that was not judged.}
         health:
@@ -2856,6 +2909,7 @@ components:
         owner: {type: string}
         created: {type: number}
         when: {type: string, description: "When it runs, in words."}
+        problem: {type: string, description: "Why it cannot run, such as a missing file; empty when its file is there."}
         next_run: {type: [number, "null"], description: Seconds since the epoch.}
         warnings: &warnings
           type: array

@@ -73,6 +73,8 @@ class Controller:
         trust: Who this server is; without it only workers of this machine are used.
         leading: Whether this server may give orders; one of several may only while it leads.
         vitals: How the workers are, by address.
+        on_link: Called with a worker's address and its new link, or None when that is lost.
+        on_routes: Called with a worker's address and the HTTP routes of its replicas.
     """
 
     def __init__(
@@ -87,6 +89,7 @@ class Controller:
         on_frame: Callable[[str, dict[str, Any]], None],
         on_show: Callable[[str], None],
         on_lost: Callable[[WorkerCard], None],
+        on_refused: Callable[[WorkerCard, str], None],
     ) -> None:
         """Prepare; `start` does the work.
 
@@ -100,6 +103,7 @@ class Controller:
             on_frame: Called with the id of a copy and a live frame of it.
             on_show: Called with a deployment's name when its phase may have changed.
             on_lost: Called with the card of a worker whose link is lost.
+            on_refused: Called with the card of a worker that is refused, and the reason.
         """
         self.machine = PlacementMachine(own_workers=own_workers)
         self.links: dict[str, Link] = {}
@@ -117,8 +121,11 @@ class Controller:
         self._on_frame = on_frame
         self._on_show = on_show
         self._on_lost = on_lost
+        self._on_refused = on_refused
         self.trust: Trust | None = None
         self.vitals: dict[str, Vitals] = {}
+        self.on_link: Callable[[str, Link | None], None] = lambda address, link: None
+        self.on_routes: Callable[[str, dict[str, Any]], None] = lambda address, routes: None
         self.give: Callable[[Iterable[Entry]], list[Entry]] = list
         self.models: Registry | None = None
         self._events: asyncio.Queue[tuple[ClusterEvent, asyncio.Event]] = asyncio.Queue()
@@ -205,6 +212,7 @@ class Controller:
             identity = self.trust.identity if self.trust else None
             link = await Link.connect(card, identity, patience_s=self._silent_after_s)
             self.links[card.address] = link
+            self.on_link(card.address, link)
             hosted = tuple(map(with_faults, link.hosted))
             self.post(Joined(link.card, hosted, link.modules | as_modules(link.packages)))
             attempted.set()
@@ -213,6 +221,7 @@ class Controller:
             rejected = Rejected(card, str(error))
             if self.machine.rejected.get(card.name) != rejected:  # it is tried again and again
                 logger.warning("%s", error)
+                self._on_refused(card, str(error))
                 await self.post(rejected).wait()
             if card.embedded:  # say one of before an upgrade: another takes its place
                 self._on_lost(card)
@@ -235,13 +244,16 @@ class Controller:
         if not link.card.can("faults"):
             tasks.append(asyncio.ensure_future(watch_legacy(link, self, self._store)))
         try:
-            why = await link.run(self._on_push, silent_after_s=self._silent_after_s)
+            why = await link.run(
+                partial(self._on_push, address), silent_after_s=self._silent_after_s
+            )
         finally:
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
             heard_s = self.vitals.pop(address).heard_s
         del self.links[address]
+        self.on_link(address, None)
         self._on_lost(link.card)
         ended = await has_ended(link.card)
         lost_at = time.monotonic()
@@ -270,7 +282,10 @@ class Controller:
         copies = self.machine.copies_on(address)
         return [c.id for c in copies if self.machine.when_alone(c) != "once"]
 
-    def _on_push(self, data: dict[str, Any]) -> None:
+    def _on_push(self, address: str, data: dict[str, Any]) -> None:
+        if data["push"] == "routes":
+            self.on_routes(address, data["routes"])
+            return
         name, epoch = str(data["name"]), int(data["epoch"])
         if data["push"] == "state":  # the table knows which run is the newest
             self._states.take_up(name, epoch, data["state"])
