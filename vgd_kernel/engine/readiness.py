@@ -194,7 +194,7 @@ def _only_sends(node: RunningNode) -> bool:
     config = node.plan.config
     if config is None or config.spec.inputs or config.spec.hears:
         return False
-    return not config.spec.config
+    return not config.spec.config and not config.spec.hidden
 
 
 def _sent(node: RunningNode) -> int:

@@ -46,7 +46,8 @@ class Fault:
     @classmethod
     def of_problem(cls, problem: Problem, kind: FaultKind = "left-out") -> Self:
         """Return the fault of the node that a problem is about."""
-        finding = problem.finding.removeprefix("it did not start: ")
+        error = problem.seen.removeprefix("it did not start: ")
+        finding = problem.finding if error == problem.seen else error
         cause = f'field "{problem.field}": {finding}' if problem.field else finding
         return cls(problem.node, problem.type, problem.name, kind, cause)
 
