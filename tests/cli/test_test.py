@@ -27,6 +27,17 @@ def flow_file(folder: Path, name: str, *tests: object) -> str:
     return str(file)
 
 
+def test_a_case_does_not_pass_because_a_node_was_left_out(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    file = Path(flow_file(tmp_path, "one", {**PASSES, "expect": [{"node": "out", "count": 0}]}))
+    tab, first, out = json.loads(file.read_text("utf-8"))
+    gone = {"id": "gone", "type": "no such type", "z": "tab", "wires": [["out"]]}
+    file.write_text(json.dumps([tab, {**first, "wires": [["gone"]]}, gone, out]), "utf-8")
+    assert main(["test", str(file)]) == 1
+    assert 'not played: Node "gone" (no such type) was left out' in capsys.readouterr().out
+
+
 def test_a_line_per_case_and_the_counts_are_printed(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

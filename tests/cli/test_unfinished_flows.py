@@ -60,6 +60,18 @@ def test_the_rest_runs_and_the_node_is_named(
     assert capsys.readouterr().out == ""
 
 
+def test_a_source_that_fails_a_moment_after_its_start_is_no_success(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    entry = {"id": "w", "type": "watch", "z": "t2", "files": str(tmp_path / "gone"), "wires": [[]]}
+    catch = {"id": "c", "type": "catch", "z": "t2", "wires": [[]]}
+    flow = str(write(tmp_path / "flow.json", entry, catch))
+    assert main(["run", flow, "--inject", "go", "--until-idle"]) == 1
+    captured = capsys.readouterr()
+    assert captured.out == "[heating] payload: 21\n"
+    assert 'Node "w" (watch) could not start' in captured.err
+
+
 @pytest.mark.parametrize("kind", ["JavaScript", "Python"])
 def test_a_message_for_a_node_that_was_left_out_is_no_success(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], kind: str

@@ -79,7 +79,7 @@ def plan_of(arguments: argparse.Namespace) -> dict[str, Any]:
 def print_deployment(deployment: dict[str, Any], columns: Sequence[str], *, as_json: bool) -> None:
     """Print a deployment with its condition, and on standard error the faults after the first."""
     print_rows([deployment if as_json else shown(deployment)], columns, as_json=as_json)
-    for fault in shown(deployment)["faults"][1:]:
+    for fault in [each for each in shown(deployment)["faults"] if each["kind"] != "starting"][1:]:
         say(f"vgd: {fault['text']}", error=True)
 
 

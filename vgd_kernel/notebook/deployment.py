@@ -368,7 +368,7 @@ class Deployment(Answering):
             state=status["state"],
             about=status["reason"] if is_degraded else self._news(status),  # a fact would be cut
             facts={key: status.get(key) for key in ("revision", "worker", "labels")}
-            | {"reason": "" if is_degraded else status["reason"]},
+            | {"reason": "" if is_degraded else status.get("reason")},
             columns=("part", "state", "worker", ""),
             rows=map(_part_row, parts if len(parts) > 1 else ()),
         )

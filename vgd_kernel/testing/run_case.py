@@ -118,6 +118,10 @@ class _Playing:
         run = await start_run(with_stubs(document, stubs), registry, options)
         try:
             _refuse_unfinished(run, document, {*given, *expected})
+            for node in given:  # else a case that expects no message would pass for that reason
+                fault = run.obstacle(node, lambda entry: entry["id"] in expected)
+                if fault is not None and fault.node not in expected:
+                    return [f"not played: {fault}"]
             for node in dict.fromkeys(expected):
                 self.arrived[node] = []
                 run.tap(node, partial(self._take, node))
