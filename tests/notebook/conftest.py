@@ -6,7 +6,8 @@ from patience import patient_limits  # noqa: F401 - a fixture
 
 
 @pytest.fixture
-def kernel(tmp_path, monkeypatch):
+def kernel(tmp_path, tmp_path_factory, monkeypatch):
+    monkeypatch.setenv("VGD_STATE_DIR", str(tmp_path_factory.mktemp("state")))
     made = Kernel(monkeypatch, tmp_path)
     yield made
     made.restart()

@@ -3,46 +3,117 @@
 from __future__ import annotations
 
 import asyncio
+import copy
 import json
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 from uuid import uuid4
 
+import comm
 from pycrdt import Doc, Map
 
 from vgd_kernel import Flow
-from vgd_kernel.notebook.drawn import drawable, keeping
+from vgd_kernel.notebook.drawn import drafts, drawable, keeping, notebook, page
 from vgd_kernel.notebook.drawn.notebook import Cell, Notebook
+from vgd_kernel.notebook.output import saved_output
 from vgd_kernel.notebook.ysync import roots
 
 
 class Kernel:
-    """Runs the cells of one notebook; `restart` forgets all that is not on the disk."""
+    """Runs the cells of one open notebook; `restart` forgets all that only the kernel has.
 
-    def __init__(self, monkeypatch: Any, folder: Path, name: str = "a.ipynb") -> None:
+    Attributes:
+        document: The notebook as the front end has it; `save` writes it.
+        has_extension: Whether the front end is JupyterLab with our extension.
+        is_listening: Whether the records of the kernel reach the page.
+    """
+
+    def __init__(
+        self, monkeypatch: Any, folder: Path, name: str = "a.ipynb", *, has_extension: bool = True
+    ) -> None:
         self._patch = monkeypatch
-        self.folder, self.name = folder, name
+        self.folder, self.name, self.has_extension = folder, name, has_extension
+        self.is_listening = True
+        self.document: dict[str, Any] = {"metadata": {}, "cells": []}
+        if not self.file.exists():
+            self.save()
         self.restart()
+        self.reload()
+
+    @property
+    def file(self) -> Path:
+        return self.folder / self.name
+
+    def save(self) -> None:
+        self.file.write_text(json.dumps(self.document))
+
+    def reload(self) -> None:
+        """Load the page again, which loses what was not saved."""
+        self.document = json.loads(self.file.read_text())
+        self._page, self._received = uuid4().hex, {}
 
     def restart(self) -> None:
-        keeping._flush_all()
-        keeping._shown.clear()
-        file = self.folder / self.name if self.name else None
-        self._patch.setattr(drawable, "this_notebook", lambda: Notebook(self.folder, file))
+        end_kernel()
+        self._patch.setattr(comm, "create_comm", self._receive)
+        for module in (drawable, keeping):
+            self._patch.setattr(module, "this_notebook", self._notebook)
+
+    def _notebook(self) -> Notebook:
+        return Notebook(self.folder, self.file).current()
+
+    def _receive(self, **options: Any) -> Any:
+        if options.get("target_name") == page.TARGET and self.is_listening:
+            record = json.loads(json.dumps(options["data"]["record"]))
+            self._received[record["key"]] = record["revision"]
+            metadata = self.document["metadata"].setdefault("vgd", {"canvases": {}})
+            metadata["canvases"][record["key"]] = record
+            if options["data"]["save"]:
+                self.save()
+        return _create_comm(**options)
 
     def cell(
         self, build: Callable[[], Any], id: str, source: str = "", *, show: bool = True
     ) -> Any:
         """Run a cell; a flow that it returns is shown, or only looked at."""
-        cell = Cell(id, source, uuid4().hex)
-        self._patch.setattr(drawable, "running_cell", lambda: cell)
+        cells = self.document["cells"]
+        stored = next((each for each in cells if each["id"] == id), None)
+        if stored is None:
+            cells.append(stored := {"id": id, "cell_type": "code", "source": f"# {id}"})
+        stored["source"] = source or "".join(stored["source"])
+        origin = {"session": "s", "page": self._page, "received": dict(self._received)}
+        origin["notebook"] = copy.deepcopy(self.document)
+        cell = Cell(id, stored["source"], uuid4().hex, origin=origin if self.has_extension else {})
+        value, stored["outputs"] = execute(self._patch, cell, build, show=show)
+        return value
+
+
+_create_comm = comm.create_comm
+
+
+def end_kernel() -> None:
+    keeping._flush_all()
+    for drawn in list(keeping._shown):
+        drawn.keeping.hand_over()
+    for memory in (page._sent, drafts._unwritten, notebook._inodes):
+        memory.clear()
+
+
+def execute(
+    monkeypatch: Any, cell: Cell, build: Callable[[], Any], *, show: bool = True
+) -> tuple[Any, list[Any]]:
+    """Run a cell; return its value and its outputs."""
+    outputs = []
+    with monkeypatch.context() as patch:
+        for module in (drawable, keeping, notebook):
+            patch.setattr(module, "running_cell", lambda: cell)
         value = build()
         if isinstance(value, Flow):
-            value._repr_mimebundle_() if show else value.take_edits()
+            value.take_edits()
+            if show:
+                outputs.append({"data": json.loads(json.dumps(saved_output(value)))})
         keeping._settle_all()
-        self._patch.setattr(drawable, "running_cell", lambda: None)
-        return value
+    return value, outputs
 
 
 class Hand:
@@ -103,4 +174,4 @@ class Hand:
         self._sync.receive(self.doc.get_update(self._sync.doc.get_state()))
 
 
-__all__ = ("Hand", "Kernel")
+__all__ = ("Hand", "Kernel", "end_kernel", "execute")

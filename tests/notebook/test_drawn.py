@@ -1,13 +1,10 @@
 """What is drawn on the canvas of a notebook is there when its cells run again."""
 
-import json
-
 import pytest
-from drawing import Hand, Kernel
+from drawing import Hand
 
 from vgd_kernel import Flow
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.notebook.output import FLOW_MIME, saved_output
 
 
 def first(**fields):
@@ -21,8 +18,9 @@ def first(**fields):
     return build
 
 
-def kept(kernel, name="first.canvas.json"):
-    return json.loads((kernel.folder / name).read_text())
+def stored_edits(kernel):
+    (record,) = kernel.document["metadata"]["vgd"]["canvases"].values()
+    return record["edits"]
 
 
 def test_an_edit_is_there_when_the_cell_runs_again_also_in_a_new_kernel(kernel):
@@ -47,11 +45,12 @@ def test_what_runs_is_the_flow_as_drawn_though_it_was_never_shown(kernel):
     assert "new" in flow.to_python()
 
 
-def test_a_flow_that_nobody_drew_on_makes_no_file(kernel):
+def test_a_flow_that_nobody_drew_on_leaves_no_trace(kernel):
     flow = kernel.cell(first(), "a")
     flow.run().stop()
     kernel.restart()
-    assert list(kernel.folder.iterdir()) == []
+    assert list(kernel.folder.iterdir()) == [kernel.file]
+    assert "vgd" not in kernel.document["metadata"]
 
 
 def test_a_node_that_was_deleted_on_the_canvas_can_be_used_by_later_cells(kernel):
@@ -150,28 +149,6 @@ def test_a_node_stays_itself_when_it_is_renamed_or_another_is_put_before_it(kern
     assert kernel.cell(build("renamed"), "a").entry("last")["func"] == "return [msg];"
 
 
-def test_two_notebooks_of_a_folder_do_not_mix_up_their_edits(kernel, monkeypatch):
-    other = Kernel(monkeypatch, kernel.folder, "b.ipynb")
-    for notebook, name in ((kernel, "one's"), (other, "other's")):
-        (kernel.folder / notebook.name).write_text("{}")
-        notebook.restart()
-        Hand(notebook.cell(first(), "a")).set("one", name=name)
-    for notebook, name in ((kernel, "one's"), (other, "other's")):
-        notebook.restart()
-        assert notebook.cell(first(), "a").entry("one")["name"] == name
-
-    # renamed, and under another kernel that does not know its name
-    (kernel.folder / "a.ipynb").rename(kernel.folder / "c.ipynb")
-    kernel.name = "c.ipynb"
-    kernel.restart()
-    assert kernel.cell(first(), "a").entry("one")["name"] == "one's"
-    kernel.restart()
-    assert {kept(kernel)["notebook"], kept(kernel, "first-2.canvas.json")["notebook"]} == {
-        "b.ipynb",
-        "c.ipynb",
-    }
-
-
 def test_two_flows_of_one_name_in_one_notebook_have_edits_of_their_own(kernel):
     def other():
         flow = Flow("first")
@@ -202,29 +179,6 @@ def test_a_flow_may_have_a_name_that_no_file_can_have(kernel):
         assert kernel.cell(build(name), name).entry("one")["info"] == name
 
 
-@pytest.mark.parametrize("text", ["<<<<<<< HEAD\n", '{"format": 99}', "[]"])
-def test_a_file_that_cannot_be_read_is_named_and_stays_as_it_is(kernel, text):
-    Hand(kernel.cell(first(), "a")).set("one", name="drawn")
-    kernel.restart()
-    file = kernel.folder / "first.canvas.json"
-    good = file.read_text()
-    file.write_text(text)
-    flow = kernel.cell(first(), "a")
-    hand = Hand(flow)
-    hand.set("start", name="later")
-    kernel.cell(lambda: None, "b")
-    with pytest.raises(FlowError, match=r"first\.canvas\.json"):
-        flow.run()
-    assert file.read_text() == text
-    assert "first.canvas.json" in flow.canvas.widget._shown.frames()[0]["missing"]
-
-    file.write_text(good)  # mended: both are there
-    flow.settle()
-    kernel.restart()
-    flow = kernel.cell(first(), "a")
-    assert (flow.entry("one")["name"], flow.entry("start")["name"]) == ("drawn", "later")
-
-
 def test_what_cannot_be_written_is_told_once_on_the_canvas_and_in_the_log(
     kernel, monkeypatch, caplog
 ):
@@ -233,15 +187,14 @@ def test_what_cannot_be_written_is_told_once_on_the_canvas_and_in_the_log(
 
     hand = Hand(kernel.cell(first(), "a"))
     with monkeypatch.context() as patch:
-        patch.setattr("vgd_kernel.notebook.drawn.keeping.write_sheet", full)
+        patch.setattr("vgd_kernel.notebook.drawn.drafts.write_whole", full)
         for number in range(3):
             hand.set("one", x=number)
             kernel.cell(lambda: None, "b")
     notices = [frame["message"] for frame in hand.frames if frame.get("kind") == "notice"]
     assert len(notices) == len(caplog.records) == 1
     assert "No space left on device" in notices[0]
-    kernel.cell(lambda: None, "b")
-    assert kept(kernel)["edits"][0]["canvas"] == {"x": 2}
+    assert stored_edits(kernel)[0]["canvas"] == {"x": 2}
 
 
 def test_the_canvas_hears_how_many_edits_are_kept_also_one_that_comes_later(kernel):
@@ -250,56 +203,44 @@ def test_the_canvas_hears_how_many_edits_are_kept_also_one_that_comes_later(kern
     hand.set("one", x=1, y=2)
     hand.delete("start")
     kernel.cell(lambda: None, "b")
-    frame = {"kind": "kept", "edits": 2, "file": "first.canvas.json", "missing": ""}
+    frame = {"kind": "kept", "edits": 2, "key": flow._drawn.keeping.record.key, "missing": ""}
     assert [each for each in hand.frames if each["kind"] == "kept"] == [frame]
     assert frame in flow.canvas.widget._shown.frames()
-    assert flow._drawn.summary() == {"edits": 2, "file": "first.canvas.json"}
+    assert flow._drawn.summary() == {"edits": 2}
 
 
-def saved(kernel, edits):
-    """Save the notebook with an output of the flow that speaks of edits."""
-    kept = {"edits": edits, "file": "first.canvas.json"} if edits else None
-    data = {FLOW_MIME: {"version": 1, "title": "first", "kept": kept}}
-    cell = {"id": "a", "cell_type": "code", "source": [""], "outputs": [{"data": data}]}
-    (kernel.folder / kernel.name).write_text(json.dumps({"cells": [cell]}))
+def test_discarded_edits_stay_discarded_though_an_older_output_has_them(kernel):
+    Hand(kernel.cell(first(), "a")).set("one", name="drawn")
+    kernel.cell(first(), "a").edits.drop()
+    kernel.save()
+    kernel.restart()
+    kernel.reload()
+    assert kernel.cell(first(), "a").entry("one")["name"] == "one"
 
 
-def test_a_notebook_that_was_copied_without_its_edits_says_what_is_missing(kernel, capsys):
-    saved(kernel, 3)
-    flow = kernel.cell(first(), "a")
-    missing = flow._drawn.keeping.missing
-    assert missing.startswith(
-        'This notebook had 3 edits on the canvas of "first", kept in first.canvas.json: the file '
-        "is not in "
-    )
-    assert missing in capsys.readouterr().err
-    assert flow.canvas.widget._shown.frames()[0]["missing"] == missing
+def test_edits_follow_code_that_moves_to_another_cell(kernel):
+    Hand(kernel.cell(first(), "a", 'Flow("first")')).set("one", name="drawn")
+    kernel.cell(lambda: None, "a", "import json")
+    assert kernel.cell(first(), "b", 'Flow("first")').entry("one")["name"] == "drawn"
 
 
-def test_edits_that_were_dropped_on_purpose_are_not_missed(kernel, capsys):
-    flow = kernel.cell(first(), "a")
-    Hand(flow).set("one", name="drawn")
+def test_an_edit_that_has_not_reached_the_page_survives_an_autosave(kernel):
+    hand = Hand(kernel.cell(first(), "a"))
+    kernel.is_listening = False
+    hand.set("one", name="drawn")
     kernel.cell(lambda: None, "b")
-    saved(kernel, 1)
-    flow.edits.drop()
-    assert flow.entry("one")["name"] == "one"
-    kernel.restart()
-    kernel.cell(first(), "a")
-    assert capsys.readouterr().err == ""
-    saved(kernel, 0)
-    kernel.restart()
-    kernel.cell(first(), "a")
-    assert not (kernel.folder / "first.canvas.json").exists()
+    kernel.save()
+    assert kernel.cell(first(), "a").entry("one")["name"] == "drawn"
 
 
-def test_nor_are_they_missed_when_an_output_from_before_is_saved_later(kernel, capsys):
-    flow = kernel.cell(first(), "a")
-    Hand(flow).set("one", name="drawn")
-    assert saved_output(flow)[FLOW_MIME]["kept"]["edits"] == 1
-    flow.edits.drop()
-    saved(kernel, 1)
-    assert kernel.cell(first(), "a")._drawn.keeping.missing == ""
-    assert capsys.readouterr().err == ""
+def test_a_copy_does_not_overwrite_the_flow_file_that_the_original_loads(kernel):
+    source = 'flow = Flow("first")\nflow.replace(Flow.load("first.flow.json"))\nflow'
+    (kernel.folder / "first.flow.json").write_text("[]")
+    keeping = kernel.cell(first(), "a", source)._drawn.keeping
+    kernel.save()
+    assert keeping.flow_file(source).name == "first.flow.json"
+    (kernel.folder / "copy.ipynb").write_bytes(kernel.file.read_bytes())
+    assert keeping.flow_file(source).name == "first-2.flow.json"
 
 
 def test_an_edit_that_was_typed_into_the_cell_is_no_edit_any_more(kernel):
@@ -308,19 +249,6 @@ def test_an_edit_that_was_typed_into_the_cell_is_no_edit_any_more(kernel):
     flow = kernel.cell(first(info="60"), "a")
     flow.settle()  # nothing to ask
     assert flow.entry("one")["info"] == "60"
-
-
-def test_a_copy_in_the_same_folder_goes_on_with_edits_of_its_own(kernel, monkeypatch):
-    Hand(kernel.cell(first(), "a")).set("one", name="drawn")
-    kernel.cell(lambda: None, "b")
-    saved(kernel, 1)
-    copy = Kernel(monkeypatch, kernel.folder, "copy.ipynb")
-    (copy.folder / copy.name).write_bytes((kernel.folder / kernel.name).read_bytes())
-    flow = copy.cell(first(), "a")
-    assert flow.entry("one")["name"] == "drawn"
-    Hand(flow).set("one", name="other")
-    kernel.restart()
-    assert kernel.cell(first(), "a").entry("one")["name"] == "drawn"
 
 
 def test_a_flow_from_a_file_takes_its_edits_in_when_it_is_saved(kernel, monkeypatch):
@@ -335,7 +263,7 @@ def test_a_flow_from_a_file_takes_its_edits_in_when_it_is_saved(kernel, monkeypa
     flow.save()
     kernel.restart()
     assert kernel.cell(load, "a").entry("one")["name"] == "drawn"
-    assert not (kernel.folder / "first.canvas.json").exists()
+    assert stored_edits(kernel) == []
 
 
 def test_edits_are_written_into_the_cell(kernel):
@@ -359,7 +287,8 @@ def test_edits_are_written_into_the_cell(kernel):
     hand.ask("kept.written")
     assert len(flow.edits) == 0
     assert flow.entry("one")["complete"] == "true"
-    assert not (kernel.folder / "first.canvas.json").exists()
+    kernel.reload()  # it was saved
+    assert stored_edits(kernel) == []
 
 
 def test_a_revision_that_is_brought_back_stays_when_the_cell_runs_again(kernel, monkeypatch):

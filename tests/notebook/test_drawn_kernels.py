@@ -1,10 +1,10 @@
-"""What is drawn on a canvas, in the kernels of a notebook server, of nbconvert and papermill."""
+"""What is drawn on a canvas, in the kernels of a notebook server, nbconvert and papermill."""
 
 import asyncio
-import json
 import os
 import subprocess
 import sys
+import tomllib
 from pathlib import Path
 
 import nbformat
@@ -13,6 +13,7 @@ from jupyter_client.manager import start_new_kernel
 from processes import KERNEL_PORTS
 from pycrdt import Doc
 
+from vgd_kernel.notebook.output import FLOW_MIME
 from vgd_kernel.notebook.ysync import roots
 from vgd_kernel.services.schedule.running.runner import Runner
 from vgd_kernel.settings import whole_environment
@@ -26,6 +27,12 @@ flow"""
 
 SAY = 'print("code:", flow["one"].entry["func"])'
 
+API = """import papermill, pkgutil, sys
+pkgutil.resolve_name(sys.argv[1])  # papermill does this for an installed entry point
+papermill.execute_notebook(*sys.argv[2:], cwd="notes")"""
+
+NBCLIENT = "import nbclient, nbformat, sys; nbclient.execute(nbformat.read(sys.argv[1], 4))"
+
 
 class Page:
     """A page of JupyterLab with the notebook: it runs cells and draws over the widget's comm."""
@@ -34,6 +41,7 @@ class Page:
         environment = {**os.environ, "JPY_SESSION_NAME": str(notebook)}
         self.manager, self.client = start_new_kernel(cwd=str(notebook.parent), env=environment)
         self.comm = ""
+        self.output = None
         self.doc: Doc = Doc()
 
     def run(self, source: str, cell: str) -> str:
@@ -44,6 +52,8 @@ class Page:
             content = answer["content"]
             if answer["msg_type"] == "comm_open" and "own_id" in content["data"].get("state", ()):
                 self.comm = content["comm_id"]
+            if answer["msg_type"] == "execute_result":
+                self.output = nbformat.v4.output_from_msg(answer)
             printed += content.get("text", "") + "\n".join(content.get("traceback", []))
         return printed
 
@@ -78,7 +88,8 @@ class Page:
 
 
 @pytest.fixture
-def notebook(tmp_path):
+def notebook(tmp_path, monkeypatch):
+    monkeypatch.setenv("VGD_STATE_DIR", str(tmp_path / "state"))
     cells = [nbformat.v4.new_code_cell(source) for source in (BUILD, SAY)]
     file = tmp_path / "notes" / "a.ipynb"
     file.parent.mkdir()
@@ -88,36 +99,60 @@ def notebook(tmp_path):
 
 
 def test_the_second_day_of_a_notebook(notebook, tmp_path):
-    # drawn a moment before the kernel ends
+    # drawn a moment before the kernel ends, in a front end without our extension
+    document = nbformat.read(notebook, as_version=4)
+    build, say = (cell.id for cell in document.cells)
     page = Page(notebook)
-    page.run(BUILD, "cell-1")
+    page.run(BUILD, build)
     page.draw("one", func="return 50;")
     page.close()
-    kept = notebook.with_name("first.canvas.json")
-    assert json.loads(kept.read_text())["notebook"] == "a.ipynb"
 
     # the next day, the code was changed meanwhile: another node stands first
     page = Page(notebook)
     changed = BUILD.replace(
         'flow.add("inject"', 'flow.add("comment", name="new")\nflow.add("inject"'
     )
-    page.run(changed, "cell-1")
-    assert page.run(SAY, "cell-2") == "code: return 50;\n"
+    page.run(changed, build)
+    assert page.run(SAY, say) == "code: return 50;\n"
     page.close()
 
+    # it is saved and moved; a notebook with the same cell and no edits takes its place
+    document.cells[0].update(source=changed, outputs=[page.output])
+    moved = tmp_path / "elsewhere" / "b.ipynb"
+    moved.parent.mkdir()
+    nbformat.write(document, moved)
+    document.cells[0].outputs = []
+    for file in (notebook, moved.with_name("twin.ipynb")):
+        nbformat.write(document, file)
+
     # executed by others, from another folder, and by a job, at once
-    done = [tmp_path / "nbconvert.ipynb", tmp_path / "papermill.ipynb"]
-    convert = ["nbconvert", "--to", "notebook", "--execute", notebook, "--output", done[0]]
+    (tmp_path / ".done").mkdir()
+    done = [tmp_path / ".done" / f"{name}.ipynb" for name in ("nbconvert", "papermill", "api")]
+    project = tomllib.loads((Path(__file__).parents[2] / "pyproject.toml").read_text("utf-8"))
+    (engine,) = project["project"]["entry-points"]["papermill.engine"].values()
+    commands = [
+        ["-m", "nbconvert", "--to", "notebook", "--execute", moved, "--output", done[0]],
+        ["-m", "papermill", moved, done[1]],
+        ["-c", API, engine, "elsewhere/b.ipynb", done[2]],
+        ["-c", NBCLIENT, moved],
+    ]
     (tmp_path / "sitecustomize.py").write_text(KERNEL_PORTS, "utf-8")
     environment = {**whole_environment(), "PYTHONPATH": str(tmp_path)}
-    others = [
-        subprocess.Popen([sys.executable, "-m", *map(str, words)], cwd=tmp_path, env=environment)
-        for words in (convert, ["papermill", notebook, done[1]])
-    ]
+    with (tmp_path / "log").open("w") as log:
+        others = [
+            subprocess.Popen(
+                [sys.executable, *map(str, words)], cwd=tmp_path, env=environment, stderr=log
+            )
+            for words in commands
+        ]
     runner = Runner((), whole_environment())
-    run = runner.run(notebook, {}, run="1", folder=tmp_path / "run", progress=lambda _: None)
+    run = runner.run(moved, {}, run="1", folder=tmp_path / "run", progress=lambda _: None)
     done.append(asyncio.run(run).output)
-    assert [other.wait() for other in others] == [0, 0]
+    assert [other.wait() for other in others] == [0, 0, 0, 1]
     for file in done:
-        assert nbformat.read(file, as_version=4).cells[-1].outputs[0].text == "code: return 50;\n"
-    assert [file.name for file in notebook.parent.glob("*.canvas.json")] == [kept.name]
+        executed = nbformat.read(file, as_version=4)
+        assert executed.cells[-1].outputs[0].text == "code: return 50;\n"
+        assert executed.cells[0].outputs[0].data[FLOW_MIME]["changes"]["edits"]
+
+    # nbclient does not say which notebook it executes, and those with this cell disagree
+    assert "VGD_NOTEBOOK can name the notebook" in (tmp_path / "log").read_text()

@@ -1,6 +1,7 @@
 """Which notebook a kernel executes, by what the front ends tell it."""
 
 from types import SimpleNamespace
+from uuid import uuid4
 
 import psutil
 import pytest
@@ -41,12 +42,37 @@ def test_a_kernel_knows_its_notebook_by_what_each_front_end_tells(kernel, tmp_pa
         (["python", "/bin/jupyter-nbconvert", "--execute", "a.ipynb"], "a.ipynb"),
         (["python", "-m", "papermill", "a.ipynb", "b.ipynb"], "a.ipynb"),
         (["python", "/bin/jupyter-nbconvert", "--execute", "a.ipynb", "b.ipynb"], ""),
+        (["python", "/bin/jupyter-nbconvert", "a.ipynb", "--output", "b.ipynb"], "a.ipynb"),
         (["python", "/bin/jupyter-lab", "a.ipynb"], ""),
     ],
 )
 def test_commands_that_tell_nothing_are_asked_by_their_words(kernel, words, name):
     kernel.words = words
     assert this_notebook().name == name
+
+
+def request(kernel, metadata, **content):
+    header = {"msg_type": "execute_request", "msg_id": uuid4().hex}
+    kernel.parent_header = {"header": header, "metadata": metadata, "content": content}
+
+
+def test_a_notebook_that_is_renamed_while_its_kernel_runs_is_found_again(kernel, tmp_path):
+    kernel.environment["JPY_SESSION_NAME"] = str(tmp_path / "a.ipynb")
+    assert this_notebook().name == "a.ipynb"
+    (tmp_path / "a.ipynb").rename(tmp_path / "c.ipynb")
+    (tmp_path / "b.ipynb").rename(tmp_path / "a.ipynb")
+    assert this_notebook().name == "c.ipynb"
+
+    (tmp_path / "sub").mkdir()
+    moved = (tmp_path / "c.ipynb").rename(tmp_path / "sub" / "d.ipynb")
+    request(kernel, {"vgd": {"root": str(tmp_path), "path": "sub/d.ipynb"}})
+    assert this_notebook() == Notebook(moved.parent, moved)
+
+
+def test_an_unattended_kernel_ignores_the_session_of_the_notebook_that_started_it(kernel, tmp_path):
+    kernel.environment["JPY_SESSION_NAME"] = str(tmp_path / "a.ipynb")
+    request(kernel, {}, allow_stdin=False)
+    assert this_notebook() == Notebook(tmp_path)
 
 
 def test_only_a_cell_that_is_executed_is_a_running_cell(kernel):

@@ -23,12 +23,14 @@ def request(**fields):
     return build
 
 
-def test_the_file_of_the_edits_holds_no_secret_and_the_next_kernel_has_it_all_the_same(kernel):
+def test_the_notebook_holds_no_secret_and_the_next_kernel_has_it_all_the_same(kernel):
     hand = Hand(kernel.cell(request(), "a"))
     hand.set("one", url=f"http://ada:{SECRET}@new/")
     hand.delete("two")
     kernel.restart()
-    assert "hunter2" not in (kernel.folder / "first.canvas.json").read_text()
+    kernel.save()
+    assert "@new/" in kernel.file.read_text()
+    assert "hunter2" not in kernel.file.read_text()
     flow = kernel.cell(request(), "a")
     assert flow.entry("one")["url"] == f"http://ada:{SECRET}@new/"
     assert flow.entry("one")["credentials"] == {"password": SECRET}

@@ -33,9 +33,10 @@ def saved_output(flow: Flow) -> dict[str, Any]:
         data["omitted"] = f"{len(entries):,} entries: too large to be stored in a notebook."
     if flow._canvas is not None:
         data["height"] = flow._canvas.widget.height
-    if flow._drawn is not None and (summary := flow._drawn.summary()):
-        data["kept"] = summary
-        flow._drawn.keeping.is_named = True
+    if flow._drawn is not None:
+        data |= flow._drawn.keeping.for_output()
+        if summary := flow._drawn.summary():
+            data["kept"] = summary
     picture = draw(FlowDocument.adopt({entry["id"]: entry for entry in entries}), flow.registry)
     return {FLOW_MIME: data, "image/svg+xml": picture, "text/plain": repr(flow)}
 

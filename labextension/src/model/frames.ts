@@ -125,10 +125,14 @@ export interface NoticeFrame {
 export interface KeptFrame {
   readonly kind: 'kept';
   readonly edits: number;
-  /** Name of the file beside the notebook that has them. */
-  readonly file: string;
-  /** What is not there of what the notebook had, as a sentence; else empty. */
+  /** Identifies the flow within its notebook. */
+  readonly key: string;
+  /** Why the notebook's changes cannot be read or are unclear, as a sentence; else empty. */
   readonly missing: string;
+  /** Where the changes may come from, while that is unclear; else null. */
+  readonly choices: readonly string[] | null;
+  /** The front end saves the changes with the notebook only after the cell has run again. */
+  readonly needsRun: boolean;
 }
 
 export type Frame = LiveFrame | StateFrame | NoticeFrame | KeptFrame;
@@ -170,8 +174,10 @@ export function parseFrame(data: unknown): Frame | null {
       return {
         kind: 'kept',
         edits: count(data['edits']),
-        file: textOf(data['file']),
-        missing: textOf(data['missing'])
+        key: textOf(data['key']),
+        missing: textOf(data['missing']),
+        choices: 'choices' in data ? list(data['choices']).map(each => textOf(each)) : null,
+        needsRun: data['needsRun'] === true
       };
     default:
       return null;

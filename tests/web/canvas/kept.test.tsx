@@ -20,7 +20,7 @@ function showNotebook(frame: JsonObject = {}, answers: Answers = {}): Shown {
     ...answers
   });
   const shown = showEditor(drawn, PALETTE, host);
-  tell(shown, { edits: 1, file: 'first.canvas.json', missing: '', ...frame });
+  tell(shown, { edits: 1, key: 'first', missing: '', ...frame });
   return shown;
 }
 
@@ -52,7 +52,7 @@ function notebook(answer: () => Promise<void>): CellRequest[] {
   return requests;
 }
 
-describe('the edits of a canvas that are kept beside the notebook', () => {
+describe('the edits of a canvas that are stored in the notebook', () => {
   afterEach(() => {
     sessionStorage.clear();
     leaving.abort();
@@ -62,9 +62,9 @@ describe('the edits of a canvas that are kept beside the notebook', () => {
   it('are told in one line, as many as there are', () => {
     const shown = showNotebook();
     expect(screen.getByTestId('kept-text').textContent).toBe('1 edit of the canvas is kept');
-    tell(shown, { edits: 3, file: 'first.canvas.json' });
+    tell(shown, { edits: 3, key: 'first' });
     expect(screen.getByTestId('kept-text').textContent).toBe('3 edits of the canvas are kept');
-    tell(shown, { edits: 0, file: '' });
+    tell(shown, { edits: 0 });
     expect(screen.queryByTestId('kept')).toBeNull();
   });
 
@@ -74,12 +74,27 @@ describe('the edits of a canvas that are kept beside the notebook', () => {
     expect(screen.queryByTestId('kept-write')).toBeNull();
   });
 
+  it('are asked about when it is unclear which ones belong to the notebook', async () => {
+    const shown = showNotebook(
+      { edits: 0, missing: 'It has lost its notebook.', choices: ['first.canvas.json'] },
+      { 'kept.use': () => null }
+    );
+    expect(screen.getByTestId('kept').dataset['open']).toBe('true');
+    expect(screen.queryByTestId('kept-close')).toBeNull();
+    await press('kept-use');
+    await press('kept-use-none');
+    expect(vi.mocked(shown.host.ask).mock.calls.slice(-2)).toEqual([
+      ['kept.use', { source: 'first.canvas.json' }],
+      ['kept.drop']
+    ]);
+  });
+
   it('stay out of sight for this session when the line is closed', async () => {
     const shown = showNotebook();
     await press('kept-close');
-    tell(shown, { edits: 2, file: 'first.canvas.json' });
+    tell(shown, { edits: 2, key: 'first' });
     expect(screen.queryByTestId('kept')).toBeNull();
-    tell(shown, { edits: 2, file: 'other.canvas.json' });
+    tell(shown, { edits: 2, key: 'other' });
     expect(screen.getByTestId('kept')).toBeTruthy();
   });
 
@@ -141,8 +156,8 @@ describe('the edits of a canvas that are kept beside the notebook', () => {
     const shown = showEditor(drawn, PALETTE, { history });
     fireEvent.click(screen.getByTestId('tool-history'));
     expect((await screen.findByTestId('history-empty')).textContent).toContain('The file is saved');
-    tell(shown, { edits: 0, file: '' });
-    expect(screen.getByTestId('history-empty').textContent).toContain('kept beside the notebook');
+    tell(shown, { edits: 0 });
+    expect(screen.getByTestId('history-empty').textContent).toContain('stored in the notebook');
   });
 
   it('ask in the words of code and canvas where both changed a field', () => {

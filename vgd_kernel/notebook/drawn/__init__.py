@@ -1,7 +1,9 @@
-"""What a person draws on the canvas of a notebook, kept beside the notebook.
+"""What a person draws on the canvas of a notebook, stored in that notebook.
 
-Code and canvas are two hands on one flow. `Drawn` joins them (`edits`, `identity`), `Keeping`
-writes the edits into a file (`canvas_file`) and finds it again (`notebook`, `saved_outputs`).
+`Drawn` merges what the code builds with what was drawn (`edits`, `identity`). `Keeping` stores the
+edits as a `record` in the notebook's metadata and in the flow's output, and as one of the `drafts`
+until the notebook is saved. `ownership` decides which record belongs to a flow, given what the
+kernel knows about its `notebook`. `canvas_file` reads the files that version 0.2.0 wrote.
 """
 
 from vgd_kernel.notebook.drawn.drawable import Drawable

@@ -1,160 +1,131 @@
-"""The files beside a notebook that keep what was drawn: ``FLOWNAME.canvas.json``.
+"""Canvas changes as version 0.2.0 stored them: ``FLOWNAME.canvas.json`` beside the notebook.
 
-A file holds the edits of one flow of one notebook, whose names stand in it, and what each node of
-the code was known by. When another notebook of the folder has a flow of this name, or the same
-notebook has two, the next one's file is ``FLOWNAME-2.canvas.json``. `choose` finds the file again:
-by the notebook's name where the kernel knows it, and by the nodes, which also tells after the
-notebook was renamed.
+A file holds the edits of one flow and the name of its notebook; further flows of that name have
+``FLOWNAME-2.canvas.json`` and so on. The notebook's output names the file and holds the flow as
+drawn. These files are only read. Copies of a notebook name the same file, so a file is trusted only
+as far as the output confirms it.
 """
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.canonical import canonical_entry
-from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.notebook.drawn.edits import Edit, Edits
-from vgd_kernel.notebook.drawn.identity import Mark, follow
-from vgd_kernel.notebook.drawn.notebook import Notebook
-from vgd_kernel.notebook.whole_files import write_whole
+from vgd_kernel.model.revisions.difference import MISSING, same
+from vgd_kernel.notebook.drawn.contents import SavedFlow
+from vgd_kernel.notebook.drawn.edits import Edits, count, redrawn
+from vgd_kernel.notebook.drawn.identity import mark_of
+from vgd_kernel.notebook.drawn.record import Sheet
 
-FORMAT = 1
-SUFFIX = ".canvas.json"
+_FORMAT = 1
+_SUFFIX = ".canvas.json"
 _LONGEST_NAME = 80
-_LIKE = 0.5
-"""Share of its nodes by which a flow is known again when nothing names its notebook."""
+_CANVAS_ID = re.compile(r"[0-9a-f]{16}")
+"""The id of a node that was added on the canvas; the code derives ids from names."""
 
 
 @dataclass(frozen=True, slots=True)
-class Sheet:
-    """What one file holds.
+class CanvasFile:
+    """One file.
 
     Attributes:
-        flow: Name of the flow.
-        notebook: Name of the notebook's file, empty when the kernel did not know it.
-        marks: What the nodes of the code were known by, in their order.
-        edits: The edits, by the ids that the marks have.
+        name: Its name.
+        notebook: File name of the notebook that wrote it; empty when that was unknown.
+        sheet: Its edits.
+        error: Why it cannot be read; else empty.
     """
 
-    flow: str
-    notebook: str = ""
-    marks: Sequence[Mark] = ()
-    edits: Edits = field(default_factory=dict)
-
-    def to_json(self) -> str:
-        """Return the text of the file: a line per field and node, so that versions compare well."""
-        marks = ",\n".join(f"  {_line(list(mark))}" for mark in self.marks)
-        edits = ",\n".join(_edit_text(id, self.edits[id]) for id in sorted(self.edits))
-        head = [f'"format": {FORMAT}', f'"flow": {_line(self.flow)}']
-        head += [f'"notebook": {_line(self.notebook)}']
-        body = [f'"edits": [\n{edits}\n ]', f'"code": [\n{marks}\n ]']
-        return "{\n " + ",\n ".join([*head, *body]) + "\n}\n"
+    name: str
+    notebook: str
+    sheet: Sheet
+    error: str = ""
 
 
-def read_sheet(file: Path) -> Sheet:
-    """Read a file.
+def file_stem(flow: str) -> str:
+    """Return the name of a flow as the beginning of a file name."""
+    return re.sub(r'[\x00-\x1f<>:"/\\|?*]+', "-", flow).strip(". ")[:_LONGEST_NAME] or "flow"
 
-    Raises:
-        FlowError: It cannot be read, or a newer version of VisualGridDev wrote it; says what to do.
-    """
+
+def canvas_files(folder: Path, flow: str) -> list[CanvasFile]:
+    """Return the files of a folder that belong to flows of this name."""
+    pattern = re.compile(rf"{re.escape(file_stem(flow))}(-\d+)?{re.escape(_SUFFIX)}")
+    paths = sorted(path for path in folder.glob(f"*{_SUFFIX}") if pattern.fullmatch(path.name))
+    return [file for path in paths if (file := _read(path, flow)).sheet.flow == flow]
+
+
+def _read(path: Path, flow: str) -> CanvasFile:
     try:
-        data = json.loads(file.read_text("utf-8"))
-        if data["format"] > FORMAT:
-            raise FlowError(
-                f"{file} has the format {data['format']}, which was written by a newer "
-                "VisualGridDev; "
-                f"expected {FORMAT}. Update VisualGridDev here, or move the file away."
-            )
-        edits = {
-            each["id"]: Edit(each["code"], each["canvas"], frozenset(each.get("passed", ())))
-            for each in data["edits"]
-        }
-        marks = [Mark(*map(str, mark)) for mark in data["code"]]
-        return Sheet(str(data["flow"]), str(data["notebook"]), marks, edits)
+        data = json.loads(path.read_text("utf-8"))
+        if data["format"] == _FORMAT:
+            return CanvasFile(path.name, str(data["notebook"]), Sheet.from_json(data))
+        cause = f"has the unknown format {data['format']}"
     except OSError as error:
-        seen = f"cannot be read: {error.strerror}"
+        cause = f"cannot be read: {error.strerror}"
     except json.JSONDecodeError as error:
-        seen = f"is not JSON: {error.msg} at line {error.lineno}"
+        cause = f"is not JSON: {error.msg} at line {error.lineno}"
     except (ValueError, KeyError, TypeError, AttributeError):
-        seen = "contains something else"
-    raise FlowError(
-        f"{file} {seen}; expected the edits of a canvas. Correct it, bring back an earlier version "
-        "of it, or move it away."
-    )
+        cause = "does not contain canvas changes"
+    cure = "Fix it, restore an earlier version, or move it away."
+    return CanvasFile(path.name, "", Sheet(flow), f"{path} {cause}. {cure}")
 
 
-def write_sheet(file: Path, sheet: Sheet) -> bytes:
-    """Write a file, whole or not at all, and return its text.
+def is_shown_in(sheet: Sheet, saved: SavedFlow) -> bool:
+    """Tell whether a saved output shows exactly these edits."""
+    if count(sheet.edits) != saved.edits:
+        return False
+    if saved.entries is None:
+        return True
+    entries = {entry["id"]: entry for entry in saved.entries}
+    for id, edit in sheet.edits.items():
+        entry = entries.get(id)
+        if entry is None:
+            if edit.code is None:  # otherwise it is deleted, or a later cell builds it
+                return False
+        elif edit.canvas is None or not all(
+            _shows(entry, field, edit.canvas, entries)
+            for field in {*(edit.code or ()), *edit.canvas}
+        ):
+            return False
+    return True
 
-    Raises:
-        OSError: It cannot be written; a file that was there is as it was.
+
+def _shows(entry: Entry, field: str, canvas: Entry, ids: Collection[str]) -> bool:
+    if field == "wires":
+        return _ports(entry, ids) == _ports(canvas, ids)
+    return same(entry.get(field, MISSING), canvas.get(field, MISSING))
+
+
+def _ports(entry: Mapping[str, Any], ids: Collection[str]) -> list[set[str]]:
+    return [{id for id in port if id in ids} for port in entry.get("wires") or ()]
+
+
+def recovered(saved: SavedFlow, code: Sequence[Entry]) -> Sheet:
+    """Return the edits that turn what the code builds into the flow of a saved output.
+
+    Nodes that later cells build are left out, and so are fields that node types have gained since.
     """
-    data = sheet.to_json().encode("utf-8", "replace")
-    write_whole(file, data)
-    return data
-
-
-def files_of(folder: Path, flow: str) -> Iterator[Path]:
-    """Yield the names of the files that a flow may have in a folder, without an end."""
-    stem = re.sub(r'[\x00-\x1f<>:"/\\|?*]+', "-", flow).strip(". ")[:_LONGEST_NAME] or "flow"
-    yield folder / f"{stem}{SUFFIX}"
-    number = 2
-    while True:
-        yield folder / f"{stem}-{number}{SUFFIX}"
-        number += 1
-
-
-def choose(
-    sheets: Mapping[Path, Sheet], flow: str, notebook: Notebook, marks: Sequence[Mark]
-) -> Path | None:
-    """Return the file that holds the edits of a flow; None when none does.
-
-    Args:
-        sheets: The files that may be it, without those of other flows that are shown now.
-        flow: Name of the flow.
-        notebook: Where it is built.
-        marks: What the nodes that the code builds are known by.
-    """
-    named = {file: sheet for file, sheet in sheets.items() if sheet.flow == flow}
-    own = {file: s for file, s in named.items() if notebook.name and s.notebook == notebook.name}
-    if own:
-        return max(own, key=lambda file: _likeness(own[file], marks))
-    strays = {
-        file: likeness
-        for file, sheet in named.items()
-        if (likeness := _likeness(sheet, marks)) >= _LIKE
-        and not (notebook.name and (notebook.folder / sheet.notebook).is_file())
+    built = {entry["id"]: entry for entry in code}
+    entries = {
+        entry["id"]: entry
+        for entry in saved.entries or ()
+        if entry["id"] in built or _CANVAS_ID.fullmatch(entry["id"])
     }
-    return max(strays, key=lambda file: strays[file]) if strays else None
+    edits: Edits = {}
+    for id in {**built, **entries}:
+        entry = entries.get(id)
+        if entry is not None and "wires" in entry:
+            entry = {
+                **entry,
+                "wires": [[to for to in port if to in entries] for port in entry["wires"]],
+            }
+        if edit := redrawn(None, built.get(id), entry, fields=entry or ()):
+            edits[id] = edit
+    return Sheet(saved.name, [mark_of(entry) for entry in code], edits)
 
 
-def _likeness(sheet: Sheet, marks: Sequence[Mark]) -> float:
-    """Return the share of the nodes of both that are the same."""
-    most = max(len(sheet.marks), len(marks))
-    return len(follow(sheet.marks, marks)) / most if most else 1.0
-
-
-def _line(value: Any) -> str:
-    return json.dumps(value, ensure_ascii=False)
-
-
-def _edit_text(id: str, edit: Edit) -> str:
-    passed = f',\n   "passed": {_line(sorted(edit.passed))}' if edit.passed else ""
-    sides = f'"code": {_fields(edit.code)},\n   "canvas": {_fields(edit.canvas)}'
-    return f'  {{"id": {_line(id)},\n   {sides}{passed}}}'
-
-
-def _fields(side: Entry | None) -> str:
-    if side is None:
-        return "null"
-    fields = [f"    {_line(key)}: {_line(value)}" for key, value in canonical_entry(side).items()]
-    return "{\n" + ",\n".join(fields) + "}" if fields else "{}"
-
-
-__all__ = ("FORMAT", "SUFFIX", "Sheet", "choose", "files_of", "read_sheet", "write_sheet")
+__all__ = ("CanvasFile", "canvas_files", "file_stem", "is_shown_in", "recovered")

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 class Drawable(FlowDocument):
     """A flow that code builds and people draw on.
 
-    In the kernel of a notebook what is drawn is kept beside the notebook. Elsewhere (scripts,
+    In the kernel of a notebook what is drawn is stored in the notebook. Elsewhere (scripts,
     commands, workers, the kernel of a flow file) a flow is what the code or its file says.
     """
 
@@ -42,7 +42,7 @@ class Drawable(FlowDocument):
 
         Raises:
             FlowError: Code and canvas changed the same field, and nobody has decided yet; or the
-                file of the edits cannot be read.
+                edits cannot be read, or it is unclear which ones belong to the notebook.
         """
         self.take_edits()
         if self._drawn is not None:

@@ -22,7 +22,6 @@ from vgd_kernel.model.flow import Change, FlowDocument
 from vgd_kernel.model.revisions.difference import MISSING
 from vgd_kernel.model.revisions.merging import Conflict
 from vgd_kernel.model.secretless import without_secrets
-from vgd_kernel.notebook.drawn.canvas_file import Sheet
 from vgd_kernel.notebook.drawn.edits import (
     Edit,
     Edits,
@@ -39,6 +38,7 @@ from vgd_kernel.notebook.drawn.edits import (
 )
 from vgd_kernel.notebook.drawn.identity import Mark, follow, mark_of, state_of
 from vgd_kernel.notebook.drawn.keeping import Keeping
+from vgd_kernel.notebook.drawn.record import Sheet
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.drawn.notebook import Notebook
@@ -100,10 +100,11 @@ class Drawn:
         """Refuse to go on while it is not clear what the flow is.
 
         Raises:
-            FlowError: Code and canvas changed the same field, or the edits cannot be read.
+            FlowError: Code and canvas changed the same field, the edits cannot be read, or it
+                is unclear which ones belong to the notebook.
         """
-        if self.keeping.error:
-            raise FlowError(self.keeping.error)
+        if self.keeping.problem:
+            raise FlowError(self.keeping.problem)
         if self.conflicts:
             raise FlowError(self._question(self.conflicts[0], len(self.conflicts) - 1))
 
@@ -132,9 +133,9 @@ class Drawn:
         return [id.removeprefix(_OLD) for id in ids]
 
     def summary(self) -> dict[str, Any] | None:
-        """Return how many edits are kept and in which file, or None when there are none."""
+        """Return how many nodes were edited, or None when there are none."""
         edits = count(self.edits)
-        return {"edits": edits, "file": self.keeping.file.name} if edits else None
+        return {"edits": edits} if edits else None
 
     # What the code says
 
@@ -198,6 +199,13 @@ class Drawn:
         self.settle()
 
     @changing
+    def use(self, source: str) -> None:
+        """Take the edits of a source, if it is unclear which ones belong to the notebook."""
+        if self.keeping.question:
+            self.rejoin(self.keeping.choose(source))
+            self.settle()
+
+    @changing
     def adopt(self) -> None:
         """Take what was drawn for what the code builds from now on: it stands in the code."""
         with self._changing_itself():
@@ -236,8 +244,8 @@ class Drawn:
 
     # What is written
 
-    def sheet(self, notebook: str) -> Sheet:
-        """Return what the file of the edits holds."""
+    def sheet(self) -> Sheet:
+        """Return the edits in the form in which they are stored."""
         names = {mark.id: mark.id.removeprefix(_OLD) for mark in self._old}
         for old, name in names.items():
             while name in self.code:
@@ -246,10 +254,10 @@ class Drawn:
         edited = {id for id in names if id in self.edits}
         marks = [mark._replace(id=names[mark.id]) for mark in self._old if mark.id in edited]
         edits = moved(self._discreet(), names, {})
-        return Sheet(self.flow.name, notebook, [*self.marks(), *marks], edits)
+        return Sheet(self.flow.name, [*self.marks(), *marks], edits)
 
     def _discreet(self) -> Edits:
-        """Return the edits as the file may hold them."""
+        """Return the edits without secrets."""
         registry = self.flow.registry
         edits = {id: discreet(edit, self._type(id), registry) for id, edit in self.edits.items()}
         return {id: edit for id, edit in edits.items() if edit is not None}
@@ -261,24 +269,19 @@ class Drawn:
 
     @changing
     def take(self, sheet: Sheet) -> None:
-        """Begin with the edits of a file."""
+        """Begin with stored edits."""
         ids = {mark.id: _OLD + mark.id for mark in sheet.marks}
         self._old = [mark._replace(id=ids[mark.id]) for mark in sheet.marks]
         self.edits = moved(sheet.edits, ids, {})
         self._seen, self._stale = set(), True
 
     @changing
-    def rejoin(self, sheet: Sheet) -> bool:
-        """Take in edits that somebody else wrote; what was drawn here wins. Tell if they are ours.
-
-        Those of another flow of this name are left alone.
-        """
-        ours = self.sheet(sheet.notebook)
-        ids = follow(sheet.marks, ours.marks)
-        if sheet.flow != self.flow.name or len(ids) * 2 < len(sheet.marks):
-            return False
-        self.take(replace(ours, edits=moved(sheet.edits, ids, {}) | ours.edits))
-        return True
+    def rejoin(self, sheet: Sheet) -> None:
+        """Add stored edits that come late; what was drawn in the meantime wins."""
+        ours = self.sheet()
+        ids = follow(ours.marks, sheet.marks)
+        marks = [*sheet.marks, *(mark for mark in ours.marks if mark.id not in ids)]
+        self.take(Sheet(ours.flow, marks, sheet.edits | moved(ours.edits, ids, {})))
 
     def _find_nodes(self) -> None:
         """Give edits the ids that their nodes have in this run, as far as the code is."""

@@ -28,6 +28,8 @@ class FlowEdits:
     def __repr__(self) -> str:
         """Return a line per edited node, one per field below it, and what is to be decided."""
         drawn = self._drawn
+        if drawn is not None and drawn.keeping.problem:
+            return drawn.keeping.problem
         if drawn is None or not drawn.edits:
             return "no edits on the canvas"
         lines = [str(difference) for difference in differences(drawn.code, drawn.flow)]
@@ -40,6 +42,20 @@ class FlowEdits:
         """Forget the edits: the flow is what the code builds."""
         if self._drawn is not None:
             self._drawn.drop()
+
+    def use(self, source: str) -> None:
+        """Say which canvas changes belong to this notebook, when that is unclear.
+
+        Once the notebook has changes of its own, the call leaves them alone.
+
+        Args:
+            source: One of those that the error names, such as a ``*.canvas.json`` file.
+
+        Raises:
+            FlowError: There are no changes from this source.
+        """
+        if self._drawn is not None:
+            self._drawn.use(source)
 
     def decide(self, side: Literal["canvas", "code"], node: str = "") -> None:
         """Say which value stays where code and canvas changed the same field.

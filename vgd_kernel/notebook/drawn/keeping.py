@@ -1,7 +1,9 @@
-"""When and where the edits of a canvas are written; who is told.
+"""Loads the canvas changes of a flow from its notebook, and stores them there again.
 
-Why a file beside the notebook: papermill and nbconvert hand neither the notebook's metadata nor its
-outputs to the kernel, the working folder they do.
+A kernel cannot write to a notebook that is open. So each new record goes to the page, for the
+notebook's metadata; into the flow's output, for front ends without our extension and for executed
+copies; and into a draft, until the notebook is saved. An unattended run changes nothing but its own
+outputs.
 """
 
 from __future__ import annotations
@@ -11,24 +13,39 @@ import logging
 import sys
 import threading
 import time
+from collections import Counter
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from weakref import WeakSet
 
 from vgd_kernel.model.changing import changing
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.secretless import without_secrets
 from vgd_kernel.notebook.drawn.alarm import Alarm
-from vgd_kernel.notebook.drawn.canvas_file import (
-    SUFFIX,
-    Sheet,
-    choose,
-    files_of,
-    read_sheet,
-    write_sheet,
+from vgd_kernel.notebook.drawn.canvas_file import canvas_files, file_stem
+from vgd_kernel.notebook.drawn.contents import Contents
+from vgd_kernel.notebook.drawn.drafts import Delivery, Draft, read_drafts, write_draft
+from vgd_kernel.notebook.drawn.edits import count
+from vgd_kernel.notebook.drawn.notebook import (
+    Notebook,
+    injected_values,
+    notebook_shell,
+    possible_notebooks,
+    running_cell,
+    this_notebook,
 )
-from vgd_kernel.notebook.drawn.notebook import Notebook, notebook_shell
-from vgd_kernel.notebook.drawn.saved_outputs import SavedFlow, holds, saved_flows
+from vgd_kernel.notebook.drawn.ownership import (
+    Claimant,
+    Ownership,
+    has_moved,
+    in_any_of,
+    in_notebook,
+    own_record,
+)
+from vgd_kernel.notebook.drawn.page import records_in_transit, send_record
+from vgd_kernel.notebook.drawn.record import Anchor, Record, Sheet
 from vgd_kernel.notebook.output import saved_output
 
 if TYPE_CHECKING:
@@ -37,153 +54,241 @@ if TYPE_CHECKING:
 logger = logging.getLogger(__name__)
 
 _QUIET_S, _LATEST_S = 0.3, 2.0
-"""A file is written when a hand rests, and at least so often while it moves."""
+"""Changes are stored when the user pauses, and at least this often while they draw."""
 
 _OUTPUT_QUIET_S, _OUTPUT_LATEST_S = 1.0, 30.0
 """The notebook's output is drawn anew more rarely: it is as large as the flow."""
 
-_GAP = 5
-"""Numbers of files that may be missing before the search ends."""
-
 _shown: WeakSet[Drawn] = WeakSet()
-"""The flows of this kernel whose edits are kept."""
+"""The flows of this kernel whose edits are stored."""
+
+_created: Counter[tuple[str, str]] = Counter()
+"""How many flows of a name each execution of a cell has created."""
 
 
 class Keeping:
-    """Keeps the edits of one flow in a file.
+    """Stores the edits of one flow in its notebook.
 
     Attributes:
-        file: The file; it is there when there are edits.
-        error: Why the file cannot be used, empty when it can.
-        missing: What is not there of what the notebook had, as a sentence; else empty.
-        is_named: Whether an output names the file; the notebook may be saved with it at any time.
+        record: The latest version of the edits.
+        error: Why the stored edits cannot be read; else empty.
+        question: Why it is unclear which edits the flow has; else empty.
+        choices: The edits that would answer the question, by their source.
     """
 
     def __init__(self, drawn: Drawn, notebook: Notebook) -> None:
-        """Prepare.
-
-        Args:
-            drawn: What is kept.
-            notebook: Beside which the file lies.
-        """
+        """Prepare to store the edits of a flow in a notebook; `read` loads them."""
         self._drawn = drawn
         self._notebook = notebook
+        self._cell = cell = drawn.flow._cell or running_cell()
+        self._origin: Mapping[str, Any] = cell.origin if cell else {}
+        self._is_unattended = cell is not None and cell.is_unattended
+        self._index = 0
+        if drawn.flow._cell is not None:
+            creator = (drawn.flow._cell.execution, drawn.flow.name)
+            self._index = _created[creator]
+            _created[creator] += 1
         self._lock = threading.RLock()
         self._changed = False
-        self._replaced = False  # a later run of the cell has the file now
+        self._replaced = False  # a later run of the cell has the record now
+        self._delivery: Delivery | None = None  # of the draft, if there is one
+        self._is_reported = False
         self._told: Mapping[str, Any] = {}
         self._writing = Alarm(drawn.settle, quiet_s=_QUIET_S, latest_s=_LATEST_S)
         self._showing = Alarm(self._show, quiet_s=_OUTPUT_QUIET_S, latest_s=_OUTPUT_LATEST_S)
-        self.file = self._broken = Path()
-        self._text: bytes | None = None  # of the file, when it was last read or written here
-        self.error = self.missing = ""
-        self.is_named = False
+        self.record = Record.first(Anchor(), Sheet(drawn.flow.name))
+        self.error = self.question = ""
+        self.choices: Mapping[str, Sheet] = {}
+
+    # Loading
 
     def read(self) -> Sheet:
-        """Find the file and return what it holds; an empty sheet when there is none."""
-        taken = self._taken()
-        sheets = self._sheets(taken)
-        name, flow = self._notebook.name, self._drawn.flow
-        saved = saved_flows(self._notebook.file, flow.name)
-        mine = [each for each in saved if self._is_mine(each)]
-        others = {each.file for each in saved} - {each.file for each in mine}
-        marks = self._drawn.marks()
-        file = choose(
-            {file: sheet for file, sheet in sheets.items() if file.name not in others},
-            flow.name, self._notebook, marks,
-        )  # fmt: skip
-        self.file = file or next(f for f in files_of(self._notebook.folder, flow.name)
-                                 if f not in taken and not f.exists())  # fmt: skip
+        """Return the flow's edits; an empty sheet when it has none, or they are unclear."""
+        self._take_over()
         _shown.add(self._drawn)
         _watch_cells()
-        if file is not None:
-            sheet = sheets[file]
-            if not sheet.edits and not mine:
-                file.unlink(missing_ok=True)
-            self._changed = sheet.notebook != name and bool(name and sheet.edits)
-            self._text = _bytes_of(file)
-            return sheet
-        copied = [sheet for file, sheet in sheets.items() if file.name in {m.file for m in mine}]
-        if copied:  # the notebook is a copy, and goes on with edits of its own
-            self._changed = True
-            return copied[0]
-        if mine:
-            self._miss(mine[0])
-        return Sheet(flow.name)
+        flow = self._claimant()
+        contents, ownership = self._look_up(flow)
+        draft = None if ownership.error else self._unsaved(flow, contents, ownership.record)
+        if draft is not None:
+            ownership = Ownership(draft.record)
+        self.error, self.question = ownership.error, ownership.question
+        self.choices = ownership.choices
+        self.record = replace(ownership.record, anchor=flow.anchor(contents))
+        if self.record != ownership.record and self.record.sheet.edits:
+            self.record = replace(self.record, revision=self.record.revision + 1)
+        if ownership.warning:
+            _warn(ownership.warning)
+        if not self.problem and self._needs_storing(contents):
+            self._store(draft.delivery if draft else "output")
+        return self.record.sheet
+
+    def _namesakes(self) -> list[Drawn]:
+        name = self._drawn.flow.name
+        return [each for each in list(_shown) if each is not self._drawn and each.flow.name == name]
+
+    def _take_over(self) -> None:
+        """Retire the flow of an earlier run of this cell, or of the cell that the code was in."""
+        cell = self._drawn.flow._cell
+        page = Contents.from_json(self._origin.get("notebook") if self._has_page else None)
+        for other in self._namesakes():
+            there = other.flow._cell
+            if (
+                cell is None
+                or there is None
+                or (
+                    cell.execution != there.execution
+                    and (
+                        cell.is_same(there) or (there.id and has_moved(other.keeping.record, page))
+                    )
+                )
+            ):
+                other.keeping.hand_over()
+
+    def _claimant(self) -> Claimant:
+        flow = self._drawn.flow
+        code = [without_secrets(entry, flow.registry) for entry in self._drawn.code]
+        taken = frozenset(other.keeping.record.key for other in self._namesakes())
+        return Claimant(
+            flow.name, flow._cell, self._index, code, self._drawn.marks(), taken, injected_values()
+        )
+
+    def _look_up(self, flow: Claimant) -> tuple[Contents, Ownership]:
+        """Return the contents of the notebook, and the edits that it has for the flow."""
+        notebook = self._notebook
+        if "notebook" in self._origin:
+            contents: Contents | None = Contents.from_json(self._origin["notebook"])
+        else:
+            contents = Contents.read(notebook.file) if notebook.file else None
+            if contents and self._is_unattended and not self._has_cell(contents):
+                contents = None  # its name was inherited from the process that executes this one
+                notebook = self._notebook = Notebook(Path.cwd())
+        if contents is None and (possible := self._possible_notebooks()):
+            file, contents = next(iter(possible.items()))
+            if len(possible) == 1:
+                self._notebook = Notebook(file.parent, file).current()
+            return contents, in_any_of(flow, possible)
+        contents = contents or Contents()
+        return contents, in_notebook(flow, contents, notebook.folder, notebook.name)
+
+    def _possible_notebooks(self) -> dict[Path, Contents]:
+        """Return the notebooks nearby that have the flow's cell; a console's cell is in none."""
+        if self._cell is None or not (self._cell.id or self._is_unattended):
+            return {}
+        files = {file: Contents.read(file) for file in possible_notebooks(self._notebook.folder)}
+        return {file: each for file, each in files.items() if each and self._has_cell(each)}
+
+    def _has_cell(self, contents: Contents) -> bool:
+        return contents.position_of(self._cell) is not None
+
+    def _unsaved(self, flow: Claimant, contents: Contents, saved: Record) -> Draft | None:
+        """Return the flow's draft if it is newer than the record in the notebook."""
+        drafts = read_drafts(self._notebook, contents, flow.name)
+        drafts += [Draft(each, "metadata") for each in records_in_transit(self._origin, flow.name)]
+        record = own_record(flow, contents, [draft.record for draft in drafts])
+        if record is None or record.revision <= saved.revision:
+            return None
+        draft = next(each for each in drafts if each.record is record)
+        if self._is_unattended and draft.delivery == "metadata":
+            if record.sheet.edits != saved.sheet.edits:
+                _warn(
+                    f'The canvas of "{flow.name}" has unsaved changes, which this run does not '
+                    "use. Save the notebook to include them."
+                )
+            return None
+        return draft
+
+    def _needs_storing(self, contents: Contents) -> bool:
+        """Tell whether the notebook's metadata lacks the record that was just loaded."""
+        if self._is_unattended or self.record.to_json() in contents.canvases:
+            return False
+        # an empty record keeps old files away from a notebook whose outputs are cleared
+        is_exposed = self._has_page and canvas_files(self._notebook.folder, self._drawn.flow.name)
+        return bool(self.record.revision or is_exposed)
 
     def retry(self) -> None:
-        """Read a file that could not be read, if somebody has mended or removed it."""
-        try:
-            sheet = read_sheet(self._broken) if self._broken.exists() else None
-        except FlowError as error:
-            self.error = str(error)
-            return
-        self.error = ""
-        if sheet is not None and self._drawn.rejoin(sheet):
-            self.file, self._text = self._broken, _bytes_of(self._broken)
+        """Load edits that could not be read, if somebody has fixed or removed their file."""
+        _, ownership = self._look_up(self._claimant())
+        self.error, self.question = ownership.error, ownership.question
+        self.choices = ownership.choices
+        if not self.error:
+            self.record = ownership.record
+            self._drawn.rejoin(ownership.record.sheet)
+            self.soon()
 
-    def _taken(self) -> set[Path]:
-        """Return the files of other flows; an earlier run of the same cell hands its one over."""
-        taken, cell = set(), self._drawn.flow._cell
-        for other in list(_shown):
-            there = other.flow._cell
-            again = cell is None or there is None or (
-                cell.is_same(there) and cell.execution != there.execution
-            )  # fmt: skip
-            if other.flow.name == self._drawn.flow.name and again:
-                other.keeping.hand_over()
-            else:
-                taken.add(other.keeping.file)
-        return taken
+    # Unclear ownership
 
-    def _sheets(self, taken: set[Path]) -> dict[Path, Sheet]:
-        sheets: dict[Path, Sheet] = {}
-        gap = 0
-        for file in files_of(self._notebook.folder, self._drawn.flow.name):
-            gap = 0 if file.exists() else gap + 1
-            if gap > _GAP:
-                return sheets
-            if gap or file in taken:
-                continue
-            try:
-                sheet = read_sheet(file)
-            except FlowError as error:
-                self.error, self._broken = str(error), file
-                continue
-            owner = self._notebook.folder / sheet.notebook
-            cell = self._drawn.flow._cell
-            if self._notebook.name or not cell or not owner.is_file() or holds(owner, cell.source):
-                sheets[file] = sheet
-        return sheets
-
-    def _is_mine(self, saved: SavedFlow) -> bool:
-        cell = self._drawn.flow._cell
-        return cell is None or saved.cell.is_same(cell) or saved.cell.source == cell.source
-
-    def _miss(self, saved: SavedFlow) -> None:
-        edits = "1 edit" if saved.edits == 1 else f"{saved.edits} edits"
-        self.missing = (
-            f'This notebook had {edits} on the canvas of "{saved.name}", kept in {saved.file}: the '
-            f"file is not in {self._notebook.folder}. Copy it there and run the cell again."
+    @property
+    def problem(self) -> str:
+        """Why the flow cannot run, and what to do about it; empty when it can."""
+        if self.error or not self.question:
+            return self.error
+        calls = [f'flow.edits.use("{source}")' for source in self.choices]
+        return (
+            f'The canvas changes of "{self._drawn.flow.name}" are unclear. {self.question} Open '
+            "the notebook in JupyterLab, run the cell, choose on the canvas, and save. Or, in the "
+            f"cell that builds the flow, call {' or '.join([*calls, 'flow.edits.drop()'])}."
         )
-        sys.stderr.write(f"Warning: {self.missing}\n")  # in the cell's output, and a job's log
+
+    def choose(self, source: str) -> Sheet:
+        """Answer the question with the edits from a source, and return them.
+
+        Raises:
+            FlowError: There is no such choice.
+        """
+        if source not in self.choices:
+            choices = ", ".join(f'"{each}"' for each in self.choices)
+            raise FlowError(f'There are no canvas changes from "{source}". Choose from {choices}.')
+        sheet = self.choices[source]
+        self.forget()
+        return sheet
+
+    def forget(self) -> None:
+        """Note that the user has decided which edits the flow has."""
+        self.question, self.choices = "", {}
+        self.soon()
+
+    def after_cell(self, result: Any) -> None:
+        """Follow a renamed notebook or a reloaded page, and report unclear edits once.
+
+        An unattended run fails here, even if its cells only look at the flow.
+        """
+        cell = running_cell()
+        session = self._origin.get("session")
+        if cell is not None and session and cell.origin.get("session") == session:
+            self._origin, self._notebook = cell.origin, this_notebook() or self._notebook
+        if not self.problem or self._is_reported:
+            return
+        self._is_reported = True
+        if not self._is_unattended:
+            _warn(self.problem)
+        elif result is not None and result.success:
+            result.error_in_exec = error = FlowError(self.problem)
+            notebook_shell().showtraceback((FlowError, error, None), exception_only=True)
+
+    # Storing
 
     def flow_file(self, source: str) -> Path:
         """Return where a flow file may be written that a cell with this source shall load.
 
-        It is the one that the cell loads already, by our own line, or one whose name is free.
+        It is the one that only this notebook loads already, or one whose name is free.
         """
+        notebook = self._notebook.current()
 
-        def is_loaded(name: str) -> bool:
-            return f'.load("{name}"))' in source or source.split("\n")[0].endswith(f" {name}")
+        def is_own(name: str) -> bool:
+            if f'.load("{name}"))' not in source and not source.split("\n")[0].endswith(f" {name}"):
+                return False
+            others = (file for file in notebook.folder.glob("*.ipynb") if file != notebook.file)
+            copies = filter(None, map(Contents.read, others))
+            return not any(name in cell.source for copy in copies for cell in copy.cells)
 
-        stem = self.file.name.removesuffix(SUFFIX)
+        stem = file_stem(self._drawn.flow.name)
         names = [f"{stem}.flow.json", *(f"{stem}-{number}.flow.json" for number in range(2, 1000))]
-        files = ((name, self.file.with_name(name)) for name in names)
-        return next(file for name, file in files if is_loaded(name) or not file.exists())
+        files = (notebook.folder / name for name in names)
+        return next(file for file in files if is_own(file.name) or not file.exists())
 
     def hand_over(self) -> None:
-        """Write what is pending, and leave the file to a later run of the cell."""
+        """Store what is pending, and leave the record to a later run of the cell."""
         self.flush()
         self._replaced = True
         self._writing.clear()
@@ -191,62 +296,70 @@ class Keeping:
         _shown.discard(self._drawn)
 
     def soon(self) -> None:
-        """Write soon: something was drawn."""
+        """Store the edits soon: something was drawn."""
         self._changed = True
         self._writing.set()
 
-    def forget(self) -> None:
-        """Take note that nothing is to be kept: the edits are dropped, or stand in the code."""
-        self.missing = ""
-        self.soon()
-
     def flush(self) -> None:
-        """Write what is pending, now; tell the canvas."""
+        """Store what is pending, now, and update the canvas."""
         with changing, self._lock:
-            if self._changed and not self._replaced:
-                self._changed = False
-                self._writing.clear()
-                self._write()
-                self._showing.set()
-            elif self._changed:
+            if self._changed and self._replaced:
                 self._changed = False
                 self._notice("This canvas belongs to an earlier run of the cell: edits made here "
                              "are not kept. Edit the canvas of the latest run.")  # fmt: skip
+            elif self._changed and self.problem:  # storing would answer it unasked
+                self._notice(f"Your changes are not stored yet. {self.error or self.question}")
+            elif self._changed:
+                self._changed = False
+                self._writing.clear()
+                # the time, so that revisions do not repeat after a checkout of an earlier one
+                revision = max(self.record.revision + 1, time.time_ns() // 1_000_000)
+                self.record = replace(self.record, revision=revision, sheet=self._drawn.sheet())
+                self._store("none")
+                self._showing.set()
         self.tell()
 
-    def _write(self) -> None:
-        if self.error:
-            self._changed = True
-            self._notice(self.error)
-            return
-        try:
-            now = _bytes_of(self.file)
-            if now is not None and now != self._text:  # by git, or by another kernel
-                self._drawn.rejoin(read_sheet(self.file))
-            sheet = self._drawn.sheet(self._notebook.name)
-            if sheet.edits or self._are_remembered():
-                self._text = write_sheet(self.file, sheet)
-            else:
-                self.file.unlink(missing_ok=True)
-                self._text = None
-            self._told = {**self._told, "notice": ""}
-        except FlowError as error:
-            self._changed, self.error, self._broken = True, str(error), self.file
-            self._notice(self.error)
-        except OSError as error:
-            self._changed = True
-            text = (
-                f"The edits of this canvas cannot be kept: {self.file}: {error.strerror or error}. "
-                "They last until the kernel shuts down. Free some space or make the folder "
-                "writable, then continue."
-            )
-            self._notice(text)
+    def save_notebook(self) -> None:
+        """Have the page save the notebook with the latest record."""
+        if self._has_page:
+            send_record(self._origin, self.record, save=True)
 
-    def _are_remembered(self) -> bool:
-        """Tell whether the saved notebook may speak of edits that were dropped since."""
-        return self.is_named or any(
-            map(self._is_mine, saved_flows(self._notebook.file, self._drawn.flow.name))
-        )
+    def for_output(self) -> dict[str, Any]:
+        """Return the fields by which an output stores the record, or the open question."""
+        with self._lock:
+            if self.problem:
+                choices = {source: sheet.to_json() for source, sheet in self.choices.items()}
+                question = self.question or "They could not be read when the cell last ran."
+                return {"unclear": {"question": question, "choices": choices}}
+            if self._delivery == "none" and not self._replaced and running_cell() is not None:
+                self._write_draft("output")
+            return {"changes": self.record.to_json()}
+
+    @property
+    def _has_page(self) -> bool:
+        return bool(self._origin.get("session"))
+
+    def _store(self, delivery: Delivery) -> None:
+        """Store the record; ``delivery`` says where a front end without the extension has it."""
+        if self._is_unattended:
+            return
+        if self._has_page:
+            send_record(self._origin, self.record)
+        self._write_draft("metadata" if self._has_page else delivery)
+
+    def _write_draft(self, delivery: Delivery) -> None:
+        self._delivery = delivery
+        try:
+            write_draft(self._notebook.current(), Draft(self.record, delivery))
+            self._told = {**self._told, "notice": ""}
+        except OSError as error:
+            step = "Save" if self._has_page else "Run the cell again and save"
+            self._notice(
+                f"Unsaved canvas changes cannot be backed up: {error.strerror or error}. {step} "
+                "the notebook before you shut down the kernel."
+            )
+
+    # The canvas
 
     def _notice(self, text: str) -> None:
         if text != self._told.get("notice"):
@@ -255,9 +368,17 @@ class Keeping:
             self._post({"kind": "notice", "level": "error", "message": text})
 
     def tell(self, *, again: bool = False) -> None:
-        """Tell the canvas how many edits are kept, when that has changed or it is a new one."""
-        summary = self._drawn.summary() or {"edits": 0, "file": ""}
-        frame = {"kind": "kept", **summary, "missing": self.missing or self.error}
+        """Send the canvas the number of edits and any open question, when they have changed."""
+        frame: dict[str, Any] = {
+            "kind": "kept",
+            "edits": count(self._drawn.edits),
+            "key": self.record.key,
+            "missing": self.error or self.question,
+        }
+        if self.question:
+            frame["choices"] = list(self.choices)
+        if self._delivery == "none":
+            frame["needsRun"] = True
         if again or frame != self._told.get("frame"):
             self._told = {**self._told, "frame": frame}
             self._post(frame)
@@ -273,17 +394,15 @@ class Keeping:
             self._drawn.flow._canvas.widget.post(frame)
 
 
-def _bytes_of(file: Path) -> bytes | None:
-    try:
-        return file.read_bytes()
-    except FileNotFoundError:
-        return None
+def _warn(text: str) -> None:
+    sys.stderr.write(f"Warning: {text}\n")  # in the cell's output, and in a job's log
 
 
-def _settle_all(*_: object) -> None:
+def _settle_all(result: Any = None) -> None:
     """Bring all flows up to date between two cells."""
     for drawn in list(_shown):
         drawn.settle()
+        drawn.keeping.after_cell(result)
 
 
 def _flush_all() -> None:

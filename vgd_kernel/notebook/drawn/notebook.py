@@ -1,12 +1,26 @@
-"""Which notebook this kernel executes, and which of its cells."""
+"""Which notebook this kernel executes, and which of its cells.
+
+Jupyter's protocol does not say. JupyterLab's extension and `vgd_kernel.papermill_engine` therefore
+add an *origin* to the metadata of each execute request, under ``vgd``:
+
+- ``notebook``: an excerpt of the notebook as the front end has it, saved or not.
+- ``path``: its current path; from a page, relative to ``root``.
+- ``session``, ``page``, ``received``: only from a page; see `page`.
+
+With other front ends, the kernel finds the file through its environment or its parent process.
+"""
 
 from __future__ import annotations
 
+import ast
+import os
 import re
 import sys
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, field
 from functools import cache
+from itertools import islice, pairwise
 from pathlib import Path
 from typing import Any
 
@@ -15,9 +29,17 @@ from vgd_kernel.settings import whole_environment
 _NAMES = ("PAPERMILL_INPUT_PATH", "__vsc_ipynb_file__")
 """Variables by which papermill (``--inject-input-path``) and VS Code name the notebook."""
 
-
 _EXECUTORS = r"^(jupyter-)?(nbconvert|papermill|execute)\b"
 """Commands that execute a notebook that they are given."""
+
+_MOST_FOLDERS = 200
+"""Folders that are searched for a notebook that nobody named."""
+
+_running: dict[str, Cell] = {}
+"""The latest cell, by the id of its execution."""
+
+_inodes: dict[Path, int] = {}
+"""Of the files that named this kernel's notebook, by which it is found after a rename."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,21 +50,33 @@ class Cell:
         id: Its id; empty under nbconvert and papermill, which do not tell it.
         source: Its source.
         execution: Id of this execution; another one when the cell runs again.
+        repetition: How often this kernel executed the same source before; counted without an id.
+        origin: What the front end said about the notebook; empty when it said nothing.
+        is_unattended: Whether the front end cannot ask a person, like papermill and nbconvert.
     """
 
     id: str
     source: str
     execution: str
+    repetition: int = 0
+    origin: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
+    is_unattended: bool = False
+
+    @property
+    def has_stable_id(self) -> bool:
+        """Whether the id identifies the cell; nbstripout replaces ids with positions."""
+        return bool(self.id) and not self.id.isdigit()
 
     def is_same(self, other: Cell) -> bool:
         """Tell whether two executions are of one cell."""
-        both = self.id and other.id
-        return self.id == other.id if both else self.source == other.source
+        if self.id and other.id:
+            return self.id == other.id
+        return self.source == other.source and not self.is_unattended
 
 
 @dataclass(frozen=True, slots=True)
 class Notebook:
-    """Where a notebook lies.
+    """Where a notebook is.
 
     Attributes:
         folder: Its folder.
@@ -57,6 +91,25 @@ class Notebook:
         """The name of its file, empty when it is not known."""
         return self.file.name if self.file else ""
 
+    def current(self) -> Notebook:
+        """Return where the notebook is now, if it was renamed in its folder since the last call."""
+        if self.file is None:
+            return self
+        inode = _inodes.get(self.file)
+        if inode is not None and _inode(self.file) != inode:
+            for file in self.folder.glob("*.ipynb"):
+                if _inode(file) == inode:
+                    return Notebook(self.folder, file)
+        if (inode := _inode(self.file)) is not None:
+            _inodes[self.file] = inode
+        return self
+
+
+def _inode(file: Path) -> int | None:
+    with suppress(OSError):
+        return file.stat().st_ino
+    return None
+
 
 def notebook_shell() -> Any:
     """Return IPython's shell when this process is the kernel of a notebook, else None."""
@@ -68,6 +121,12 @@ def notebook_shell() -> Any:
     return shell if getattr(shell, "kernel", None) is not None else None
 
 
+def kernel_id() -> str:
+    """Return what identifies this kernel across restarts: its connection file."""
+    application = getattr(getattr(notebook_shell(), "kernel", None), "parent", None)
+    return str(getattr(application, "connection_file", "") or os.getpid())
+
+
 def running_cell() -> Cell | None:
     """Return the cell that is executed now, None outside of cells."""
     parent = getattr(notebook_shell(), "parent_header", None)
@@ -76,8 +135,39 @@ def running_cell() -> Cell | None:
     header, content = parent.get("header") or {}, parent.get("content") or {}
     if header.get("msg_type") != "execute_request":
         return None
-    id = (parent.get("metadata") or {}).get("cellId")
-    return Cell(str(id or ""), str(content.get("code", "")), str(header.get("msg_id", "")))
+    execution = str(header.get("msg_id", ""))
+    if cell := _running.get(execution):  # every change of a flow asks
+        return cell
+    metadata, source = parent.get("metadata") or {}, str(content.get("code", ""))
+    id, origin = str(metadata.get("cellId") or ""), metadata.get("vgd")
+    is_voila = whole_environment().get("SERVER_SOFTWARE", "").startswith("voila")
+    cell = Cell(
+        id,
+        source,
+        execution,
+        repetition=0 if id else max(0, _history().count(source.rstrip("\n")) - 1),
+        origin=origin if isinstance(origin, Mapping) else {},
+        is_unattended=not content.get("allow_stdin", True) and not is_voila,
+    )
+    _running.clear()
+    _running[execution] = cell
+    return cell
+
+
+def _history() -> list[str]:
+    history = getattr(notebook_shell(), "history_manager", None)
+    return list(getattr(history, "input_hist_raw", ()))
+
+
+def injected_values() -> list[str]:
+    """Return the values of the parameters that papermill injected, as text."""
+    values = []
+    for source in _history():
+        if source.startswith("# Parameters\n"):
+            with suppress(SyntaxError):
+                nodes = ast.walk(ast.parse(source))
+                values += [str(node.value) for node in nodes if isinstance(node, ast.Constant)]
+    return [value for value in values if value]
 
 
 def this_notebook() -> Notebook | None:
@@ -88,27 +178,53 @@ def this_notebook() -> Notebook | None:
     shell = notebook_shell()
     if shell is None:
         return None
-    for file in _candidates(shell.user_ns):
+    cell = running_cell()
+    if cell is not None and (file := _sent_path(cell.origin)):
+        _inodes.pop(file, None)  # the front end knows best
+        return Notebook(file.parent, file).current()
+    for file in _named(shell.user_ns, is_unattended=cell is not None and cell.is_unattended):
         if file.suffix == ".ipynb" and file.parent.is_dir():
-            return Notebook(file.parent, file)
+            return Notebook(file.parent, file).current()
     return Notebook(Path.cwd())  # where notebook servers, VS Code and nbconvert start a kernel
 
 
-def _candidates(names: Mapping[str, Any]) -> Iterator[Path]:
+def _sent_path(origin: Mapping[str, Any]) -> Path | None:
+    path = str(origin.get("path") or "")
+    session = Path(whole_environment().get("JPY_SESSION_NAME", ""))
+    roots = [Path(str(origin["root"])).expanduser()] if origin.get("root") else session.parents
+    files = [Path(path)] if Path(path).is_absolute() else [root / path for root in roots]
+    return next((file for file in files if path and file.is_file()), None)
+
+
+def _named(names: Mapping[str, Any], *, is_unattended: bool) -> Iterator[Path]:
     environment = whole_environment()
-    yield Path(environment.get("VGD_NOTEBOOK", ""))
+    if len(launched := _launched_for()) == 1:
+        yield launched[0]
+    if job := environment.get("VGD_NOTEBOOK"):
+        yield Path(job).absolute()
     for name in _NAMES:
         yield Path(str(names.get(name) or "")).absolute()
+    if not is_unattended:  # otherwise it is inherited from a notebook that executes this one
+        session = Path(environment.get("JPY_SESSION_NAME", ""))
+        drive, _, name = session.name.rpartition(":")  # "RTC:a.ipynb" of jupyter-collaboration
+        yield session.with_name(name) if drive and not session.exists() else session
+
+
+def possible_notebooks(folder: Path) -> list[Path]:
+    """Return the notebooks that a kernel in this folder may execute, when nothing names one."""
     if launched := _launched_for():
-        yield launched
-    session = Path(environment.get("JPY_SESSION_NAME", ""))
-    drive, _, name = session.name.rpartition(":")  # "RTC:a.ipynb" of jupyter-collaboration
-    yield session.with_name(name) if drive and not session.exists() else session
+        here = [file for file in launched if file.parent.resolve() == folder.resolve()]
+        return here or list(launched)
+    files = []
+    for parent, folders, names in islice(os.walk(folder), _MOST_FOLDERS):
+        folders[:] = sorted(name for name in folders if name[0] != "." and name != "node_modules")
+        files += [Path(parent, name) for name in sorted(names) if name.endswith(".ipynb")]
+    return files
 
 
 @cache
-def _launched_for() -> Path | None:
-    """Return the notebook that ``jupyter nbconvert`` or ``papermill`` was called with.
+def _launched_for() -> tuple[Path, ...]:
+    """Return the notebooks that ``jupyter nbconvert`` or ``papermill`` was called with.
 
     They tell the kernel nothing, but they are its parent.
     """
@@ -119,14 +235,23 @@ def _launched_for() -> Path | None:
         words = parent.cmdline() if parent else []
         folder = Path(parent.cwd()) if parent else Path()
     except psutil.Error:
-        return None
+        return ()
     if not any(re.search(_EXECUTORS, Path(word).name) for word in words[:3]):
-        return None  # `jupyter lab a.ipynb` starts the kernels of all notebooks
-    files = [folder / word for word in words[1:] if word.endswith(".ipynb")]
+        return ()  # `jupyter lab a.ipynb` starts the kernels of all notebooks
+    inputs = [word for before, word in pairwise(words) if before != "--output"]
+    files = [folder / word for word in inputs if word.endswith(".ipynb")]
     files = [file for file in files if file.is_file()]
-    if any("papermill" in word for word in words):
-        return files[0] if files else None  # the second one is written
-    return files[0] if len(files) == 1 else None
+    is_papermill = any("papermill" in Path(word).name for word in words[:3])
+    return tuple(files[:1] if is_papermill else files)  # papermill writes the second one
 
 
-__all__ = ("Cell", "Notebook", "notebook_shell", "running_cell", "this_notebook")
+__all__ = (
+    "Cell",
+    "Notebook",
+    "injected_values",
+    "kernel_id",
+    "notebook_shell",
+    "possible_notebooks",
+    "running_cell",
+    "this_notebook",
+)

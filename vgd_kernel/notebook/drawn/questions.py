@@ -40,8 +40,18 @@ def edit_questions(flow: Flow) -> dict[str, Ask]:
 
     async def written() -> None:
         await asyncio.to_thread(lambda: drawn().adopt())
+        drawn().keeping.save_notebook()  # or the file would have the edits twice
 
-    return {"kept.flows": flows, "kept.drop": drop, "kept.write": write, "kept.written": written}
+    async def use(source: str) -> None:
+        await asyncio.to_thread(lambda: drawn().use(source))
+
+    return {
+        "kept.flows": flows,
+        "kept.drop": drop,
+        "kept.write": write,
+        "kept.written": written,
+        "kept.use": use,
+    }
 
 
 def rewrite(drawn: Drawn) -> dict[str, str]:

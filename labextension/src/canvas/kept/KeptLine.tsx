@@ -13,22 +13,22 @@ import { useKept } from './useKept.js';
 export function KeptLine(): JSX.Element | null {
   const { live } = useEditor();
   const kept = useLive(live, store => store.kept(), 'kept');
-  const [hidden, setHidden] = useState('');
+  const [hidden, setHidden] = useState<string | null>(null);
   if (!kept || (kept.edits === 0 && !kept.missing)) return null;
-  const about = kept.missing || kept.file;
-  if (hidden === about || isClosed(about)) return null;
+  const about = kept.missing || kept.key;
+  if (!kept.choices && (hidden === about || isClosed(about))) return null;
   const onClose = (): void => {
     close(about);
     setHidden(about);
   };
-  return <Line kept={kept} onClose={onClose} />;
+  return <Line key={about} kept={kept} onClose={onClose} />;
 }
 
 function Line({ kept, onClose }: { kept: KeptFrame; onClose: () => void }): JSX.Element {
-  const { edits, missing } = kept;
-  const { show } = useKept();
-  const [isOpen, setIsOpen] = useState(false);
-  const text = missing || (
+  const { edits, missing, choices, needsRun } = kept;
+  const { show, choose } = useKept();
+  const [isOpen, setIsOpen] = useState(choices !== null);
+  const text = (choices ? 'Which changes belong to this notebook?' : missing) || (
     <>
       {edits === 1 ? '1 edit' : `${edits} edits`}
       <span className="vgd-kept-where"> of the canvas</span> {edits === 1 ? 'is kept' : 'are kept'}
@@ -39,6 +39,7 @@ function Line({ kept, onClose }: { kept: KeptFrame; onClose: () => void }): JSX.
       className="vgd-kept"
       role="group"
       aria-label="Edits of the canvas"
+      title={needsRun ? 'To store them in the notebook, run the cell again and save.' : undefined}
       data-testid="kept"
       data-missing={missing !== ''}
       data-open={isOpen}
@@ -65,7 +66,19 @@ function Line({ kept, onClose }: { kept: KeptFrame; onClose: () => void }): JSX.
       </button>
       <div className="vgd-kept-actions">
         {missing ? <p>{missing}</p> : null}
-        {edits > 0 ? (
+        {choices?.map(source => (
+          <button
+            key={source}
+            type="button"
+            data-testid="kept-use"
+            onClick={() => {
+              choose(source);
+            }}
+          >
+            Use changes from {source}
+          </button>
+        ))}
+        {edits > 0 && !choices ? (
           <>
             <button type="button" data-testid="kept-show" onClick={show}>
               Show
@@ -73,16 +86,28 @@ function Line({ kept, onClose }: { kept: KeptFrame; onClose: () => void }): JSX.
             <KeptButtons edits={edits} />
           </>
         ) : null}
-        <button
-          type="button"
-          className="vgd-kept-close"
-          title="Hide this line until the page is loaded again"
-          data-testid="kept-close"
-          onClick={onClose}
-        >
-          <Icon name="close" size={11} />
-          <span>Hide this line</span>
-        </button>
+        {choices ? (
+          <button
+            type="button"
+            data-testid="kept-use-none"
+            onClick={() => {
+              choose(null);
+            }}
+          >
+            Use only the code
+          </button>
+        ) : (
+          <button
+            type="button"
+            className="vgd-kept-close"
+            title="Hide this line until the page is loaded again"
+            data-testid="kept-close"
+            onClick={onClose}
+          >
+            <Icon name="close" size={11} />
+            <span>Hide this line</span>
+          </button>
+        )}
       </div>
     </div>
   );

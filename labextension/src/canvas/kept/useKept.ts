@@ -1,4 +1,4 @@
-/** What can be done with the edits that are kept beside a notebook. */
+/** What can be done with the edits that are stored in a notebook. */
 
 import { useMemo } from 'react';
 import { isObject } from '../../model/entry.js';
@@ -14,6 +14,8 @@ export interface KeptActions {
   readonly show: () => void;
   readonly write: () => void;
   readonly drop: () => void;
+  /** Says where the notebook's changes come from; null: it has none. */
+  readonly choose: (source: string | null) => void;
 }
 
 export function useKept(): KeptActions {
@@ -55,6 +57,11 @@ export function useKept(): KeptActions {
         live.say('error', reasonOf(error));
       });
     };
-    return { show: told(show), write: told(write), drop: told(drop) };
+    const choose = (source: string | null): void => {
+      told(async () => {
+        await (source === null ? host.ask('kept.drop') : host.ask('kept.use', { source }));
+      })();
+    };
+    return { show: told(show), write: told(write), drop: told(drop), choose };
   }, [host, live, store, scope, set]);
 }

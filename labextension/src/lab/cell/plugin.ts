@@ -1,17 +1,19 @@
-/** Lets a canvas in a notebook write into the cell that built its flow. */
+/** Stores what is drawn on a canvas in its notebook: in the metadata, or in the cell's code. */
 
 import type { JupyterFrontEnd, JupyterFrontEndPlugin } from '@jupyterlab/application';
 import type { DocumentRegistry } from '@jupyterlab/docregistry';
 import { CELL_EVENT, type CellRequest } from '../../canvas/kept/cell.js';
+import { storeChanges } from './changes.js';
 import { writeSource, type NotebookPanel } from './writing.js';
 
 export const cellPlugin: JupyterFrontEndPlugin<void> = {
   id: '@visualgriddev/labextension:cell',
-  description: 'Writes what was drawn on a canvas into its cell.',
+  description: 'Stores what was drawn on a canvas in its notebook.',
   autoStart: true,
   activate: (app: JupyterFrontEnd) => {
     app.docRegistry.addWidgetExtension('Notebook', {
-      createNew: widget => {
+      createNew: (widget, context) => {
+        storeChanges(context);
         const panel = widget as unknown as NotebookPanel;
         const closed = new AbortController();
         panel.node.addEventListener(

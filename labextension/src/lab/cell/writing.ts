@@ -30,8 +30,8 @@ export interface NotebookCell {
 
 /**
  * Writes into the cell that has the source `before`: the one around the canvas, else the nearest one
- * above it, since a later cell may show the flow again. The notebook is saved, because the file with
- * the edits goes when they stand in the code.
+ * above it, since a later cell may show the flow again. The notebook is saved, because the stored
+ * edits are discarded once they are in the code.
  */
 export async function writeSource(
   panel: NotebookPanel,

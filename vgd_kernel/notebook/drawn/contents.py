@@ -1,0 +1,144 @@
+"""What the contents of a notebook say about its flows."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import lru_cache
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.notebook.drawn.notebook import Cell
+from vgd_kernel.notebook.drawn.record import Record
+from vgd_kernel.notebook.output import FLOW_MIME
+
+_WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
+
+
+@dataclass(frozen=True, slots=True)
+class SavedFlow:
+    """A flow in the saved output of a cell.
+
+    Attributes:
+        position: Index of the cell among the code cells.
+        name: Name of the flow.
+        widget: Id of its widget, which all outputs of one flow share; may be empty.
+        edits: How many nodes were edited on the canvas.
+        file: The ``*.canvas.json`` in which version 0.2.0 stored the edits; else empty.
+        entries: The flow as drawn; None when it was too large.
+        changes: Its record as JSON data; None in an output of version 0.2.0.
+        unclear: In place of a record, the ``question`` that was open and its ``choices``.
+    """
+
+    position: int
+    name: str
+    widget: str
+    edits: int
+    file: str
+    entries: Sequence[Entry] | None
+    changes: Any
+    unclear: Mapping[str, Any]
+
+
+@dataclass(frozen=True, slots=True)
+class Contents:
+    """The parts of a notebook that concern canvas changes.
+
+    Attributes:
+        cells: Its code cells.
+        outputs: The flows in its outputs.
+        canvases: The records in its metadata, as JSON data.
+        has_had_kernel: Whether it was ever saved with a kernel; if not, nobody drew in it.
+        is_new: Whether it was empty when the page opened it.
+    """
+
+    cells: Sequence[Cell] = ()
+    outputs: Sequence[SavedFlow] = ()
+    canvases: Sequence[Any] = ()
+    has_had_kernel: bool = True
+    is_new: bool = False
+
+    @classmethod
+    def from_json(cls, notebook: Any) -> Contents:
+        """Read a notebook, or the excerpt of one that a front end sent."""
+        metadata = _mapping(_mapping(notebook).get("metadata"))
+        cells = map(_mapping, _mapping(notebook).get("cells") or ())
+        code = [cell for cell in cells if cell.get("cell_type", "code") == "code"]
+        return cls(
+            [Cell(str(cell.get("id") or ""), _text(cell.get("source")), "") for cell in code],
+            [flow for position, cell in enumerate(code) for flow in _flows(position, cell)],
+            list(_mapping(_mapping(metadata.get("vgd")).get("canvases")).values()),
+            has_had_kernel=bool(_mapping(metadata.get("language_info")).get("name")),
+            is_new=_mapping(notebook).get("isNew") is True,
+        )
+
+    @classmethod
+    def read(cls, file: Path) -> Contents | None:
+        """Read a notebook file; None when it is missing or is not JSON."""
+        try:
+            status = file.stat()
+            return _parsed(file, (status.st_ino, status.st_ctime_ns, status.st_size))
+        except (OSError, ValueError):
+            return None
+
+    def records(self, flow: str) -> list[Record]:
+        """Return the newest record of each flow that has this name.
+
+        Raises:
+            FlowError: One cannot be read.
+        """
+        stored = [data for data in self.canvases if _mapping(data).get("flow", flow) == flow]
+        stored += [each.changes for each in self.outputs if each.name == flow and each.changes]
+        newest: dict[str, Record] = {}
+        for record in map(Record.from_json, stored):
+            if record.key not in newest or record.revision > newest[record.key].revision:
+                newest[record.key] = record
+        return list(newest.values())
+
+    def position_of(self, cell: Cell | None) -> int | None:
+        """Return the index of a running cell among the code cells; None when it is not there."""
+        if cell is None:
+            return None
+        for position, each in enumerate(self.cells):
+            if cell.id and each.id == cell.id:
+                return position
+        source = cell.source.strip()
+        same = [at for at, each in enumerate(self.cells) if each.source.strip() == source]
+        if cell.id:  # a new cell, unless the file has no ids or nbstripout has renumbered them
+            same = [at for at in same if not self.cells[at].has_stable_id]
+        return same[cell.repetition % len(same)] if same else None
+
+
+@lru_cache(maxsize=64)
+def _parsed(file: Path, _version: tuple[int, ...]) -> Contents:
+    return Contents.from_json(json.loads(file.read_bytes()))
+
+
+def _flows(position: int, cell: Mapping[str, Any]) -> Iterator[SavedFlow]:
+    for output in cell.get("outputs") or ():
+        data = _mapping(_mapping(output).get("data"))
+        if flow := _mapping(data.get(FLOW_MIME)):
+            summary = _mapping(flow.get("kept"))
+            yield SavedFlow(
+                position,
+                name=str(flow.get("title", "")),
+                widget=str(_mapping(data.get(_WIDGET_MIME)).get("model_id", "")),
+                edits=int(summary.get("edits", 0)),
+                file=str(summary.get("file", "")),
+                entries=flow.get("entries"),
+                changes=flow.get("changes"),
+                unclear=_mapping(flow.get("unclear")),
+            )
+
+
+def _mapping(value: Any) -> Mapping[str, Any]:
+    return value if isinstance(value, Mapping) else {}
+
+
+def _text(source: Any) -> str:
+    return "".join(source) if isinstance(source, list) else str(source or "")
+
+
+__all__ = ("Contents", "SavedFlow")

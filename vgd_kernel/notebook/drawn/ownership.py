@@ -1,0 +1,286 @@
+"""Which canvas changes belong to a flow.
+
+They come from the flow's own notebook, never from a similar one. In order:
+
+1. A record in the notebook's metadata or outputs.
+2. An output of version 0.2.0: the ``*.canvas.json`` whose edits it shows, else the difference
+   between the flow in the output and the code.
+3. With no output either, the ``*.canvas.json`` that has the notebook's name in it.
+
+Where the evidence conflicts, or a file has lost its notebook, the result is a question.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.notebook.drawn.canvas_file import CanvasFile, canvas_files, is_shown_in, recovered
+from vgd_kernel.notebook.drawn.contents import Contents, SavedFlow
+from vgd_kernel.notebook.drawn.edits import count
+from vgd_kernel.notebook.drawn.identity import Mark, follow
+from vgd_kernel.notebook.drawn.notebook import Cell
+from vgd_kernel.notebook.drawn.record import Anchor, Record, Sheet, digest
+
+SAVED_OUTPUT = "saved output"
+"""Name of the choice that takes the flow from the cell's saved output."""
+
+_APPLICABLE = 0.5
+"""Share of common nodes from which a file without an owner is worth a question."""
+
+
+@dataclass(frozen=True, slots=True)
+class Claimant:
+    """A flow that looks for its canvas changes.
+
+    Attributes:
+        name: Name of the flow.
+        cell: The cell that created it.
+        index: How many flows of this name that cell created before.
+        code: What the code has built so far, without secrets.
+        marks: What these nodes are known by.
+        taken: Keys of the records that other flows of the kernel use.
+        parameters: The values that papermill injected, as text.
+    """
+
+    name: str
+    cell: Cell | None
+    index: int
+    code: Sequence[Entry]
+    marks: Sequence[Mark]
+    taken: frozenset[str] = frozenset()
+    parameters: Sequence[str] = ()
+
+    def anchor(self, contents: Contents) -> Anchor:
+        """Return where the flow is created in a notebook."""
+        if self.cell is None:
+            return Anchor(index=self.index)
+        position = contents.position_of(self.cell)
+        id = self.cell.id or ("" if position is None else contents.cells[position].id)
+        return Anchor(id, digest(self.cell.source), self.index)
+
+
+@dataclass(frozen=True, slots=True)
+class Ownership:
+    """The canvas changes of a flow, or why they are unclear.
+
+    Attributes:
+        record: The changes; empty while they are unclear.
+        question: Why they are unclear; else empty.
+        choices: The changes that the user may choose from, by their source.
+        error: Why stored changes cannot be read, and what to do; else empty.
+        warning: What the user should know about the source of the changes; else empty.
+    """
+
+    record: Record
+    question: str = ""
+    choices: Mapping[str, Sheet] = field(default_factory=dict)
+    error: str = ""
+    warning: str = ""
+
+
+def in_notebook(flow: Claimant, contents: Contents, folder: Path, name: str) -> Ownership:
+    """Return the changes that a notebook has for a flow.
+
+    Args:
+        flow: The flow.
+        contents: Of the notebook.
+        folder: Its folder.
+        name: Its file name; empty when it is unknown.
+    """
+    anchor = flow.anchor(contents)
+    empty = Record.first(anchor, Sheet(flow.name))
+    try:
+        if record := own_record(flow, contents, contents.records(flow.name)):
+            return Ownership(record)
+    except FlowError as error:
+        return Ownership(empty, error=str(error))
+    files = [] if contents.is_new else canvas_files(folder, flow.name)
+    saved = _own_output(flow, contents)
+    others = {each.file for each in contents.outputs} - {saved.file if saved else ""}
+    files = [file for file in files if file.name not in others]
+    if saved is not None and saved.unclear:
+        return _asked_again(empty, saved, files)
+    if saved is not None and saved.edits:
+        return _by_output(flow, anchor, saved, files, name)
+    if broken := next((file for file in files if file.error), None):
+        return Ownership(empty, error="" if saved else broken.error)
+    files = [file for file in files if file.sheet.edits]
+    if named := [file for file in files if name and file.notebook == name]:
+        file = max(named, key=lambda each: _likeness(each.sheet, flow))
+        if saved is not None:
+            question = f"{file.name} has changes for {name} that its saved output does not show."
+            return Ownership(empty, question, {file.name: file.sheet})
+        warning = (
+            f'The canvas changes of "{flow.name}" come from {file.name}, which names {name}. Run '
+            "the cell in JupyterLab and save the notebook to store them in the notebook."
+        )
+        return Ownership(Record.first(anchor, file.sheet), warning=warning)
+    if saved is not None or not contents.has_had_kernel:
+        return Ownership(empty)
+    orphans = {
+        file.name: file.sheet
+        for file in files
+        if _likeness(file.sheet, flow) >= _APPLICABLE and not (name and _has_owner(file, folder))
+    }
+    question = (
+        f"It is unclear whether the changes in {', '.join(orphans)} belong to this notebook, "
+        "because it has no saved output that names the file."
+    )
+    return Ownership(empty, question if orphans else "", orphans)
+
+
+def in_any_of(flow: Claimant, notebooks: Mapping[Path, Contents]) -> Ownership:
+    """Return the changes of a flow that runs in one of several notebooks, if they all agree."""
+    answers = {
+        file: in_notebook(flow, contents, file.parent, file.name)
+        for file, contents in notebooks.items()
+    }
+    first = next(iter(answers.values()))
+    outcomes = [(each.record.sheet.edits, each.question, each.error) for each in answers.values()]
+    if all(outcome == outcomes[0] for outcome in outcomes):
+        warning = (
+            "The kernel was not told which notebook it executes. It uses the canvas changes of "
+            f"{next(iter(answers))}, which has this cell. Set VGD_NOTEBOOK to name the notebook."
+        )
+        return replace(first, warning=warning) if first.record.sheet.edits else first
+    question = (
+        f"The kernel was not told which notebook it executes, and {', '.join(map(str, answers))} "
+        "have this cell with different changes. The environment variable VGD_NOTEBOOK can name "
+        "the notebook."
+    )
+    sheets = {str(file): each.record.sheet for file, each in answers.items()}
+    choices = {source: sheet for source, sheet in sheets.items() if sheet.edits}
+    return Ownership(Record.first(first.record.anchor, Sheet(flow.name)), question, choices)
+
+
+def has_moved(record: Record, contents: Contents) -> bool:
+    """Tell whether the cell that created the flow of a record no longer does."""
+    home = _home(record, contents)
+    return bool(contents.cells) if home is None else contents.cells[home].id != record.anchor.cell
+
+
+def own_record(flow: Claimant, contents: Contents, records: Sequence[Record]) -> Record | None:
+    """Return the one of a notebook's records that belongs to a flow, if any."""
+    anchor, position = flow.anchor(contents), contents.position_of(flow.cell)
+    own, moved = [], []
+    for record in records:
+        if record.key in flow.taken or record.anchor.index != flow.index:
+            continue
+        home = _home(record, contents)
+        is_same_cell = anchor.cell == record.anchor.cell and not anchor.cell.isdigit()
+        if (anchor.cell and is_same_cell) or (home is not None and home == position):
+            own.append(record)
+        elif home is None or flow.cell is None:  # the code has moved to another cell
+            moved.append(record)
+    if own:
+        return max(own, key=lambda record: record.revision)
+    return max(moved, key=lambda each: (_likeness(each.sheet, flow), each.revision), default=None)
+
+
+def _home(record: Record, contents: Contents) -> int | None:
+    """Return the index of the cell that creates the flow of a record; None when none does."""
+    anchor, cells = record.anchor, list(enumerate(contents.cells))
+    unchanged = [at for at, cell in cells if digest(cell.source) == anchor.source]
+    same_id = [
+        at
+        for at, cell in cells
+        if cell.id and cell.id == anchor.cell
+        and (at in unchanged or record.sheet.flow in cell.source)
+    ]  # fmt: skip
+    certain = [at for at in same_id if at in unchanged or contents.cells[at].has_stable_id]
+    return next(iter([*certain, *unchanged, *same_id]), None)
+
+
+def _own_output(flow: Claimant, contents: Contents) -> SavedFlow | None:
+    """Return the output of version 0.2.0 that shows most of a flow."""
+    start = contents.position_of(flow.cell)
+    outputs = [each for each in contents.outputs if each.name == flow.name and not each.changes]
+    outputs = [each for each in outputs if each.position >= (start or 0)][flow.index :]
+    if not outputs:
+        return None
+    first = outputs[0]
+    edited = [
+        each for each in outputs if each.edits and first.widget and each.widget == first.widget
+    ]
+    return edited[-1] if edited else first
+
+
+def _by_output(
+    flow: Claimant, anchor: Anchor, saved: SavedFlow, files: Sequence[CanvasFile], name: str
+) -> Ownership:
+    """Return the changes that an output of version 0.2.0 shows."""
+    empty = Record.first(anchor, Sheet(flow.name))
+    file = next((each for each in files if each.name == saved.file), None)
+    if file is not None and is_shown_in(file.sheet, saved):
+        return Ownership(Record.first(anchor, file.sheet))
+    choices = {SAVED_OUTPUT: recovered(saved, flow.code)} if saved.entries is not None else {}
+    # a copy of a notebook got its own file before its output named that
+    mine = [each for each in files if name and each.notebook == name]
+    if shown := next((each for each in mine if is_shown_in(each.sheet, saved)), None):
+        return Ownership(Record.first(anchor, shown.sheet))
+    if mine:
+        newer = file if file is not None and file in mine else mine[0]
+        if not newer.sheet.edits and SAVED_OUTPUT in choices and not choices[SAVED_OUTPUT].edits:
+            return Ownership(empty)  # they were written into the cell
+        question = f"{newer.name} and the saved output of {name} have different changes."
+        return Ownership(empty, question, {**choices, newer.name: newer.sheet})
+    if _is_exact(choices, saved, flow):
+        return Ownership(Record.first(anchor, choices[SAVED_OUTPUT]))
+    if file is not None and file.error:
+        return Ownership(empty, error=file.error)
+    question = (
+        f"The notebook's changes were stored in {saved.file}, which is missing or has changed "
+        "since, and the saved output is not enough to restore them. If you have the original "
+        "file, copy it next to the notebook."
+    )
+    return Ownership(empty, question, choices)
+
+
+def _asked_again(empty: Record, saved: SavedFlow, files: Sequence[CanvasFile]) -> Ownership:
+    """Return the question of a notebook that was saved before anybody answered it."""
+    choices = {file.name: file.sheet for file in files if file.sheet.edits}
+    with suppress(KeyError, TypeError, ValueError, AttributeError):  # the question still stands
+        stored = saved.unclear["choices"].items()
+        choices |= {source: Sheet.from_json(sheet) for source, sheet in stored}
+    return Ownership(empty, str(saved.unclear.get("question") or "It was never decided."), choices)
+
+
+def _is_exact(choices: Mapping[str, Sheet], saved: SavedFlow, flow: Claimant) -> bool:
+    """Tell whether all differences between output and code can be put down to the canvas."""
+    sheet = choices.get(SAVED_OUTPUT)
+    if sheet is None or count(sheet.edits) != saved.edits:
+        return False
+    replaced = [value for edit in sheet.edits.values() for value in (edit.code or {}).values()]
+    text = json.dumps(replaced, ensure_ascii=False, default=repr)
+    return not any(value in text for value in flow.parameters)
+
+
+def _has_owner(file: CanvasFile, folder: Path) -> bool:
+    """Tell whether a file belongs to a notebook of the folder, by its name or by its output."""
+    if file.notebook and (folder / file.notebook).is_file():
+        return True
+    notebooks = filter(None, map(Contents.read, folder.glob("*.ipynb")))
+    return any(saved.file == file.name for contents in notebooks for saved in contents.outputs)
+
+
+def _likeness(sheet: Sheet, flow: Claimant) -> float:
+    """Return the share of nodes that a sheet and a flow have in common."""
+    most = max(len(sheet.marks), len(flow.marks))
+    return len(follow(sheet.marks, flow.marks)) / most if most else 1.0
+
+
+__all__ = (
+    "SAVED_OUTPUT",
+    "Claimant",
+    "Ownership",
+    "has_moved",
+    "in_any_of",
+    "in_notebook",
+    "own_record",
+)

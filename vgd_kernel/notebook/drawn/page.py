@@ -1,0 +1,42 @@
+"""Sends records to JupyterLab's extension, which writes them into the notebook's metadata.
+
+This does not use the canvas's comm, since changes must arrive when no canvas is on screen. The
+origin of a request (see `notebook`) has the ``session`` that records are addressed to, an id of the
+``page``, and the revision of each record that this page has ``received``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from vgd_kernel.notebook.drawn.record import Record
+
+TARGET = "vgd.changes"
+
+_sent: dict[tuple[str, str], Record] = {}
+"""The latest record that was sent, by page and key."""
+
+
+def send_record(origin: Mapping[str, Any], record: Record, *, save: bool = False) -> None:
+    """Have the page store a record; with ``save``, it also saves the notebook."""
+    import comm
+
+    _sent[str(origin.get("page")), record.key] = record
+    data = {"session": origin["session"], "record": record.to_json(), "save": save}
+    comm.create_comm(target_name=TARGET, data=data).close()
+
+
+def records_in_transit(origin: Mapping[str, Any], flow: str) -> list[Record]:
+    """Return the records that had not reached the page when it sent a request."""
+    received = origin.get("received") or {}
+    return [
+        record
+        for (page, key), record in list(_sent.items())
+        if page == origin.get("page")
+        and record.sheet.flow == flow
+        and received.get(key) != record.revision
+    ]
+
+
+__all__ = ("TARGET", "records_in_transit", "send_record")

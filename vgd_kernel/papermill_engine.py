@@ -1,0 +1,71 @@
+"""A papermill engine that tells the kernel which notebook it executes.
+
+A notebook stores its canvas changes, but papermill sends a kernel only the source of each cell.
+This engine is papermill's own, plus what JupyterLab's extension does: it adds the relevant parts of
+the notebook to the metadata of the requests (see `vgd_kernel.notebook.drawn.notebook`).
+
+papermill imports this module through an entry point, so it must stay cheap to import.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from papermill.engines import NBClientEngine, papermill_engines
+from papermill.iorw import papermill_io
+from traitlets.config import Config
+
+_FLOW_MIME = "application/vnd.visualgriddev.flow+json"
+_WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
+
+
+class NotebookEngine(NBClientEngine):  # type: ignore[misc]  # papermill has no types
+    """papermill's default engine, with the notebook's canvas changes in each request."""
+
+    @classmethod
+    def execute_notebook(cls, nb: Any, kernel_name: str, *args: Any, **options: Any) -> Any:
+        """Execute a notebook. Its outputs are read here, before papermill clears them."""
+        origin = {"path": _absolute(options.get("input_path")), "notebook": _excerpt(nb)}
+        config = Config(options.get("config") or {})  # a copy: callers may share theirs
+        session = dict(config.get("Session", {}))
+        session["metadata"] = {**session.get("metadata", {}), "vgd": origin}
+        config["Session"] = Config(session)
+        return super().execute_notebook(nb, kernel_name, *args, **{**options, "config": config})
+
+
+def _absolute(path: object) -> str:
+    if not isinstance(path, str) or "://" in path:
+        return ""
+    # papermill has already changed to the `cwd` option; its file handler remembers where it was
+    start = getattr(papermill_io.get_handler(path), "_cwd", None) or Path.cwd()
+    return str(Path(start, path))
+
+
+def _excerpt(notebook: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the parts of a notebook that say which canvas changes it has."""
+    metadata = {k: v for k, v in notebook["metadata"].items() if k in ("vgd", "language_info")}
+    cells = [
+        {"id": cell.get("id", ""), "source": cell["source"], "outputs": _flow_outputs(cell)}
+        for cell in notebook["cells"]
+        if cell["cell_type"] == "code"
+    ]
+    has_flows = "vgd" in metadata or any(cell["outputs"] for cell in cells)
+    return {"metadata": metadata, "cells": cells if has_flows else []}
+
+
+def _flow_outputs(cell: Mapping[str, Any]) -> list[dict[str, Any]]:
+    outputs = []
+    for data in (output.get("data", {}) for output in cell.get("outputs", ())):
+        if isinstance(flow := data.get(_FLOW_MIME), Mapping):
+            needs_entries = "kept" in flow and "changes" not in flow  # saved by 0.2.0
+            flow = {k: v for k, v in flow.items() if k != "entries" or needs_entries}
+            outputs.append({"data": {_FLOW_MIME: flow, _WIDGET_MIME: data.get(_WIDGET_MIME)}})
+    return outputs
+
+
+if papermill_engines.get_engine(None) is NBClientEngine:  # another package's default stays
+    papermill_engines.register(None, NotebookEngine)
+
+__all__ = ("NotebookEngine",)
