@@ -15,6 +15,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.registry import has_type
 
 SUBFLOW_PREFIX = "subflow:"
 
@@ -26,9 +27,6 @@ MOST_PORTS = 1000
 
 LISTENERS = frozenset({"complete", "catch", "status"})
 """Types of the nodes that hear others without a wire, in the scope that they name."""
-
-_TOOLS = (("tools", "agent"), ("tools", "offer"))
-"""The field that lists the ids of tools, and the types that have it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,6 +65,13 @@ class Expanded:
     containers: dict[str, Container]
     problems: tuple[Problem, ...]
     graphs: Mapping[str, Any] = field(default_factory=dict)
+
+    def is_disabled(self, container_id: str) -> bool:
+        """Tell whether a tab or instance is disabled, or is inside one that is."""
+        container = self.containers.get(container_id)
+        if container is None:
+            return False
+        return container.disabled or self.is_disabled(container.parent or "")
 
 
 def expand(entries: Iterable[Mapping[str, Any]]) -> Expanded:
@@ -139,7 +144,9 @@ class _Expansion:
             return
         definition = self.definitions.get(id)
         if definition is None or id in inside:
-            self.problems.append(bad_instance(entry, id, known=definition is not None))
+            tab = self.containers.get(str(entry.get("z", "")))
+            if tab is None or not tab.disabled:
+                self.problems.append(bad_instance(entry, id, known=definition is not None))
             del self.nodes[entry["id"]]
             return
         for child in self.instantiate(entry, definition):
@@ -245,7 +252,9 @@ def _copy(child: Entry, instance: str, ids: Mapping[str, str]) -> Entry:
             made[key] = [[ids[t] for t in port if t in ids] for port in _wires(made)]
         elif key == "scope" and child["type"] in LISTENERS and isinstance(value, list):
             made[key] = [ids.get(target, "") for target in value]
-        elif isinstance(value, list) and (key == "links" or (key, child["type"]) in _TOOLS):
+        elif isinstance(value, list) and (
+            key == "links" or (key == "tools" and has_type(child, "agent", "offer"))
+        ):
             made[key] = [ids.get(target, target) for target in map(str, value)]
         elif isinstance(value, str) and value in ids:
             made[key] = ids[value]

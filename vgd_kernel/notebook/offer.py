@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.offers import address_of_entry
+from vgd_kernel.model.registry import has_type
 from vgd_kernel.notebook.server import connect
 
 if TYPE_CHECKING:
@@ -107,7 +108,7 @@ def offer_of_flow(flow: Flow, id: str) -> Offer:
         return flow.live
 
     def base() -> str:
-        where = live()._inquire("run.http")
+        where = live()._inquire("run.http", node=id)
         host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(where["host"], where["host"])  # noqa: S104
         origin = f"http://{f'[{host}]' if ':' in host else host}:{where['port']}"
         return "/".join(filter(None, (origin, where["root"].strip("/"), "offers")))
@@ -126,7 +127,7 @@ def offer_of_deployment(deployment: Deployment, name: str | None) -> Offer:
     """
     client = connect(space=deployment.space)
     flow = FlowDocument(client.revision(deployment.name, deployment.status()["revision"])["flow"])
-    offers = [entry for entry in flow if entry["type"] == "offer"]
+    offers = [entry for entry in flow if has_type(entry, "offer")]
     named = [e for e in offers if name in (None, e["id"], e.get("name"), address_of_entry(e))]
     if len(named) != 1:
         names = ", ".join(repr(address_of_entry(entry)) for entry in offers) or "none"
@@ -134,6 +135,7 @@ def offer_of_deployment(deployment: Deployment, name: str | None) -> Offer:
             f"the deployment's offers are: {names}; expected to know which is meant. Name one, or "
             "call flow.offer() and deploy again."
         )
+    deployment._require_node(named[0]["id"])
     base = f"{client.url}vgd/api/offers/{deployment.name}"
     return Offer(named[0]["id"], address_of_entry(named[0]), deployment.ask, lambda: base)
 
