@@ -1,4 +1,4 @@
-"""Runs of notebooks by what went into them: cells, kernel, parameters, input files.
+"""Runs of notebooks by what went into them: cells, canvas changes, kernel, parameters, files.
 
 What was printed into a notebook, its texts and the time of its file do not count. The list lies in
 ``runs/cache`` beside the notebook, a small file per run; without its executed copy a run is none.
@@ -16,6 +16,8 @@ from typing import Any
 from vgd_kernel.services.schedule.running.folder import RUNS
 from vgd_kernel.services.schedule.running.notebook_parameters import read_notebook
 from vgd_kernel.services.schedule.running.parameters import TargetError
+
+_FLOW_MIME = "application/vnd.visualgriddev.flow+json"
 
 MOST_KEPT = 1000
 """Runs that are remembered for the notebooks of a folder, the newest."""
@@ -82,6 +84,8 @@ def key_of(notebook: Path, values: Mapping[str, Any], inputs: Sequence[str]) -> 
     whole = hashlib.sha256(
         json.dumps([cells, kernel, dict(values)], sort_keys=True, default=repr).encode()
     )
+    if changes := _canvas_changes(notebook, data):
+        whole.update(json.dumps(changes, sort_keys=True).encode())
     for pattern in inputs:
         files = sorted(path for path in notebook.parent.glob(pattern) if path.is_file())
         if not files:
@@ -94,6 +98,19 @@ def key_of(notebook: Path, values: Mapping[str, Any], inputs: Sequence[str]) -> 
                 digest = hashlib.file_digest(content, "sha256").hexdigest()
             whole.update(f"{file.relative_to(notebook.parent)}\0{digest}\0".encode())
     return whole.hexdigest()
+
+
+def _canvas_changes(notebook: Path, data: Mapping[str, Any]) -> list[Any]:
+    """Return all that may say what was drawn on a notebook's canvases."""
+    outputs = [output for cell in data["cells"] for output in cell.get("outputs", ())]
+    flows = [output.get("data", {}).get(_FLOW_MIME, {}) for output in outputs]
+    changes = list(data["metadata"].get("vgd", {}).get("canvases", {}).values())
+    changes += [flow.get("changes", flow) for flow in flows if "kept" in flow or "unclear" in flow]
+    # version 0.2.0 stored them in files that belong to a notebook by its name
+    files = [
+        file.read_text("utf-8", "replace") for file in sorted(notebook.parent.glob("*.canvas.json"))
+    ]
+    return [*changes, notebook.name, *files] if files else changes
 
 
 __all__ = ("Cache", "Found", "key_of")
