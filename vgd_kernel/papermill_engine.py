@@ -51,8 +51,7 @@ def _excerpt(notebook: Mapping[str, Any]) -> dict[str, Any]:
         for cell in notebook["cells"]
         if cell["cell_type"] == "code"
     ]
-    has_flows = "vgd" in metadata or any(cell["outputs"] for cell in cells)
-    return {"metadata": metadata, "cells": cells if has_flows else []}
+    return {"metadata": metadata, "cells": cells}
 
 
 def _flow_outputs(cell: Mapping[str, Any]) -> list[dict[str, Any]]:
@@ -68,4 +67,10 @@ def _flow_outputs(cell: Mapping[str, Any]) -> list[dict[str, Any]]:
 if papermill_engines.get_engine(None) is NBClientEngine:  # another package's default stays
     papermill_engines.register(None, NotebookEngine)
 
-__all__ = ("NotebookEngine",)
+# The entry point names this module, which papermill then uses as the engine "vgd". It cannot name
+# the class: importing this module first would load the entry point before the class exists.
+execute_notebook = NotebookEngine.execute_notebook
+nb_kernel_name = NotebookEngine.nb_kernel_name
+nb_language = NotebookEngine.nb_language
+
+__all__ = ("NotebookEngine", "execute_notebook", "nb_kernel_name", "nb_language")

@@ -16,7 +16,6 @@ from lab_driver import (
     read_whole,
     restart_kernel,
     run_cell,
-    set_theme,
     wait_for,
     wait_for_kernel,
     write_json,
@@ -100,11 +99,8 @@ def test_notebooks_of_0_2_0_take_their_changes_in_and_unclear_ones_are_asked_abo
 
     # 2. Without outputs and under another name, only the user knows.
     editor = open_canvas(page, lab, "released/cleared.ipynb", "big")
-    editor.get_by_test_id("kept-open").click()
+    expect(editor.get_by_test_id("kept-use")).to_have_text("Use changes from cities.canvas.json")
     picture(page, "unclear-changes")
-    set_theme(page, "Dark")
-    picture(page, "unclear-changes-dark")
-    set_theme(page, "Light")
     editor.get_by_test_id("kept-use").click()
     expect(editor.get_by_test_id("kept-text")).to_have_text("1 edit of the canvas is kept")
     run_cell(page, 1)

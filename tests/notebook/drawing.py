@@ -7,6 +7,7 @@ import copy
 import json
 from collections.abc import Callable, Mapping
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 from uuid import uuid4
 
@@ -55,22 +56,25 @@ class Kernel:
 
     def restart(self) -> None:
         end_kernel()
-        self._patch.setattr(comm, "create_comm", self._receive)
+        self._patch.setattr(comm, "create_comm", self._open_comm)
         for module in (drawable, keeping):
             self._patch.setattr(module, "this_notebook", self._notebook)
 
     def _notebook(self) -> Notebook:
         return Notebook(self.folder, self.file).current()
 
-    def _receive(self, **options: Any) -> Any:
-        if options.get("target_name") == page.TARGET and self.is_listening:
-            record = json.loads(json.dumps(options["data"]["record"]))
+    def _open_comm(self, **options: Any) -> Any:
+        is_ours = options.get("comm_id") == page.COMM_ID
+        return SimpleNamespace(send=self._receive) if is_ours else _create_comm(**options)
+
+    def _receive(self, data: Mapping[str, Any]) -> None:
+        if self.is_listening:
+            record = json.loads(json.dumps(data["record"]))
             self._received[record["key"]] = record["revision"]
             metadata = self.document["metadata"].setdefault("vgd", {"canvases": {}})
             metadata["canvases"][record["key"]] = record
-            if options["data"]["save"]:
+            if data["save"]:
                 self.save()
-        return _create_comm(**options)
 
     def cell(
         self, build: Callable[[], Any], id: str, source: str = "", *, show: bool = True

@@ -27,9 +27,7 @@ flow"""
 
 SAY = 'print("code:", flow["one"].entry["func"])'
 
-API = """import papermill, pkgutil, sys
-pkgutil.resolve_name(sys.argv[1])  # papermill does this for an installed entry point
-papermill.execute_notebook(*sys.argv[2:], cwd="notes")"""
+API = "import papermill, sys; papermill.execute_notebook(*sys.argv[1:], cwd='notes')"
 
 NBCLIENT = "import nbclient, nbformat, sys; nbclient.execute(nbformat.read(sys.argv[1], 4))"
 
@@ -130,10 +128,13 @@ def test_the_second_day_of_a_notebook(notebook, tmp_path):
     done = [tmp_path / ".done" / f"{name}.ipynb" for name in ("nbconvert", "papermill", "api")]
     project = tomllib.loads((Path(__file__).parents[2] / "pyproject.toml").read_text("utf-8"))
     (engine,) = project["project"]["entry-points"]["papermill.engine"].values()
+    declared = tmp_path / "engine-1.dist-info" / "entry_points.txt"  # as an install does
+    declared.parent.mkdir()
+    declared.write_text(f"[papermill.engine]\nvgd = {engine}\n")
     commands = [
         ["-m", "nbconvert", "--to", "notebook", "--execute", moved, "--output", done[0]],
         ["-m", "papermill", moved, done[1]],
-        ["-c", API, engine, "elsewhere/b.ipynb", done[2]],
+        ["-c", API, "elsewhere/b.ipynb", done[2]],
         ["-c", NBCLIENT, moved],
     ]
     (tmp_path / "sitecustomize.py").write_text(KERNEL_PORTS, "utf-8")
@@ -145,7 +146,7 @@ def test_the_second_day_of_a_notebook(notebook, tmp_path):
             )
             for words in commands
         ]
-    runner = Runner((), whole_environment())
+    runner = Runner((), environment)
     run = runner.run(moved, {}, run="1", folder=tmp_path / "run", progress=lambda _: None)
     done.append(asyncio.run(run).output)
     assert [other.wait() for other in others] == [0, 0, 0, 1]

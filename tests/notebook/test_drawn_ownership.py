@@ -16,6 +16,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook.drawn import drawable, keeping
 from vgd_kernel.notebook.drawn.notebook import Cell, Notebook
 from vgd_kernel.papermill_engine import _excerpt
+from vgd_kernel.services.schedule.running.cache import key_of
 
 RELEASED = Path(__file__).parent / "saved_by_0_2_0"
 FIRST_CELL = json.loads((RELEASED / "a.ipynb.json").read_text())["cells"][0]
@@ -249,6 +250,13 @@ def test_a_record_that_cannot_be_read_stops_the_flow(folder, monkeypatch, change
     rewrite(folder / "a.ipynb", damage)
     with pytest.raises(FlowError, match=message):
         limit(in_jupyterlab(monkeypatch, folder / "a.ipynb"))
+
+
+def test_a_notebook_node_does_not_reuse_the_run_of_a_copy_with_other_changes(notebooks):
+    files = [notebooks / "a.ipynb", notebooks / "b.ipynb"]
+    for file in files:
+        rewrite(file, lambda document: document.update(nbformat=4))
+    assert len({key_of(file, {}, ()) for file in files}) == 2
 
 
 # Files of version 0.2.0

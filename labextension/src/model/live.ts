@@ -94,7 +94,7 @@ export interface LiveStore {
   moment(): Moment | null;
   setMoment(moment: Moment | null): void;
   state(): StateFrame;
-  /** The edits that are kept beside a notebook; null where no code builds the flow. */
+  /** The edits that are stored in a notebook; null where no code builds the flow. */
   kept(): KeptFrame | null;
   notice(): Notice | null;
   /** What stands over the canvas as long as it is so (the kernel is gone); empty: nothing. */

@@ -97,6 +97,12 @@ class Contents:
                 newest[record.key] = record
         return list(newest.values())
 
+    def canvas_files(self) -> set[str]:
+        """Return the ``*.canvas.json`` files that the notebook names as its own."""
+        records = [*self.canvases, *(each.changes for each in self.outputs)]
+        imported = {str(_mapping(record).get("imported", "")) for record in records}
+        return (imported | {each.file for each in self.outputs}) - {""}
+
     def position_of(self, cell: Cell | None) -> int | None:
         """Return the index of a running cell among the code cells; None when it is not there."""
         if cell is None:

@@ -224,10 +224,11 @@ class Keeping:
         if self.error or not self.question:
             return self.error
         calls = [f'flow.edits.use("{source}")' for source in self.choices]
+        where = "Open the notebook in JupyterLab, run the cell, and choose"
         return (
-            f'The canvas changes of "{self._drawn.flow.name}" are unclear. {self.question} Open '
-            "the notebook in JupyterLab, run the cell, choose on the canvas, and save. Or, in the "
-            f"cell that builds the flow, call {' or '.join([*calls, 'flow.edits.drop()'])}."
+            f'The canvas changes of "{self._drawn.flow.name}" are unclear. {self.question} '
+            f"{where if self._is_unattended else 'Choose'} on the canvas; then save the notebook. "
+            f"Or call {' or '.join([*calls, 'flow.edits.drop()'])} in the cell that builds the flow."
         )
 
     def choose(self, source: str) -> Sheet:
@@ -240,6 +241,8 @@ class Keeping:
             choices = ", ".join(f'"{each}"' for each in self.choices)
             raise FlowError(f'There are no canvas changes from "{source}". Choose from {choices}.')
         sheet = self.choices[source]
+        if source.endswith(".canvas.json"):
+            self.record = replace(self.record, imported=source)
         self.forget()
         return sheet
 

@@ -120,7 +120,7 @@ def in_notebook(flow: Claimant, contents: Contents, folder: Path, name: str) -> 
             f'The canvas changes of "{flow.name}" come from {file.name}, which names {name}. Run '
             "the cell in JupyterLab and save the notebook to store them in the notebook."
         )
-        return Ownership(Record.first(anchor, file.sheet), warning=warning)
+        return Ownership(Record.first(anchor, file.sheet, file.name), warning=warning)
     if saved is not None or not contents.has_had_kernel:
         return Ownership(empty)
     orphans = {
@@ -129,8 +129,8 @@ def in_notebook(flow: Claimant, contents: Contents, folder: Path, name: str) -> 
         if _likeness(file.sheet, flow) >= _APPLICABLE and not (name and _has_owner(file, folder))
     }
     question = (
-        f"It is unclear whether the changes in {', '.join(orphans)} belong to this notebook, "
-        "because it has no saved output that names the file."
+        f"The notebook that wrote {', '.join(orphans)} was renamed or deleted, and this notebook "
+        "has no saved output that says which changes are its own."
     )
     return Ownership(empty, question if orphans else "", orphans)
 
@@ -218,12 +218,12 @@ def _by_output(
     empty = Record.first(anchor, Sheet(flow.name))
     file = next((each for each in files if each.name == saved.file), None)
     if file is not None and is_shown_in(file.sheet, saved):
-        return Ownership(Record.first(anchor, file.sheet))
+        return Ownership(Record.first(anchor, file.sheet, file.name))
     choices = {SAVED_OUTPUT: recovered(saved, flow.code)} if saved.entries is not None else {}
     # a copy of a notebook got its own file before its output named that
     mine = [each for each in files if name and each.notebook == name]
     if shown := next((each for each in mine if is_shown_in(each.sheet, saved)), None):
-        return Ownership(Record.first(anchor, shown.sheet))
+        return Ownership(Record.first(anchor, shown.sheet, shown.name))
     if mine:
         newer = file if file is not None and file in mine else mine[0]
         if not newer.sheet.edits and SAVED_OUTPUT in choices and not choices[SAVED_OUTPUT].edits:
@@ -239,7 +239,8 @@ def _by_output(
         "since, and the saved output is not enough to restore them. If you have the original "
         "file, copy it next to the notebook."
     )
-    return Ownership(empty, question, choices)
+    complete = {name: each for name, each in choices.items() if count(each.edits) >= saved.edits}
+    return Ownership(empty, question, complete)
 
 
 def _asked_again(empty: Record, saved: SavedFlow, files: Sequence[CanvasFile]) -> Ownership:
@@ -262,11 +263,11 @@ def _is_exact(choices: Mapping[str, Sheet], saved: SavedFlow, flow: Claimant) ->
 
 
 def _has_owner(file: CanvasFile, folder: Path) -> bool:
-    """Tell whether a file belongs to a notebook of the folder, by its name or by its output."""
+    """Tell whether a file belongs to a notebook of the folder, by name, output or record."""
     if file.notebook and (folder / file.notebook).is_file():
         return True
     notebooks = filter(None, map(Contents.read, folder.glob("*.ipynb")))
-    return any(saved.file == file.name for contents in notebooks for saved in contents.outputs)
+    return any(file.name in contents.canvas_files() for contents in notebooks)
 
 
 def _likeness(sheet: Sheet, flow: Claimant) -> float:

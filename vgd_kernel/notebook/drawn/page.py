@@ -12,7 +12,8 @@ from typing import Any
 
 from vgd_kernel.notebook.drawn.record import Record
 
-TARGET = "vgd.changes"
+COMM_ID = "vgd.changes"
+"""A comm that is never opened: every page hears it, also one that was loaded later."""
 
 _sent: dict[tuple[str, str], Record] = {}
 """The latest record that was sent, by page and key."""
@@ -24,7 +25,7 @@ def send_record(origin: Mapping[str, Any], record: Record, *, save: bool = False
 
     _sent[str(origin.get("page")), record.key] = record
     data = {"session": origin["session"], "record": record.to_json(), "save": save}
-    comm.create_comm(target_name=TARGET, data=data).close()
+    comm.create_comm(comm_id=COMM_ID, primary=False).send(data)
 
 
 def records_in_transit(origin: Mapping[str, Any], flow: str) -> list[Record]:
@@ -39,4 +40,4 @@ def records_in_transit(origin: Mapping[str, Any], flow: str) -> list[Record]:
     ]
 
 
-__all__ = ("TARGET", "records_in_transit", "send_record")
+__all__ = ("COMM_ID", "records_in_transit", "send_record")

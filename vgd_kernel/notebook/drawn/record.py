@@ -79,18 +79,20 @@ class Record:
         revision: Grows with each change, so that the newest version in a notebook wins.
         anchor: Where the flow is created.
         sheet: The changes. An empty sheet says that there are none.
+        imported: The ``*.canvas.json`` that they first came from, which so has an owner; or empty.
     """
 
     key: str
     revision: int
     anchor: Anchor
     sheet: Sheet
+    imported: str = ""
 
     @classmethod
-    def first(cls, anchor: Anchor, sheet: Sheet) -> Record:
+    def first(cls, anchor: Anchor, sheet: Sheet, imported: str = "") -> Record:
         """Return the record of a flow that has none yet."""
         key = digest(json.dumps([sheet.flow, anchor.cell, anchor.source, anchor.index]))
-        return cls(key, 1 if sheet.edits else 0, anchor, sheet)
+        return cls(key, 1 if sheet.edits else 0, anchor, sheet, imported)
 
     @classmethod
     def from_json(cls, data: Any) -> Record:
@@ -106,7 +108,8 @@ class Record:
                     "VisualGridDev. Upgrade VisualGridDev."
                 )
             anchor = Anchor(str(data["cell"]), str(data["source"]), int(data["index"]))
-            return cls(str(data["key"]), int(data["revision"]), anchor, Sheet.from_json(data))
+            sheet, imported = Sheet.from_json(data), str(data.get("imported", ""))
+            return cls(str(data["key"]), int(data["revision"]), anchor, sheet, imported)
         except (KeyError, TypeError, ValueError, AttributeError):
             raise FlowError(
                 "The canvas changes in this notebook are damaged. Restore an earlier version of "
@@ -118,7 +121,8 @@ class Record:
         head = {"format": FORMAT, "key": self.key, "revision": self.revision}
         anchor = self.anchor
         place = {"cell": anchor.cell, "source": anchor.source, "index": anchor.index}
-        return head | place | self.sheet.to_json()
+        imported = {"imported": self.imported} if self.imported else {}
+        return head | place | imported | self.sheet.to_json()
 
 
 def digest(text: str) -> str:

@@ -21,8 +21,8 @@ export function RevisionList({ revisions, chosen, onChoose }: ListProps): JSX.El
   if (revisions.length === 0) {
     return (
       <p className="vgd-quiet vgd-history-none" data-testid="history-empty">
-        No revisions yet. {inNotebook ? 'Your edits are kept beside the notebook' : SAVED}; a
-        revision is what you want to find again.
+        No revisions yet. {inNotebook ? 'Your edits are stored in the notebook' : SAVED}; a revision
+        is what you want to find again.
       </p>
     );
   }

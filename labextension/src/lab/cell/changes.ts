@@ -14,7 +14,7 @@ import { isObject, newId, textOf } from '../../model/entry.js';
 import { FLOW_MIME, WIDGET_MIME } from '../output/savedFlow.js';
 import { Saves } from '../output/saving.js';
 
-const TARGET = 'vgd.changes';
+const COMM_ID = 'vgd.changes';
 const METADATA = 'vgd';
 const UNSAVED = 'vgd.unsaved-canvases ';
 
@@ -80,7 +80,6 @@ class NotebookChanges {
   /** JupyterLab has no hook for the metadata of a request; each notebook has its own connection. */
   private extend(kernel: Kernel.IKernelConnection | null | undefined): void {
     if (!kernel) return;
-    kernel.registerCommTarget(TARGET, () => undefined); // all connections hear it by `iopubMessage`
     const execute = kernel.requestExecute.bind(kernel);
     kernel.requestExecute = (content, disposeOnDone, metadata) =>
       execute(content, disposeOnDone, { ...metadata, vgd: this.origin() });
@@ -109,8 +108,8 @@ class NotebookChanges {
   }
 
   private receive({ header, content }: KernelMessage.IMessage): void {
-    const { target_name: target, data } = content as Data;
-    if (header.msg_type !== 'comm_open' || target !== TARGET) return;
+    const { comm_id: id, data } = content as Data;
+    if (header.msg_type !== 'comm_msg' || id !== COMM_ID) return;
     const { session, record, save } = objectOf(data);
     const { context } = this;
     if (session !== context.sessionContext.session?.id || !isObject(record)) return;
