@@ -73,3 +73,20 @@ def test_six_in_the_morning_is_six_in_the_morning_all_the_year(live_in):
 def test_only_times_without_a_zone_get_one(live_in, trigger, sent):
     live_in("Europe/Berlin")
     assert Client().create_job("a.ipynb", trigger=trigger)["trigger"] == trigger | sent
+
+
+@pytest.mark.parametrize(
+    ("setting", "zone", "reason"),
+    [
+        ("Pacific/Fiji", "Pacific/Fiji", "this machine's time zone."),
+        ("CET-1CEST,M3.5.0,M10.5.0/3", "UTC", "because this machine's time zone has no IANA name"),
+    ],
+)
+def test_the_zone_that_a_cron_expression_gets_is_logged_once(
+    live_in, caplog, setting, zone, reason
+):
+    live_in(setting)
+    for named in ({"timezone": "Asia/Tokyo"}, {}, {}):
+        job = Client().create_job("a.ipynb", trigger={"kind": "cron", "cron": "0 6 * * *", **named})
+        assert job["trigger"]["timezone"] == named.get("timezone", zone)
+    assert [f"use {zone}, {reason}" in text for text in caplog.messages] == [True]

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from vgd_kernel.cli.main import main
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import PlatformError
@@ -133,6 +134,23 @@ async def test_an_older_nodejs_is_used_only_for_code_without_restrictions(tmp_pa
     assert "is version 18.19.0" in await play(func, "http", node=str(program), confined=True)
     with pytest.raises(PlatformError, match=r"is version 18\.19\.0"):
         FunctionCompanions(str(program), may_use_network=False).check(restricted=False)
+
+
+def test_relative_paths_start_at_the_folder_of_the_flow(tmp_path, monkeypatch, capsys):
+    monkeypatch.setenv("VGD_NODE", MISSING)
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "sub").mkdir()
+    (tmp_path / "sub" / "a.txt").write_text("text")
+    func = "msg.payload = [fs.readFileSync('a.txt', 'utf8'), path.resolve('a.txt')]; return msg;"
+    libs = [{"var": name, "module": name} for name in ("fs", "path")]
+    entries = [
+        {"id": "f", "type": "function", "func": func, "libs": libs, "wires": [["out"]]},
+        {"id": "out", "type": "debug", "wires": []},
+    ]
+    (tmp_path / "sub" / "a.flow.json").write_text(json.dumps(entries))
+    assert main(["run", "sub/a.flow.json", "--inject", "f=1", "--until-idle", "--json"]) == 0
+    payload = json.loads(capsys.readouterr().out)["msg"]["payload"]
+    assert payload == ["text", str(tmp_path / "sub" / "a.txt")]
 
 
 def test_cases_recorded_from_node_red_pass_without_nodejs(monkeypatch):

@@ -13,12 +13,13 @@ from __future__ import annotations
 
 import json
 import math
-import os
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import UNDEFINED, Context, Message, Receive, Timer
+from vgd_kernel.model.code_paths import quoted_paths
 from vgd_kernel.model.errors import ExpressionError, NodeMemoryError, NodeTimeoutError
+from vgd_kernel.model.folders import folder_of
 from vgd_kernel.model.moments import MomentLibrary
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.services import JavaScript, JavaScriptFactory
@@ -108,9 +109,9 @@ class JavaScriptFunction(RunsAhead, Effects):
             self._enter({"init": True})
 
     def _answers(self) -> Answers:
-        process = self._ctx.process_environment
+        process, folder = self._ctx.process_environment, folder_of(self._ctx.service)
         return {
-            "cwd": os.getcwd,
+            "cwd": lambda: str(folder.directory.absolute()),
             "date": _date,
             "env": _environment,
             "environment": lambda: dict(process),
@@ -379,6 +380,24 @@ class JavaScriptFunction(RunsAhead, Effects):
         return None
 
 
+class FileFunction(JavaScriptFunction):
+    """A function that uses the isolate's module ``fs``; its paths start at the flow's folder."""
+
+    def __init__(self, config: Function, ctx: Context) -> None:
+        """Load the code."""
+        paths = quoted_paths(config.func + config.initialize)
+        self._folder = folder_of(ctx.service).for_code(paths)
+        super().__init__(config, ctx)
+
+    def _call(self, run: list[JavaScriptFunction], text: bytes, *, settle: bool = False) -> None:
+        with self._folder.entered():
+            super()._call(run, text, settle=settle)
+
+    def _finalize(self) -> None:
+        with self._folder.entered():
+            super()._finalize()
+
+
 def _environment(key: str, name: str) -> Any:
     return RUNNING[key]._ctx.env(name)
 
@@ -387,4 +406,4 @@ def _date(key: str, pattern: str) -> str:
     return MomentLibrary(RUNNING[key]._ctx).now(pattern)
 
 
-__all__ = ("JavaScriptFunction",)
+__all__ = ("FileFunction", "JavaScriptFunction")

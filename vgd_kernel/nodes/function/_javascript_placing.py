@@ -6,9 +6,13 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.model import Context, Receive
 from vgd_kernel.model.confinement import policy_of
-from vgd_kernel.nodes.function._javascript import JavaScriptFunction
+from vgd_kernel.nodes.function._javascript import FileFunction, JavaScriptFunction
 from vgd_kernel.nodes.function._javascript_border import border_of
-from vgd_kernel.nodes.function._javascript_code import check_modules, runs_in_nodejs
+from vgd_kernel.nodes.function._javascript_code import (
+    check_modules,
+    modules_to_load,
+    runs_in_nodejs,
+)
 from vgd_kernel.nodes.function._javascript_companion import CompanionFunction
 from vgd_kernel.nodes.function._javascript_confined import ConfinedFunction
 from vgd_kernel.nodes.function._javascript_needs import Needs, without_comments
@@ -29,6 +33,8 @@ def start_javascript(config: Function, ctx: Context) -> Receive:
         return CompanionFunction(config, ctx).receive
     if (translation := simple(config)) is not None:
         return SimpleFunction(config, ctx, translation).receive
+    if not {"fs", "fs/promises"}.isdisjoint(modules_to_load(config.libs)):
+        return FileFunction(config, ctx).receive
     return JavaScriptFunction(config, ctx).receive
 
 
