@@ -37,7 +37,7 @@ def _uptime() -> float:
 
 
 def _processors() -> list[dict[str, Any]]:
-    import psutil
+    import psutil  # type: ignore[import-untyped]  # it has no types
 
     try:
         info = Path("/proc/cpuinfo").read_text()
