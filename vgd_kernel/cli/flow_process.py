@@ -21,7 +21,6 @@ from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
-from vgd_kernel.model.message import GIVEN_KEY
 from vgd_kernel.model.serialise import to_jsonable
 from vgd_kernel.model.wiring import wires_of
 from vgd_kernel.services.schedule.running.flow_parameters import read_flow, with_values
@@ -130,13 +129,23 @@ def _standing_apart(document: FlowDocument, run: Run) -> frozenset[str]:
 
 
 def _press(run: Run, document: FlowDocument, payload: Any) -> None:
-    """Press all inject nodes at once: their messages have one id, so that steps know them."""
-    running = run.counters()
-    given = {} if payload is None else {GIVEN_KEY: {"payload": payload}}
-    start = run.id[:16]
+    """Press all inject nodes at once: their messages have one id, so that steps know them.
+
+    A payload also goes to the other nodes with a button that nothing else would start.
+    """
+    properties = {} if payload is None else {"payload": payload}
+    wired = {target for entry in document for _, target in wires_of(entry)}
     for entry in document:
-        if entry["type"] == "inject" and entry["id"] in running and not entry.get("once"):
-            run.send(entry["id"], {"_msgid": start, **given})
+        plan = run.plan_of(entry["id"])
+        if plan is None or plan.config is None:
+            continue
+        if plan.type == "inject":
+            is_pressed = not entry.get("once")
+        else:
+            waits = plan.id not in wired and plan.config.fires_on() == "input"
+            is_pressed = bool(properties) and waits and plan.config.spec.button == "press"
+        if is_pressed:
+            run.inject(plan.id, {"_msgid": run.id[:16], **properties})
 
 
 async def _tell(run: Run, watcher: _Watcher, reports: Reports) -> None:

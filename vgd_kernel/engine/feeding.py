@@ -67,15 +67,16 @@ class Feeding:
     def inject(self, node_id: str, msg: Message) -> None:
         """Hand a message to a node as a person does.
 
-        A node with a button that is pressed (inject) sends its own properties, with those of
-        ``msg`` in place of its own; every other node gets the message at its input.
+        An inject node sends its own message, overridden by the properties of ``msg``. Every other
+        node, with or without a button, receives ``msg`` as it would over a wire.
 
         Raises:
             UnknownNodeError: No such node runs.
         """
         config = self._node(node_id).plan.config
-        pressed = config is not None and config.spec.button == "press"
-        self.send(node_id, {GIVEN_KEY: msg} if pressed and msg else msg)
+        if msg and config is not None and config.merges_sent_properties:
+            msg = {"_msgid": msg.get("_msgid"), GIVEN_KEY: msg}
+        self.send(node_id, msg)
 
     def uncount(self, node_id: str) -> None:
         """Take back that a node received a message: a hook held it back, and it never came.

@@ -44,7 +44,7 @@ SHARED_KEYS = frozenset({"req", "res"})
 """Keys of a message whose values are open requests: shared by reference, never cloned."""
 
 GIVEN_KEY = "__vgd_given__"
-"""Key under which a node with a button finds properties to send in place of its own."""
+"""Key under which an inject node finds properties to send in place of its own."""
 
 SENDER = "_sender"
 """Key under which a node with ``knows_senders`` finds the id of the node that sent a message."""
@@ -58,7 +58,7 @@ IMMUTABLE = frozenset({str, int, float, bool, bytes, complex, type(None), _Undef
 
 
 def as_given(msg: Message) -> Message:
-    """Return a message as it was handed in, also to a node with a button; it may be the same."""
+    """Return a message as it was handed in, also to an inject node; it may be the same."""
     given = msg.get(GIVEN_KEY)
     return msg if given is None else {**given, "_msgid": msg.get("_msgid")}
 

@@ -47,6 +47,10 @@ Receive = Callable[[Message], None] | Callable[[Message], Awaitable[None]]
 FindService = Callable[[type[Any]], Any]
 """Returns the service that implements a protocol."""
 
+FiresOn = Literal["input", "start", "events"]
+"""``input``: nothing else; ``start``: the start of the flow, if nothing is wired into the node;
+``events``: a timer, request or other event that the node waits for without doing further work."""
+
 TYPED_INPUTS = (
     "msg", "flow", "global", "str", "num", "bool", "json", "bin", "date", "jsonata", "env", "re",
 )  # fmt: skip
@@ -167,6 +171,9 @@ class Node(BaseModel):
     absent: ClassVar[Mapping[str, Any]] = {}
     """What Node-RED takes for a field that an entry does not have, where a new node differs."""
 
+    merges_sent_properties: ClassVar[bool] = False
+    """The node builds its own message, and finds properties sent from outside under `GIVEN_KEY`."""
+
     name: str = Field(default="", title="Name")
 
     @classmethod
@@ -238,6 +245,16 @@ class Node(BaseModel):
     def is_source(self) -> bool:
         """Tell whether the node may send messages without receiving any."""
         return not self.spec.inputs
+
+    def fires_on(self) -> FiresOn:
+        """Return what makes the node send, besides a message or a press of its button.
+
+        A pinned node sends its pinned output at these times.
+        """
+        listens = self.is_source() and self.spec.category in ("network", "storage")
+        if listens or self.spec.hears:
+            return "events"
+        return "start" if self.spec.inputs and self.is_source() else "input"
 
     def starts_late(self) -> bool:
         """Tell whether `start` only compiles: it tells nobody anything and touches nothing.
@@ -374,6 +391,7 @@ __all__ = (
     "TOLERANT",
     "TYPED_INPUTS",
     "FindService",
+    "FiresOn",
     "Node",
     "NodeSpec",
     "OutputsFrom",

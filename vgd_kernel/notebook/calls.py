@@ -11,7 +11,6 @@ from vgd_kernel.engine import Run
 from vgd_kernel.model import FlowDocument, Message, clone
 from vgd_kernel.model.errors import CallError, UnknownNodeError
 from vgd_kernel.model.events import Event, LogRecord
-from vgd_kernel.model.message import GIVEN_KEY
 from vgd_kernel.model.pieces import END, Follower, piece_of
 
 CALLER = "vgd-call"
@@ -62,15 +61,13 @@ class Calls:
         id = f"{CALLER}-{self._run.id[:8]}-{next(self._numbers)}"
         sent = clone(msg) if isinstance(msg, dict) else {"payload": msg}
         sent |= {"_msgid": id}
-        if target["type"] == "inject":
-            sent = {"_msgid": id, GIVEN_KEY: sent}
-        elif target["type"] == "link in":
+        if target["type"] == "link in":
             sent["_linkSource"] = [{"id": id, "node": CALLER}]
         answer: asyncio.Future[Message] = asyncio.get_running_loop().create_future()
         self._open[id], unclaimed = answer, self._unclaimed
         forget = self._run.commons.follow(id, follower) if follower else None
         try:
-            self._run.send(target["id"], sent)
+            self._run.inject(target["id"], sent)
             async with asyncio.timeout(timeout_s):
                 return await answer
         except TimeoutError:
@@ -139,7 +136,7 @@ class Calls:
     def _input(self, node: str | None) -> Any:
         if node is not None:
             return self.document.find(node)
-        return self._only(("link in", "inject"), "input")
+        return self._only(("link in", "inject", "read table"), "input")
 
     def _output(self, target: Any, node: str | None) -> str | None:
         if node is not None:

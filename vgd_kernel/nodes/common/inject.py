@@ -21,6 +21,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import NumberText, Text, checked, field, has_environment, number
 from vgd_kernel.model.message import GIVEN_KEY
+from vgd_kernel.model.node import FiresOn
 from vgd_kernel.nodes.common._calendar import next_time
 from vgd_kernel.nodes.common._forms import INJECT, INJECT_LABELS
 from vgd_kernel.nodes.common._inject_properties import (
@@ -62,6 +63,7 @@ class Inject(Node):
     )  # fmt: skip
 
     absent: ClassVar[Mapping[str, Any]] = {"payloadType": ""}
+    merges_sent_properties: ClassVar[bool] = True
 
     payload: Any = typed_field("", title="Payload", type_field="payloadType")
     payloadType: str = hidden_field("date")  # noqa: N815 - Node-RED's name
@@ -101,6 +103,10 @@ class Inject(Node):
             except ExpressionError as error:
                 raise ValueError(f"crontab: {error}") from None
         return check_payload(self)
+
+    def fires_on(self) -> FiresOn:
+        """Return whether it has a timer."""
+        return "events" if self.once or self.repeat or self.crontab else "input"
 
     def starts_late(self) -> bool:
         """Tell whether it only waits for its button, and has no expression."""

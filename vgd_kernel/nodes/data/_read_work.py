@@ -144,7 +144,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
         if not platform(ctx).senders:
             ctx.spawn(unasked({"_msgid": ctx.new_id()}))
 
-    if node.at_start and node.path:
+    if node.fires_on() == "start":
         ctx.after(START_DELAY_S, begin)
     return receive
 

@@ -10,6 +10,7 @@ from pydantic import Field
 from vgd_kernel.model import Context, Label, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import NumberText, Text, has_environment
 from vgd_kernel.model.libraries import load_beside
+from vgd_kernel.model.node import FiresOn
 from vgd_kernel.model.table_preview import Arrival, Preview
 from vgd_kernel.nodes.data._formats.terms import DateOrder, Format, TableError
 from vgd_kernel.nodes.data._read_work import options_of, preview_of, reader
@@ -81,6 +82,10 @@ class ReadTable(TableFileNode):
     def is_source(self) -> bool:
         """Tell whether it may read without being asked."""
         return self.at_start
+
+    def fires_on(self) -> FiresOn:
+        """Return whether it has a file to read at the start."""
+        return "start" if self.at_start and self.path else "input"
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
         """Return the table, or its beginning."""
