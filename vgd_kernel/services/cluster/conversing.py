@@ -54,6 +54,11 @@ class Conversations:
         copy, link = copies[next(self._turn) % len(copies)]
         return str(await link.request("send", name=copy, node=node, msg=msg))
 
+    def workers_without(self, capability: str, name: str, node: str) -> list[str]:
+        """Return the names of the workers that run a node and lack a capability."""
+        cards = (link.card for link in self._running(name, node).values())
+        return sorted({card.name for card in cards if not card.can(capability)})
+
     async def ask(self, name: str, question: str, args: Mapping[str, Any]) -> Any:
         """Ask the run of a deployment; one of several parts is found by the node or the value.
 

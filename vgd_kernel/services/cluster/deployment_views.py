@@ -19,7 +19,7 @@ from vgd_kernel.services.cluster.describing import (
     describe_worker,
     state_frame,
 )
-from vgd_kernel.services.cluster.errors import UnknownDeploymentError
+from vgd_kernel.services.cluster.errors import DeploymentStateError, UnknownDeploymentError
 from vgd_kernel.services.cluster.journals import Journal, JournalBook
 from vgd_kernel.services.cluster.vitals import Vitals
 from vgd_kernel.services.cluster.watching import Frame, Watchers
@@ -133,6 +133,14 @@ class DeploymentViews:
         """
         if self._catalogue.get(name).homes:  # which part has it?
             node = await self.node_id(name, node)
+        if msg and (outdated := self._conversations.workers_without("send-to-button", name, node)):
+            revision = await self.revision(name, self._catalogue.get(name).row.revision)
+            if FlowDocument(revision.flow).find(node)["type"] == "read table":
+                raise DeploymentStateError(
+                    f'Worker "{outdated[0]}" runs release 0.2.0, which drops messages sent to a '
+                    "read table node. Upgrade the worker, or send the message to an inject node "
+                    "that is wired to it."
+                )
         return await self._conversations.send(name, node, msg)
 
     async def ask(self, name: str, question: str, args: Mapping[str, Any]) -> Any:
