@@ -178,6 +178,21 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
             super().log_exception(kind, error, trace)
 
 
+def wants_marked_numbers(handler: Any) -> bool:
+    """Tell whether a request asks for NaN and infinities as marked objects instead of null.
+
+    Raises:
+        BodyError: The query parameter ``numbers`` has an unknown value.
+    """
+    numbers = str(handler.get_query_argument("numbers", "null"))
+    if numbers not in ("null", "marked"):
+        raise BodyError(
+            f"numbers={numbers!r} is not a number format. Use numbers=null or numbers=marked.",
+            [{"field": "numbers", "text": "neither null nor marked"}],
+        )
+    return numbers == "marked"
+
+
 def describe_error(status_code: int, error: BaseException | None) -> dict[str, Any]:
     """Return an error as the JSON object that the API answers with."""
     standard = responses.get(status_code, "Error")

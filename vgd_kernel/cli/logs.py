@@ -7,8 +7,10 @@ import json
 from datetime import datetime
 from typing import Any
 
+from vgd_kernel.cli.number_format import add_number_format, number_format
 from vgd_kernel.cli.remote import server
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.serialise import from_jsonable, to_line
 
 NAME = "logs"
@@ -26,15 +28,20 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--messages", action="store_true", help="print what reached the debug nodes instead"
     )
+    add_number_format(parser)
 
 
 def run(arguments: argparse.Namespace) -> int:
     """Print the lines there are, then those that come."""
+    requested = number_format(arguments)
+    if arguments.numbers and not arguments.messages:
+        raise FlowError("--numbers applies only to messages. Add --messages, or remove --numbers.")
+    numbers = requested if arguments.json else "marked"  # text output spells out NaN
     after, wait_s = 0, 0.0
     with server() as client:
         while True:
             if arguments.messages:
-                found = client.messages(arguments.name, after=after, wait_s=wait_s)
+                found = client.messages(arguments.name, after=after, wait_s=wait_s, numbers=numbers)
                 lines = found["messages"]
             else:
                 found = client.logs(arguments.name, after=after, wait_s=wait_s)

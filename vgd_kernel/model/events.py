@@ -12,7 +12,7 @@ from typing import Any, Literal
 
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.model.serialise import Numbers, to_jsonable
 from vgd_kernel.model.status_texts import shown_status
 from vgd_kernel.model.trace_context import TRACE_KEY, TraceContext
 
@@ -100,8 +100,8 @@ class DebugMessage:
     property: str
     time_s: float
 
-    def to_json(self, *, strict: bool = False) -> dict[str, Any]:
-        """Return a JSON object with ``kind: debug``.
+    def to_json(self, *, strict: bool = False, numbers: Numbers = "null") -> dict[str, Any]:
+        """Return a JSON object with ``kind: debug``; ``numbers`` is the form of NaN and infinities.
 
         Raises:
             MessageError: With ``strict``, the message holds what has no JSON form.
@@ -110,8 +110,8 @@ class DebugMessage:
             "kind": "debug",
             "node": self.node,
             "name": self.name,
-            "msg": to_jsonable(self.msg, strict=strict, numbers="marked"),
-            "value": to_jsonable(self.value, strict=strict, numbers="marked"),
+            "msg": to_jsonable(self.msg, strict=strict, numbers=numbers),
+            "value": to_jsonable(self.value, strict=strict, numbers=numbers),
             "property": self.property,
             "time": self.time_s,
             **(Origin.of(self.msg).to_json() if TRACE_KEY in self.msg else {}),
@@ -203,7 +203,7 @@ class BreakpointHit:
             "source": self.source,
             "port": self.port,
             "held": self.held,
-            "msg": to_jsonable(self.msg, numbers="marked"),
+            "msg": to_jsonable(self.msg),
             "time": self.time_s,
         }
 
@@ -211,7 +211,7 @@ class BreakpointHit:
 Event = StatusChanged | DebugMessage | LogRecord | Displayed | BreakpointHit
 
 
-def to_records(event: Event) -> list[dict[str, Any]]:
+def to_records(event: Event, *, numbers: Numbers = "null") -> list[dict[str, Any]]:
     """Return an event as JSON objects for a journal or a canvas.
 
     A debug message with values that have no JSON form is followed by an error in the log that
@@ -220,11 +220,11 @@ def to_records(event: Event) -> list[dict[str, Any]]:
     if not isinstance(event, DebugMessage):
         return [event.to_json()]
     try:
-        return [event.to_json(strict=True)]
+        return [event.to_json(strict=True, numbers=numbers)]
     except MessageError as error:
         msgid = str(event.msg.get("_msgid", ""))
         lost = LogRecord("error", event.node, str(error), msgid, event.time_s)
-        return [event.to_json(), lost.to_json()]
+        return [event.to_json(numbers=numbers), lost.to_json()]
 
 
 __all__ = (

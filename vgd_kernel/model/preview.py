@@ -22,7 +22,7 @@ from typing import Any
 
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.serialise import MARK, number_name, to_jsonable
+from vgd_kernel.model.serialise import MARK, number_name, to_jsonable, with_null_numbers
 
 LONGEST_TEXT = 400
 """Characters of a text that stand in a preview."""
@@ -48,6 +48,17 @@ def preview(value: Any, *, most: int = 200, text: int = LONGEST_TEXT) -> Any:
         text: How many characters of each text are taken.
     """
     return _Preview(most, text).of(value, 0)
+
+
+def with_null_cells(data: Any) -> Any:
+    """Return JSON data whose table previews have null in place of NaN and infinities."""
+    if isinstance(data, list):
+        return [with_null_cells(item) for item in data]
+    if not isinstance(data, dict):
+        return data
+    if data.get(MARK) == "table":
+        return with_null_numbers(data)
+    return {key: with_null_cells(item) for key, item in data.items()}
 
 
 def picture_type(data: bytes) -> str:
@@ -162,4 +173,4 @@ def to_text(value: Any) -> str:
         return f"<{type(value).__name__}: {type(error).__name__} in its repr>"
 
 
-__all__ = ("LONGEST_TEXT", "MARK", "picture_type", "preview", "to_text")
+__all__ = ("LONGEST_TEXT", "MARK", "picture_type", "preview", "to_text", "with_null_cells")

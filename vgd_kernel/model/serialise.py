@@ -1,9 +1,9 @@
 """Values as JSON: what leaves the process as text (CLI, REST, canvas, files).
 
 The forms are Node-RED's: a Buffer is ``{"type": "Buffer", "data": [...]}``, a date its ISO
-text, undefined is absent. NaN and infinities are null, as `JSON.stringify` writes them, or where a
-value is shown ``{"$vgd": "number", "text": "NaN"}`` (`Numbers`): not a number and nothing are
-different mistakes to look for. A pandas DataFrame is
+text, undefined is absent. NaN and infinities are null, as `JSON.stringify` writes them, or on
+request ``{"$vgd": "number", "text": "NaN"}`` (`Numbers`), which lets the canvas tell NaN from null.
+A pandas DataFrame is
 ``{"type": "DataFrame", "columns": [...], "data": [[...], ...], "rows": N}``, cut to the
 first `MAX_ROWS` rows; an open request is ``{"type": "request"}``. Secrets are left out (`secrecy`).
 """
@@ -75,9 +75,28 @@ def from_jsonable(value: Any) -> Any:
     data = value.get("data")
     if value.get("type") == "Buffer" and len(value) == 2 and isinstance(data, list):
         return bytes(data)
-    if value.get(MARK) == "number" and len(value) == 2 and value.get("text") in _ODD:
+    if _is_marked_number(value):
         return _ODD[value["text"]]
     return {key: from_jsonable(item) for key, item in value.items()}
+
+
+def with_null_numbers(data: Any) -> Any:
+    """Return JSON data with null in place of each marked number.
+
+    >>> with_null_numbers({"celsius": [1.5, {"$vgd": "number", "text": "NaN"}]})
+    {'celsius': [1.5, None]}
+    """
+    if isinstance(data, list):
+        return [with_null_numbers(item) for item in data]
+    if not isinstance(data, dict):
+        return data
+    if _is_marked_number(data):
+        return None
+    return {key: with_null_numbers(item) for key, item in data.items()}
+
+
+def _is_marked_number(data: dict[str, Any]) -> bool:
+    return data.get(MARK) == "number" and len(data) == 2 and str(data.get("text")) in _ODD
 
 
 def _convert(
@@ -160,4 +179,5 @@ __all__ = (
     "number_name",
     "to_jsonable",
     "to_line",
+    "with_null_numbers",
 )

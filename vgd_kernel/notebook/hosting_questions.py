@@ -244,7 +244,10 @@ class Hosting(Questions):
             headers = {"Authorization": f"token {place.token}"} if place.token else {}
             with suppress(OSError, WebSocketException, ServerError):
                 async with open_socket(
-                    f"{url}/stream", additional_headers=headers, max_size=None, proxy=None
+                    f"{url}/stream?numbers=marked",
+                    additional_headers=headers,
+                    max_size=None,
+                    proxy=None,
                 ) as self._socket:
                     async for text in self._socket:
                         await self._take(name, json.loads(text))

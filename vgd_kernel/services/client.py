@@ -334,6 +334,7 @@ class Client(
         after: int = 0,
         wait_s: float = 0.0,
         exact: bool = False,
+        numbers: str = "null",
     ) -> Json:
         """Return ``{messages, next}``: what reached the debug nodes after a number, oldest first.
 
@@ -343,8 +344,12 @@ class Client(
             after: Only messages with a higher ``seq``; ``next`` is the value for the next call.
             wait_s: When there is none yet, wait so long for the first one.
             exact: With what Python makes the values of again; see `vgd_kernel.services.exact`.
+            numbers: The form of NaN and infinities: ``null``, or ``marked`` for objects such as
+                ``{"$vgd": "number", "text": "NaN"}``.
         """
         query = {"after": after, "node": node or "", **({"exact": "true"} if exact else {})}
+        if numbers != "null":
+            query["numbers"] = numbers
         return self._poll(_path(name, "messages"), "messages", query, wait_s)
 
     def logs(self, name: str, *, after: int = 0, wait_s: float = 0.0) -> Json:

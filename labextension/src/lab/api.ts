@@ -87,11 +87,11 @@ export class Api {
     return /^https?:/.test(path) ? path : URLExt.join(baseUrl, 'vgd', 'api', path);
   }
 
-  socket(path: readonly string[]): WebSocket {
+  socket(path: readonly string[], options: Readonly<Record<string, string>> = {}): WebSocket {
     const { wsUrl, appendToken, token, WebSocket: Socket } = this.settings;
     const url = URLExt.join(wsUrl, 'vgd', 'api', ...path.map(encodeURIComponent));
     const query = appendToken && token ? { token } : forgeryToken();
-    return new Socket(url + URLExt.objectToQueryString({ ...query, ...this.spaceQuery() }));
+    return new Socket(url + URLExt.objectToQueryString({ ...options, ...query, ...this.spaceQuery() }));
   }
 
   private spaceQuery(): Record<string, string> {

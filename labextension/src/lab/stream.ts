@@ -52,7 +52,7 @@ export class Stream {
   }
 
   private open(): void {
-    const socket = this.api.socket(['deployments', this.name, 'stream']);
+    const socket = this.api.socket(['deployments', this.name, 'stream'], { numbers: 'marked' });
     this.socket = socket;
     socket.onopen = () => {
       this.wait = FIRST_WAIT_MS;

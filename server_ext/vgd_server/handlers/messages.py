@@ -6,9 +6,11 @@ from typing import Any
 
 from pydantic import Field
 
+from vgd_kernel.model.preview import with_null_cells
+from vgd_kernel.model.serialise import with_null_numbers
 from vgd_kernel.services.exact import without_exact
 from vgd_server.access import allowed
-from vgd_server.base import MAX_WAIT_S, Body, VGDHandler
+from vgd_server.base import MAX_WAIT_S, Body, VGDHandler, wants_marked_numbers
 
 
 class MessageBody(Body):
@@ -36,10 +38,16 @@ class MessagesHandler(VGDHandler):
         node = self.get_query_argument("node", "")
         after = int(self.query_number("after", 0))
         wait_s = self.query_number("wait_s", 0, most=MAX_WAIT_S)
+        is_marked = wants_marked_numbers(self)
         journal = deployments.journal(name)
         id = await deployments.node_id(name, node) if node else ""
         found = await journal.wait("debug", after=after, node=id, timeout_s=wait_s)
         bodies = [record.body for record in found]
+        if not is_marked:
+            bodies = [
+                {**body, **{key: with_null_numbers(body[key]) for key in ("msg", "value")}}
+                for body in bodies
+            ]
         if self.get_query_argument("exact", "") != "true":
             bodies = [without_exact(body) for body in bodies]
         messages = [{"seq": record.seq, **body} for record, body in zip(found, bodies, strict=True)]
@@ -60,13 +68,15 @@ class QuestionsHandler(VGDHandler):
     async def post(self, name: str) -> None:
         """Return what a running node answers."""
         body = self.body(QuestionBody)
+        is_marked = wants_marked_numbers(self)
         deployments = (await self.platform()).deployments
         if not body.node and body.question.startswith(("calls.", "graph.", "person.")):
-            self.answer({"value": await deployments.ask(name, body.question, body.args)})
-            return
-        node = await deployments.node_id(name, body.node)
-        asked = {"node": node, "name": body.question, "args": body.args}
-        self.answer({"value": await deployments.ask(name, "node.do", asked)})
+            value = await deployments.ask(name, body.question, body.args)
+        else:
+            node = await deployments.node_id(name, body.node)
+            asked = {"node": node, "name": body.question, "args": body.args}
+            value = await deployments.ask(name, "node.do", asked)
+        self.answer({"value": value if is_marked else with_null_cells(value)})
 
 
 ROUTES = [

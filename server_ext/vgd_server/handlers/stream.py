@@ -12,10 +12,12 @@ from tornado import web, websocket
 
 from vgd_kernel.app import Platform
 from vgd_kernel.model.errors import FlowError, VgdError
+from vgd_kernel.model.preview import with_null_cells
+from vgd_kernel.model.serialise import with_null_numbers
 from vgd_kernel.services.inspection import READING, describe
 from vgd_server.access import allowed_socket, has_permission
 from vgd_server.auditing import note
-from vgd_server.base import describe_error
+from vgd_server.base import BodyError, describe_error, wants_marked_numbers
 from vgd_server.forwarding import (
     ElsewhereError,
     Forwarder,
@@ -37,12 +39,17 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
     _pump: asyncio.Task[None] | None = None
     _name = ""
     only_looks = False
+    _marks_numbers = False
     _elsewhere: aiohttp.ClientWebSocketResponse | None = None
 
     @allowed_socket("deployments:read")
     async def get(self, name: str) -> None:
         """Upgrade to a WebSocket, when there is such a deployment."""
         self.only_looks = not may_change(self)
+        try:
+            self._marks_numbers = wants_marked_numbers(self)
+        except BodyError as error:
+            raise web.HTTPError(400, "%s", error) from None
         try:
             enter_named_space(self)
             platform: Platform = await self.settings["vgd_platform"].get()
@@ -74,11 +81,18 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
         try:
             async with platform.deployments.watch(self._name) as frames:
                 while True:
-                    await self.write_message(json.dumps(await frames.get()))
+                    await self._write_frame(await frames.get())
         except websocket.WebSocketClosedError:
             return
         except VgdError as error:
             self.close(1011, str(error)[:120])
+
+    async def _write_frame(self, frame: dict[str, Any]) -> None:
+        if not self._marks_numbers:
+            # A replay holds whole messages. Other frames hold previews, a format of marked values
+            # in which only the cells of tables are plain JSON.
+            frame = with_null_numbers(frame) if frame.get("replay") else with_null_cells(frame)
+        await self.write_message(json.dumps(frame))
 
     async def on_message(self, message: str | bytes) -> None:
         """Carry out a command, or answer a question.
@@ -116,7 +130,7 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
             answer["value"] = await deployments.ask(self._name, question, dict(frame["args"]))
         except VgdError as error:
             answer["error"] = describe(error)
-        await self.write_message(json.dumps(answer))
+        await self._write_frame(answer)
 
     async def _command(self, frame: dict[str, Any]) -> None:
         command = frame["command"]

@@ -85,7 +85,7 @@ class Recording:
 
 def _records(event: Event) -> list[dict[str, Any]]:
     """Return an event as JSON, with the exact values of a message beside those of JSON."""
-    records = to_records(event)
+    records = to_records(event, numbers="marked")  # the API turns them into null by default
     if isinstance(event, DebugMessage) and len(records) == 1:  # else it has no JSON form
         exact = exact_parts(event.msg)
         return [{**records[0], "exact": exact}] if exact else records
