@@ -1169,6 +1169,7 @@ paths:
       parameters:
         - {name: node, in: query, schema: {type: string}, description: Id or name of a debug node.}
         - {name: exact, in: query, schema: {type: boolean}, description: With what Python makes the values of again.}
+        - {$ref: "#/components/parameters/numbers"}
         - {$ref: "#/components/parameters/after"}
         - {$ref: "#/components/parameters/wait"}
       responses:
@@ -1220,6 +1221,7 @@ paths:
   /deployments/{name}/questions:
     parameters:
       - {$ref: "#/components/parameters/name"}
+      - {$ref: "#/components/parameters/numbers"}
     post:
       summary: Ask a running node one of the questions that its help names.
       description: >-
@@ -1311,10 +1313,13 @@ paths:
       summary: WebSocket with state and live frames out, commands in.
       operationId: openStream
       x-permission: deployments:read
+      parameters:
+        - {$ref: "#/components/parameters/numbers"}
       x-frames-out: {$ref: "#/components/schemas/Frame"}
       x-frames-in: {oneOf: [{$ref: "#/components/schemas/Command"}, {$ref: "#/components/schemas/Ask"}]}
       responses:
         "101": {description: The WebSocket is open.}
+        "400": {description: Unknown number format.}
         "403": {description: Not authenticated or not allowed.}
         "404": {description: No such deployment.}
   /metrics:
@@ -2113,6 +2118,7 @@ components:
     run: {name: run, in: path, required: true, schema: {type: string}, description: Id of the run.}
     file: {name: path, in: query, required: true, schema: {type: string}, description: Path of the file below the server's root.}
     after: {name: after, in: query, schema: {type: integer, minimum: 0}, description: Only what has a higher number.}
+    numbers: {name: numbers, in: query, schema: {type: string, enum: ["null", marked], default: "null"}, description: 'The form of NaN and infinities in messages and table cells: null, or marked as `{"$vgd": "number", "text": "NaN"}`.'}
     wait: {name: wait_s, in: query, schema: {type: number, minimum: 0, maximum: 30}, description: Seconds to wait when there is nothing yet.}
   responses:
     Refused:

@@ -14,6 +14,7 @@ from typing import Any
 from vgd_kernel.app import check_flow, start_run, under_policy
 from vgd_kernel.cli.ending import end_for_certain
 from vgd_kernel.cli.files import read_flow
+from vgd_kernel.cli.number_format import add_number_format, number_format
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine import Run, RunOptions
 from vgd_kernel.model import FlowDocument, installed
@@ -21,7 +22,7 @@ from vgd_kernel.model.errors import FlowSyntaxError, MessageError
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord
 from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.serialise import to_jsonable, to_line
+from vgd_kernel.model.serialise import Numbers, to_jsonable, to_line
 from vgd_kernel.model.well_formed import well_formed
 
 NAME = "run"
@@ -61,6 +62,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--node-timeout", type=float, default=30.0, metavar="S",
         help="interrupt a node that does not return within S seconds (default 30)",
     )  # fmt: skip
+    add_number_format(parser)
 
 
 def run(arguments: argparse.Namespace) -> int:
@@ -74,7 +76,7 @@ def run(arguments: argparse.Namespace) -> int:
     injections = [parse_injection(text, document) for text in arguments.inject]
     for problem in problems:
         say(f"vgd: {problem.severity}: {problem}", error=True)
-    printer = Printer(as_json=arguments.json)
+    printer = Printer(as_json=arguments.json, numbers=number_format(arguments))
     asyncio.run(_run(document, injections, printer, arguments))
     return 1 if printer.failed else 0
 
@@ -107,10 +109,11 @@ class Printer:
         failed: A message made a node fail, was taken by none, or could not be written without loss.
     """
 
-    def __init__(self, *, as_json: bool) -> None:
+    def __init__(self, *, as_json: bool, numbers: Numbers = "null") -> None:
         """Print JSON lines, or text for people."""
         self.failed = False
         self._as_json = as_json
+        self._numbers = numbers
 
     def __call__(self, event: Event) -> None:
         """Print one event."""
@@ -128,11 +131,11 @@ class Printer:
 
     def _debug(self, event: DebugMessage) -> None:
         try:
-            msg = to_jsonable(event.msg, strict=True, numbers="marked")
+            msg = to_jsonable(event.msg, strict=True, numbers=self._numbers)
         except MessageError as error:
             self.failed = True
             say(f'vgd: error: node "{event.node}" {error}', error=True)
-            msg = to_jsonable(event.msg, numbers="marked")
+            msg = to_jsonable(event.msg, numbers=self._numbers)
         if self._as_json:
             line = json.dumps({"node": event.node, "msg": msg}, ensure_ascii=False)
             print(well_formed(line), flush=True)

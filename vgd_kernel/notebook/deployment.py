@@ -175,7 +175,7 @@ class Deployment(Answering):
         while True:
             left = max(0.0, deadline - time.monotonic()) if len(arrived) < count else 0.0
             answer = self._server().messages(
-                self.name, node, after=after, wait_s=min(left, 5.0), exact=True
+                self.name, node, after=after, wait_s=min(left, 5.0), exact=True, numbers="marked"
             )
             arrived += [restored(message, cuts.append) for message in answer["messages"]]
             after = answer["next"]
