@@ -213,4 +213,11 @@ def describe_error(status_code: int, error: BaseException | None) -> dict[str, A
     }
 
 
-__all__ = ("MAX_WAIT_S", "Body", "BodyError", "VGDHandler", "describe_error")
+__all__ = (
+    "MAX_WAIT_S",
+    "Body",
+    "BodyError",
+    "VGDHandler",
+    "describe_error",
+    "wants_marked_numbers",
+)

@@ -51,6 +51,9 @@ def make_emit(
         for number, (port, result) in enumerate(zip(ports, results, strict=False)):
             msgs = list(_messages(result, refuse))
             port.add(len(msgs))
+            if port.unwired is not None and not port.inboxes:
+                for msg in msgs:
+                    port.unwired(msg)
             events += [(number, wire, msg) for wire in range(len(port.inboxes)) for msg in msgs]
         shared = next((m["_msgid"] for _, _, m in events if m.get("_msgid")), None) or new_id()
         for _, _, msg in events:

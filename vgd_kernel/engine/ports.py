@@ -113,11 +113,13 @@ class Port:
 
     ``send`` hands a message to all wires: itself to the first, clones to the rest; it stays the
     same function when the port is wired anew. ``inboxes`` is where the wires end, in order.
-    ``route`` takes the messages in place of the wires while it is set (`intercept`).
+    ``route`` takes the messages in place of the wires while it is set (`intercept`). ``unwired``
+    takes what a node emits here together with other ports, if there is no wire and it is set.
     """
 
     __slots__ = (
         "_count", "_extend", "_target", "_unrouted", "_wired_at", "inboxes", "route", "send",
+        "unwired",
     )  # fmt: skip
 
     def __init__(self, inboxes: tuple[Inbox, ...], sent: int, **shared: CellType) -> None:
@@ -132,6 +134,7 @@ class Port:
         self._extend = shared["extend"]
         self._target = inboxes[0].cell if inboxes else CellType()
         self.route: Route | None = None
+        self.unwired: Route | None = None
         self.send = with_cells(drop, count=self._count, target=self._target, **shared)
         self.wire(inboxes)
 

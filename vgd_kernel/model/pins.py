@@ -1,35 +1,65 @@
-"""Pinned messages: a node that sends these in place of doing its work, while a flow is developed.
+r"""Pins: a node sends a saved output instead of doing its work, while a flow is developed.
 
-They stand in the flow file under the ``vgd`` key of a node, a list of messages per output:
+A pin is stored under the ``vgd`` key of its node. `vgd_kernel.services.pins` writes and reads it:
 
-    {"id": "n1", "type": "http request", ..., "vgd": {"pin": [[{"payload": {"id": 7}}]]}}
+    "vgd": {"pin": {"format": 2, "messages": 1, "json": "[[{\"payload\":7}]]"}}
 
-Runs in the kernel honour them: the node is not started and touches nothing of the world; whatever
-message reaches it (or a press), it sends its pinned messages. Deployments, ``vgd run`` and test
-cases ignore them, and ``vgd check`` warns of each.
+The messages are in one string (``json``, or ``zlib`` when compressed), because a browser would
+round large integers and reorder keys. Releases up to 0.2.0 ignore this format. They wrote a list
+of messages per output, in the JSON made for display, and that format is still read:
+
+    "vgd": {"pin": [[{"payload": 7}]]}
+
+Only `with_pins` makes pins take effect, and `vgd_kernel.notebook.pinning` decides for which runs.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+import json
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
 from typing import Any
-
-from pydantic import Field
 
 from vgd_kernel.model.checks.view import View, finding
 from vgd_kernel.model.context import Context
-from vgd_kernel.model.errors import Problem
-from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.message import Message, clone
-from vgd_kernel.model.node import Node, NodeSpec, OutputsFrom, Receive
-from vgd_kernel.model.serialise import from_jsonable
+from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
+from vgd_kernel.model.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.message import SHARED_KEYS, Message, clone
+from vgd_kernel.model.node import FiresOn, Node, NodeSpec, OutputsFrom, Receive
+from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.trace_context import TRACE_KEY
+
+Pin = Mapping[str, Any] | list[list[Message]]
+"""A pin as it is stored, in either format."""
+
+FORMAT = 2
+
+MAX_STORED_BYTES = 5_000_000
+"""The limit for all pins of a flow. A browser sends the flow in one WebSocket message, which
+Jupyter limits to 10 MiB."""
+
+FROM_TRIGGER = frozenset({"_msgid", "_linkSource", TRACE_KEY, *SHARED_KEYS})
+"""Properties that tie a message to one request or call. They are not pinned, but taken from the
+message that fires the node, so that the caller still gets an answer."""
+
+_START_DELAY_S = 0.1
+"""The same as for inject and read table: whoever started the flow can listen by then."""
 
 _KEPT = ("id", "z", "g", "d", "name", "x", "y", "wires")
 """Keys of an entry that its stand-in takes over."""
 
 
+@dataclass(frozen=True, slots=True)
+class PinReader:
+    """The service that decodes pins; only runs that may use pins have it."""
+
+    read: Callable[[Pin], list[list[Message]]]
+
+
 class Pinned(Node):
-    """Sends the messages that are pinned, whatever comes.
+    """Sends the pinned messages whenever the node that it replaces would fire.
 
     **Output**: the pinned messages of each output, with the ``_msgid`` of the message that came.
     """
@@ -39,61 +69,178 @@ class Pinned(Node):
         category="common",
         color="#DDDDDD",
         icon="pin",
-        outputs=OutputsFrom("pin", by="length"),
+        outputs=OutputsFrom("outputs"),
     )
 
-    pin: list[list[Message]] = Field(default_factory=list)
+    pin: str = "[]"  # JSON text, so that no variable or subflow id is substituted in it
+    outputs: int = 1
+    at_start: bool = False
+
+    def is_source(self) -> bool:
+        """Tell whether it may fire at the start."""
+        return self.at_start
 
     def start(self, ctx: Context) -> Receive:
-        """Return the handler."""
-        pinned: list[list[Message]] = from_jsonable(self.pin)
-        outputs = ctx.outputs
+        """Decode the pin and return the handler."""
+        pinned: list[list[Message]] = []
+        failure = ""
+        try:
+            pinned = ctx.service(PinReader).read(json.loads(self.pin))
+        except FlowError as error:
+            failure = str(error)
+            ctx.status("red", "ring", "unusable pin")
+            ctx.log(failure, level="warn")
+        else:
+            ctx.status("blue", "ring", "pinned")
+            ctx.log("This node sends its pinned output instead of running.")
 
         def receive(msg: Message) -> None:
-            for send, messages in zip(outputs, pinned, strict=False):
+            if failure:
+                ctx.error(failure, msg)
+                return
+            inherited = {key: msg[key] for key in FROM_TRIGGER if key in msg}
+            for send, messages in zip(ctx.outputs, pinned, strict=False):
                 for message in messages:
-                    send({**clone(message), "_msgid": msg["_msgid"]})
+                    send(clone({**message, **inherited}))
 
+        def begin() -> None:
+            if not platform(ctx).senders:
+                receive({"_msgid": ctx.new_id()})
+
+        if self.at_start:
+            ctx.after(_START_DELAY_S, begin)
         return receive
 
 
-def pins_of(entry: Mapping[str, Any]) -> list[list[Message]] | None:
-    """Return the pinned messages of an entry by output, None when it has none."""
+def pins_of(entry: Mapping[str, Any]) -> Pin | None:
+    """Return the stored pin of an entry, or None if it has none."""
     own = entry.get("vgd")
     pin = own.get("pin") if isinstance(own, Mapping) else None
+    if isinstance(pin, Mapping) and "format" in pin:
+        return pin
     if not isinstance(pin, list) or not any(pin):
         return None
     ports = [port if isinstance(port, list) else [] for port in pin]
     return [[dict(msg) for msg in port if isinstance(msg, Mapping)] for port in ports]
 
 
-def with_pins(document: FlowDocument) -> FlowDocument:
-    """Return a copy of a flow in which stand-ins send what is pinned; itself without pins."""
-    entries: list[dict[str, Any]] = document.entries()
-    found = False
-    for index, entry in enumerate(entries):
+def without_pin(entry: Mapping[str, Any]) -> Entry:
+    """Return an entry without its pin."""
+    if pins_of(entry) is None:
+        return dict(entry)
+    own = {key: value for key, value in entry["vgd"].items() if key != "pin"}
+    rest = {key: value for key, value in entry.items() if key != "vgd"}
+    return {**rest, "vgd": own} if own else rest
+
+
+def without_pins(document: FlowDocument) -> FlowDocument:
+    """Return a copy of a flow without pins, or the flow itself if it has none."""
+    if all(pins_of(entry) is None for entry in document):
+        return document
+    return FlowDocument(map(without_pin, document.entries()))
+
+
+def with_pins(document: FlowDocument, registry: Registry | None = None) -> FlowDocument:
+    """Return a copy of a flow with stand-ins for its pinned nodes, or the flow if it has none.
+
+    A node that waits for events, such as a timer or a request, keeps running under another id as
+    the trigger of its stand-in.
+
+    Args:
+        document: The flow.
+        registry: The node types, which know when their nodes fire. Without it, only on input.
+    """
+    if all(pins_of(entry) is None for entry in document):
+        return document
+    entries: list[Entry] = []
+    for entry in document.entries():
         pin = pins_of(entry)
-        if pin is not None and "wires" in entry:
-            found = True
-            kept = {key: entry[key] for key in _KEPT if key in entry}
-            pin += [[] for _ in range(len(entry["wires"]) - len(pin))]
-            entries[index] = {**kept, "type": Pinned.spec.type, "pin": pin}
-    return FlowDocument(entries) if found else document
+        if pin is None or "wires" not in entry:
+            entries.append(entry)
+            continue
+        fires = fires_on(entry, document, registry) if registry is not None else "input"
+        outputs = len(entry["wires"]) if isinstance(entry["wires"], list) else 0
+        entries.append(
+            {key: entry[key] for key in _KEPT if key in entry}
+            | {"type": Pinned.spec.type, "pin": json.dumps(pin), "outputs": max(1, outputs)}
+            | {"at_start": fires == "start"}
+        )
+        if fires == "events":
+            entries.append(_trigger(entry))
+    return FlowDocument(entries)
+
+
+def _trigger(entry: Entry) -> Entry:
+    trigger = without_pin(entry) | {"id": f"{entry['id']}:trigger", "wires": [[entry["id"]]]}
+    if "secrets" in trigger.get("vgd", ()):  # they are stored under the id of the node
+        trigger["vgd"] = {"secretsOf": entry["id"], **trigger["vgd"]}
+    return trigger
+
+
+def fires_on(entry: Mapping[str, Any], document: FlowDocument, registry: Registry) -> FiresOn:
+    """Return when a pinned node fires, besides on a message or a press; see `Node.fires_on`."""
+    if entry["type"].startswith(SUBFLOW_PREFIX):
+        subflow = entry["type"].removeprefix(SUBFLOW_PREFIX)
+        return "start" if subflow in document and not document.entry(subflow).get("in") else "input"
+    node_type = registry.get(entry["type"])
+    try:
+        return "input" if node_type is None else node_type.load(entry).fires_on()
+    except NodeConfigError:
+        return "input"
+
+
+def is_display_table(value: Any) -> bool:
+    """Tell whether a value is a table in the JSON form for display (`to_jsonable`)."""
+    return (
+        isinstance(value, dict)
+        and value.keys() == {"type", "columns", "data", "rows"}
+        and value["type"] == "DataFrame"
+        and isinstance(value["data"], list)
+        and isinstance(value["rows"], int | float)
+    )
+
+
+def truncation_of(pin: Pin) -> str:
+    """Return what a pin in the list format is known to lack, or an empty string."""
+    pending: list[Any] = [pin] if isinstance(pin, list) else []
+    while pending:
+        value = pending.pop()
+        if is_display_table(value):
+            if (rows := len(value["data"])) < value["rows"]:
+                return f"The pin holds only {rows:,} of the {value['rows']:,.0f} rows of its table"
+        elif isinstance(value, list | dict):
+            pending += value.values() if isinstance(value, dict) else value
+    return ""
 
 
 def check_pins(view: View) -> Iterator[Problem]:
-    """Yield a warning per node with pinned messages."""
+    """Yield a warning for each pinned node."""
     for entry in view.running():
         pin = pins_of(entry)
-        if pin is not None:
-            yield finding(
-                entry,
-                "vgd.pin",
-                f"{sum(map(len, pin))} pinned messages replace its output in the notebook",
-                "a node that runs, as it will when it is deployed",
-                "Unpin it when you are done; deployments ignore pinned messages.",
-                code="pinned",
-            )
+        if pin is None:
+            continue
+        if truncation := truncation_of(pin):
+            seen, expected = truncation, "all rows"
+            action = "The node fails when it fires. Unpin it and pin it again."
+        else:
+            seen, expected = "its output is pinned", "a node that runs"
+            action = "Unpin it when you are done; jobs and deployments ignore pins."
+        yield finding(entry, "vgd.pin", seen, expected, action, code="pinned")
 
 
-__all__ = ("Pinned", "check_pins", "pins_of", "with_pins")
+__all__ = (
+    "FORMAT",
+    "FROM_TRIGGER",
+    "MAX_STORED_BYTES",
+    "Pin",
+    "PinReader",
+    "Pinned",
+    "check_pins",
+    "fires_on",
+    "is_display_table",
+    "pins_of",
+    "truncation_of",
+    "with_pins",
+    "without_pin",
+    "without_pins",
+)

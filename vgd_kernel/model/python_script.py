@@ -9,13 +9,14 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.pins import without_pins
 
 _LINE = 100
 _RESERVED = frozenset({"flow", "Flow", "self", "type", "id"})
 
 
 def python_script(document: FlowDocument, name: str = "flow") -> str:
-    """Return a script whose ``flow`` is the same document.
+    """Return a script whose ``flow`` is the same document, without its pins.
 
     Wires are drawn with ``>>`` behind the nodes; those that end nowhere stay with their node.
 
@@ -23,7 +24,7 @@ def python_script(document: FlowDocument, name: str = "flow") -> str:
         document: The flow.
         name: Name of the flow.
     """
-    entries = document.entries()
+    entries = without_pins(document).entries()
     ids = {entry["id"] for entry in entries}
     names = _variables(entries)
     wired = [entry for entry in entries if _can_be_drawn(entry, ids)]

@@ -15,6 +15,7 @@ from vgd_kernel.model.flow import Change
 from vgd_kernel.model.parts import nodes_of, starts_of
 from vgd_kernel.model.preview import preview
 from vgd_kernel.notebook.drawn.questions import edit_questions
+from vgd_kernel.notebook.flow_pins import output_of_run, pinned_bytes
 from vgd_kernel.notebook.hosting_questions import Hosting
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.packages import package_questions
@@ -23,6 +24,7 @@ from vgd_kernel.services.inspection import Questions, choice_questions, editor_q
 from vgd_kernel.services.inspection.barrier import try_node
 from vgd_kernel.services.inspection.tables.previews import TablePreviews
 from vgd_kernel.services.inspection.tables.upstream import LastMessages
+from vgd_kernel.services.pins import write_pin
 from vgd_kernel.settings import process_environment
 
 if TYPE_CHECKING:
@@ -33,6 +35,8 @@ Post = Callable[[Mapping[str, Any]], None]
 """Sends a frame to the browser; from any thread."""
 
 _PARTS = {"this": "only", "from": "from", "to": "up to"}
+
+_PIN_TIMEOUT_S = 60.0
 
 
 class Desk:
@@ -53,7 +57,7 @@ class Desk:
         last = flow.inspection.last_messages = flow.inspection.last_messages or LastMessages()
         tables = TablePreviews(lambda: flow.registry, last, process_environment, secrets.give)
         self.questions = Questions(
-            {"tests.run": self._run_tests},
+            {"tests.run": self._run_tests, "pin.run": self._run_and_pin},
             editor_questions(flow.registry, secrets),
             choice_questions(flow.registry, secrets.give, runtime_services),
             tables.questions(),
@@ -157,6 +161,15 @@ class Desk:
                 engine.inject(start, dict(begin))
 
         asyncio.run_coroutine_threadsafe(try_node(engine, node, send), engine_loop().loop)
+
+    async def _run_and_pin(self, node: str) -> dict[str, Any]:
+        """Run the flow up to a node, and return the node's output as a pin."""
+
+        def make_pin() -> dict[str, Any]:
+            outputs = output_of_run(self._flow, node, _PIN_TIMEOUT_S)
+            return write_pin(outputs, used_bytes=pinned_bytes(self._flow, other_than=node))
+
+        return await asyncio.to_thread(make_pin)
 
     async def _run_tests(self, names: Sequence[str] | None = None) -> list[dict[str, Any]]:
         """Play test cases that the flow carries, all of them or by name."""

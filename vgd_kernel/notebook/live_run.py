@@ -10,6 +10,7 @@ from functools import partial
 from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Self
+from uuid import uuid4
 from weakref import WeakValueDictionary
 
 from vgd_kernel.app import start_run
@@ -22,8 +23,8 @@ from vgd_kernel.model import FlowDocument, Message, Registry, clone
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord
 from vgd_kernel.model.message import as_given
-from vgd_kernel.model.parts import Part
-from vgd_kernel.model.pins import Pinned, with_pins
+from vgd_kernel.model.parts import Part, nodes_of, starts_of
+from vgd_kernel.model.pins import Pinned, PinReader, fires_on, pins_of, with_pins
 from vgd_kernel.model.services import RESUMED_SINCE, StepMemory
 from vgd_kernel.notebook.asking import Asking
 from vgd_kernel.notebook.calling import Calling
@@ -33,7 +34,9 @@ from vgd_kernel.notebook.frames import payload_frame
 from vgd_kernel.notebook.live_debugger import LiveDebugger
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.messages import Listener, Messages
+from vgd_kernel.notebook.pinning import report_pins, with_usable_pins
 from vgd_kernel.services.inspection import Inspection
+from vgd_kernel.services.pins import read_pin
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -71,6 +74,8 @@ class LiveRun(Calling, Asking):
         self._run = run
         self.inspection = inspection
         self.part: tuple[Part, str] | None = None
+        self._registry = Registry()
+        self._pins = True
         self._kept = kept
         self._running = True
         self._pump: asyncio.Task[None] | None = None
@@ -90,8 +95,9 @@ class LiveRun(Calling, Asking):
         state: State = None,
         inspection: Inspection | None = None,
         part: tuple[Part, str] | None = None,
+        pins: bool = True,
     ) -> LiveRun:
-        """Start a copy of a document on the engine's thread; pinned nodes send what is pinned.
+        """Start a copy of a document on the engine's thread; see `Flow.run`.
 
         Raises:
             FlowInvalidError: A node's config is wrong; with ``strict``, any part cannot run.
@@ -108,16 +114,19 @@ class LiveRun(Calling, Asking):
         path = None if state is None or isinstance(state, Mapping) else Path(state).resolve()
         options = RunOptions(
             name=name, strict=strict, observer=keep, prepare=looking.prepare,
-            environment=resumed, snapshot=snapshot, services={StepMemory: looking.steps},
+            environment=resumed, snapshot=snapshot,
+            services={StepMemory: looking.steps, PinReader: PinReader(read_pin)},
         )  # fmt: skip
         frozen = FlowDocument(document.entries())
         if path is not None and (before := _KEEPING.get(path)):  # mostly of the same cell
             before.stop()
-        starting = start_run(*_pinned(frozen, registry), options, state=path)
+        types = registry.copy()
+        types.add(Pinned, replace=True)
+        starting = start_run(_runnable(frozen, types, pins=pins), types, options, state=path)
         run = cls(frozen, engine_loop().wait(starting), kept, looking)
         if path is not None:
             _KEEPING[path] = run
-        run.part = part
+        run.part, run._registry, run._pins = part, types, pins
         return run
 
     @property
@@ -136,7 +145,8 @@ class LiveRun(Calling, Asking):
         Args:
             node: Id, or name when only one node has it.
             msg: A dict is the message; any other value its payload; None presses the button. An
-                inject node sends these properties in place of its own.
+                inject node sends these properties in place of its own; any other node receives
+                the message as it would over a wire.
 
         Raises:
             UnknownNodeError: No such node.
@@ -148,6 +158,14 @@ class LiveRun(Calling, Asking):
         if msg is not None and not isinstance(msg, dict):
             msg = {"payload": msg}
         engine_loop().call(self._run.inject, id, dict(msg or {}))
+
+    def press_starts(self, node: str) -> None:
+        """Press the inject nodes and pinned nodes that lead to a node (by id)."""
+        begin = {"_msgid": uuid4().hex[:16]}  # one beginning: notebooks wait for all that is of it
+        for id in starts_of(self.document, nodes_of(self.document, node, "to")):
+            entry = self.document.entry(id)
+            if pins_of(entry) is None or fires_on(entry, self.document, self._registry) != "start":
+                self.send(id, begin)
 
     def wait(self, timeout_s: float | None = 10.0) -> bool:
         """Wait until nothing goes on by itself any more; tell whether that came in time.
@@ -281,7 +299,8 @@ class LiveRun(Calling, Asking):
             FlowInvalidError: With ``strict``, any part cannot run; nothing was changed.
         """
         frozen = FlowDocument(flow.entries())
-        deployed = engine_loop().wait(self._run.deploy(with_pins(frozen), kind))
+        runnable = _runnable(frozen, self._registry, pins=self._pins)
+        deployed = engine_loop().wait(self._run.deploy(runnable, kind))
         self.document = self._calls.document = frozen
         return deployed
 
@@ -390,11 +409,11 @@ class LiveRun(Calling, Asking):
         return card(name, state=state, about=about, columns=columns, rows=rows)
 
 
-def _pinned(document: FlowDocument, registry: Registry) -> tuple[FlowDocument, Registry]:
-    """Return a flow with stand-ins for its pinned nodes, and the types with theirs."""
-    types = registry.copy()
-    types.add(Pinned, replace=True)
-    return with_pins(document), types
+def _runnable(document: FlowDocument, registry: Registry, *, pins: bool) -> FlowDocument:
+    """Return a flow with stand-ins for its pinned nodes, if this run may use pins."""
+    usable = with_usable_pins(document, pins=pins)
+    report_pins(usable)
+    return with_pins(usable, registry)
 
 
 __all__ = ("KEPT", "LiveRun")

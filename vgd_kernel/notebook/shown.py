@@ -26,6 +26,9 @@ class Shown:
         if frame.get("kind") == "state":
             if frame.get("running") and not (self._state or {}).get("running"):
                 self._nodes.clear()
+                # a page that opens later would take the charts of earlier runs for current ones
+                others = [event for event in self._events if event.get("kind") != "display"]
+                self._events = deque(others, maxlen=_EVENTS_KEPT)
             self._state = frame
         elif frame.get("kind") == "live":
             for id, node in (frame.get("nodes") or {}).items():

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import time
 from collections import deque
 from collections.abc import Callable, Mapping
@@ -13,7 +14,9 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.hooks import SendEvent
 from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.preview import preview
+from vgd_kernel.services.inspection.last_output import LastOutput
 from vgd_kernel.services.inspection.questions import Ask
+from vgd_kernel.services.pins import write_pin
 
 KEPT = 20
 """Messages that are kept in each direction, the newest."""
@@ -40,11 +43,17 @@ class _Look:
             "in": deque(maxlen=KEPT),
             "out": deque(maxlen=KEPT),
         }
+        self.last_output = LastOutput()
+        self.sent_counts: Callable[[], tuple[int, ...]] = tuple
         self.read_s = time.monotonic()
         self.end: Callable[[], None] = lambda: None
 
     def take(self, way: Way, msg: Message, port: int = 0) -> None:
         self.seen[way] += 1
+        if way == "in":
+            self.last_output.received(msg)
+        else:
+            self.last_output.sent(port, msg)
         now = time.monotonic()
         if self.seen[way] > KEPT and now - self._last_s[way] < SHORTEST_S:
             return
@@ -93,7 +102,7 @@ class Peeks:
 
     def questions(self) -> Mapping[str, Ask]:
         """Return the questions about messages at nodes."""
-        return {"peek.read": self.read, "peek.close": self.close}
+        return {"peek.read": self.read, "peek.close": self.close, "peek.pin": self.pin}
 
     def read(self, node: str) -> dict[str, Any]:
         """Return the last messages in and out of a node; the first time begins to look.
@@ -118,6 +127,31 @@ class Peeks:
             "seen": dict(look.seen),
         }
 
+    def last_output(self, node: str) -> list[list[Message]] | None:
+        """Return the last messages of each output of a node, or None if they were not all seen.
+
+        Raises:
+            MessageError: They are too large to pin.
+        """
+        look = self._looks.get(node)
+        return None if look is None else look.last_output.by_port(look.sent_counts())
+
+    async def pin(self, node: str, used_bytes: int = 0) -> dict[str, Any] | None:
+        """Return the last output of a node as a pin, or None if it was not seen.
+
+        Args:
+            node: Its id. It is observed from now on.
+            used_bytes: The size of the other pins of the flow.
+
+        Raises:
+            MessageError: The output cannot be pinned.
+        """
+        self.expect(node)
+        outputs = self.last_output(node)
+        if outputs is None:
+            return None
+        return await asyncio.to_thread(write_pin, outputs, used_bytes=used_bytes)
+
     def close(self, node: str) -> None:
         """End the look at a node; harmless when there is none."""
         look = self._looks.pop(node, None)
@@ -137,15 +171,25 @@ class Peeks:
                     taken.add(key)
                     look.take("out", event.msg, event.source.port)
 
+        def sent_unwired(source: str, port: int, msg: Message) -> None:
+            if source == node:
+                look.take("out", msg, port)
+
+        def sent_counts() -> tuple[int, ...]:
+            counters = run.counters().get(node)
+            return () if counters is None else counters.sent
+
         def end() -> None:
             forget()
+            run.hooks.unwired_observers.remove(sent_unwired)
             if run.hooks.has(name):
                 run.hooks.remove(name)
 
         plan = run.plan_of(node)
         if plan is not None and plan.wires:
             run.hooks.add(name, sent)
-        look.end = end
+        run.hooks.unwired_observers.append(sent_unwired)
+        look.end, look.sent_counts = end, sent_counts
         self._looks[node] = look
         return look
 

@@ -24,7 +24,7 @@ READING = frozenset(
     {
         "calls.letters", "calls.recent",
         "context.list", "context.read", "debug.state", "graph.history", "graph.state",
-        "graph.threads", "node.read", "peek.read",
+        "graph.threads", "node.read", "peek.pin", "peek.read",
         "person.questions", "record.at", "record.state", "record.steps", "record.text",
         "run.metrics", "run.seen", "value.bundle", "value.get", "value.text",
         "trace.find", "trace.spans",

@@ -17,8 +17,8 @@ from vgd_kernel.model.labels import node_label
 from vgd_kernel.model.libraries import need_libraries
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.pins import pins_of
-from vgd_kernel.model.serialise import from_jsonable
 from vgd_kernel.model.table_preview import PREVIEW_ROWS, Arrival, Preview, Previews
+from vgd_kernel.services.pins import read_pin
 
 MOST_STEPS = 200
 """Longest chain of steps that is previewed; Python's stack has room for some 300."""
@@ -132,9 +132,10 @@ class Upstream:
         arrivals, unknown = [], []
         for sender, port in senders_of(self.plan.nodes, id):
             origin = sender.id, _label(sender)
-            if (pins := pins_of(sender.entry)) is not None:
+            if (pin := pins_of(sender.entry)) is not None:
+                pins = read_pin(pin)
                 pinned = pins[port][-1:] if port < len(pins) else []
-                arrivals += [Arrival(*origin, from_jsonable(msg)) for msg in pinned]
+                arrivals += [Arrival(*origin, msg) for msg in pinned]
             elif not isinstance(sender.config, Previews):
                 unknown.append(origin)
             elif sender.id != id and sender.id not in way:

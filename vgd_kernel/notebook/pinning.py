@@ -1,0 +1,102 @@
+"""Which runs use pins: only those that a person started in a notebook, a canvas or a script.
+
+Deployments, ``vgd run``, flow jobs and test cases never get here. Everything else starts a flow
+with `Flow.run`, so this module has to find out who is calling. A plain script gets the pins, as it
+is a place to develop a flow, and every run that uses them says so on standard error.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+import sys
+import traceback
+from pathlib import PurePath
+
+from vgd_kernel.model import FlowDocument
+from vgd_kernel.model.pins import pins_of, truncation_of, without_pins
+from vgd_kernel.services.schedule.running.folder import FOLDER_VARIABLE
+from vgd_kernel.settings import whole_environment
+
+logger = logging.getLogger(__name__)
+
+_JOB_VARIABLES = (FOLDER_VARIABLE, "AIRFLOW_CTX_DAG_ID", "ARGO_NODE_ID")
+"""Environment variables that a scheduler sets for its tasks."""
+
+_NODE_MODULES = ("vgd_kernel.engine.", "vgd_kernel.nodes.", "vgd_kernel.services.")
+"""One of these is on the stack while the code of a node runs, on the loop or off it."""
+
+_RUNNERS = frozenset({"vgd", "papermill", "nbconvert", "jupyter-nbconvert", "jupyter-execute"})
+_RUNNER_MODULES = ("vgd_kernel.cli.", "vgd_kernel.services.")
+
+
+def is_unattended() -> bool:
+    """Tell whether the calling code runs on behalf of a scheduler, a batch tool or another flow."""
+    environment = whole_environment()
+    if any(environment.get(name) for name in _JOB_VARIABLES):
+        return True
+    modules = (str(frame.f_globals.get("__name__")) for frame, _ in traceback.walk_stack(None))
+    if any(module.startswith(_NODE_MODULES) for module in modules):
+        return True
+    shell = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
+    if (kernel := getattr(shell, "kernel", None)) is not None:
+        # papermill and nbconvert cannot prompt for input; requests of a canvas have no such field
+        return not kernel.get_parent("shell").get("content", {}).get("allow_stdin", True)
+    return _descends_from_runner()
+
+
+def _descends_from_runner() -> bool:
+    """Tell whether a flow or a batch notebook started this script, as an exec node or ``!`` does."""
+    import psutil  # type: ignore[import-untyped]  # it has no types
+
+    process = psutil.Process()
+    for ancestor in (process, *process.parents()):
+        with contextlib.suppress(psutil.Error):  # it has ended, or belongs to another user
+            program, *arguments = ancestor.cmdline() or [""]
+            name = PurePath(program).stem
+            if name.lower().startswith("python"):
+                target = next((word for word in arguments if not word.startswith("-")), "")
+                name = PurePath(target).name
+            if name in _RUNNERS or name.startswith(_RUNNER_MODULES):
+                return True
+    return False
+
+
+def with_usable_pins(document: FlowDocument, *, pins: bool) -> FlowDocument:
+    """Return a flow without its pins, unless the run that is about to start may use them.
+
+    Args:
+        document: The flow.
+        pins: False if the caller wants every node to run.
+    """
+    cleared = without_pins(document)
+    if cleared is document or not pins or is_unattended():
+        return cleared
+    if any(entry["type"] == "offer" and not entry.get("d") for entry in document):
+        logger.warning(
+            "Pins are ignored because the flow has an offer node, which others can call."
+        )
+        return cleared
+    return document
+
+
+def report_pins(document: FlowDocument) -> None:
+    """Name the pinned nodes of a run on standard error."""
+    for entry in document:
+        pin = pins_of(entry)
+        if pin is None or entry.get("d"):
+            continue
+        name = entry.get("name") or entry["id"]
+        if truncation := truncation_of(pin):
+            logger.warning(
+                'Node "%s": %s, so it is not sent. Pin the node again.', name, truncation
+            )
+        else:
+            logger.warning(
+                'Node "%s" is pinned: it sends its saved output instead of running. Use '
+                "flow.unpin() or flow.run(pins=False) to run it.",
+                name,
+            )
+
+
+__all__ = ("is_unattended", "report_pins", "with_usable_pins")
