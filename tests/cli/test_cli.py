@@ -287,3 +287,16 @@ def test_check_takes_warnings_for_failures_when_it_is_strict(
     assert problem["code"] == "unreachable"
     assert (problem["node"], problem["name"], problem["tab"]) == ("lonely", "Lonely", "Tab")
     assert problem["text"].endswith('["Lonely", tab "Tab"]')
+
+
+def test_run_prints_nan_as_null_unless_marks_are_requested(
+    flow: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    command = ["run", str(flow), "--inject", "set=[NaN, -Infinity]", "--until-idle"]
+    assert main([*command, "--json"]) == 0
+    assert main([*command, "--json", "--numbers", "marked"]) == 0
+    plain, marked = (line["msg"]["payload"] for line in lines(capsys.readouterr().out))
+    assert plain == [None, None]
+    assert marked == [{"$vgd": "number", "text": text} for text in ("NaN", "-Infinity")]
+    assert main([*command, "--numbers", "marked"]) != 0
+    assert "Add --json" in capsys.readouterr().err

@@ -141,6 +141,51 @@ def test_a_held_message_is_changed_and_a_node_runs_alone_or_pinned(lab: Lab, pag
     expect(output(page, 1)).to_have_text("16")
 
 
+TABLES = """from vgd_kernel import Flow
+import pandas as pd
+table = pd.DataFrame({"n": range(400), "id": 2**62 + 1, "kind": pd.Categorical(["a", "b"] * 200)})
+table.to_parquet("pinned.parquet")
+flow = Flow("pinned")
+read = flow.add("read table", name="read", path="pinned.parquet")
+read >> flow.add("plot", name="chart")
+read >> flow.add("debug", name="out")
+flow.canvas.widget.height = 520
+flow"""
+
+AFTER_PINNING = """import os
+os.remove("pinned.parquet")
+with flow.run() as run:
+    run.wait(60)
+pd.testing.assert_frame_equal(run.values("out")[0], before)
+print("the same", len(before), "rows")"""
+
+
+def test_a_table_is_pinned_whole_and_a_stale_chart_says_so(lab: Lab, page: Page) -> None:
+    cells = ('before = flow.live.values("out")[0]\nprint(len(before))', AFTER_PINNING)
+    editor = open_canvas(page, lab, write_notebook(lab, "pinned.ipynb", TABLES, *cells), "read")
+    editor.get_by_test_id("tool-run").click()
+    expect(editor.get_by_test_id("preview-chart")).to_be_visible()
+    run_cell(page, 1)
+    expect(output(page, 1)).to_have_text("400")
+
+    # 1. Nobody was looking when the node sent its table, so the canvas offers to run it again.
+    editor.get_by_test_id("node-read").click(button="right")
+    editor.get_by_test_id("menu-for-run").click()
+    editor.get_by_test_id("menu-pin-output").click()
+    picture(page, "pin-offer")
+    editor.get_by_test_id("notice-offer").click()
+    expect(editor.get_by_test_id("pinned-read")).to_be_visible()
+    run_cell(page, 2)
+    expect(page.get_by_text("the same 400 rows")).to_be_visible()
+    expect(page.get_by_text('Node "read" is pinned')).to_be_visible()
+
+    # 2. Without the pin the file is missing, and the chart is that of the run before.
+    editor.get_by_test_id("unpin-output").click()
+    editor.get_by_test_id("tool-run").click()
+    expect(editor.get_by_test_id("stale-chart")).to_contain_text("earlier run")
+    picture(page, "pin-stale-chart")
+
+
 def test_a_run_is_recorded_gone_through_and_made_a_test_case(lab: Lab, page: Page) -> None:
     editor = open_flow(page, lab, "replay.ipynb", "print(flow.test())")
     editor.get_by_test_id("tool-record").click()

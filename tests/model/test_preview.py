@@ -8,7 +8,7 @@ import pandas as pd
 import pytest
 
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.preview import DEEPEST, LONGEST_TEXT, preview
+from vgd_kernel.model.preview import DEEPEST, LONGEST_TEXT, preview, with_null_cells
 
 
 @pytest.mark.parametrize("value", [None, True, 3, 2.5, "text", [], {}, {"a": [1, {"b": None}]}])
@@ -89,3 +89,8 @@ def test_a_value_whose_repr_fails_does_not_fail_the_preview():
             raise RuntimeError
 
     assert preview(Odd())["text"] == "<Odd: RuntimeError in its repr>"
+
+
+def test_programs_get_null_in_the_cells_of_a_table_preview():
+    shown = with_null_cells(preview({"table": pytest.importorskip("pandas").DataFrame([[1e999]])}))
+    assert shown["table"]["start"] == [[None]]

@@ -25,7 +25,8 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
 from vgd_kernel.model.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.message import SHARED_KEYS, Message, clone
+from vgd_kernel.model.message import Message, clone
+from vgd_kernel.model.network import HttpRequest, HttpResponse
 from vgd_kernel.model.node import FiresOn, Node, NodeSpec, OutputsFrom, Receive
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.registry import Registry
@@ -39,10 +40,6 @@ FORMAT = 2
 MAX_STORED_BYTES = 5_000_000
 """The limit for all pins of a flow. A browser sends the flow in one WebSocket message, which
 Jupyter limits to 10 MiB."""
-
-FROM_TRIGGER = frozenset({"_msgid", "_linkSource", TRACE_KEY, *SHARED_KEYS})
-"""Properties that tie a message to one request or call. They are not pinned, but taken from the
-message that fires the node, so that the caller still gets an answer."""
 
 _START_DELAY_S = 0.1
 """The same as for inject and read table: whoever started the flow can listen by then."""
@@ -98,7 +95,7 @@ class Pinned(Node):
             if failure:
                 ctx.error(failure, msg)
                 return
-            inherited = {key: msg[key] for key in FROM_TRIGGER if key in msg}
+            inherited = {key: value for key, value in msg.items() if is_per_call(key, value)}
             for send, messages in zip(ctx.outputs, pinned, strict=False):
                 for message in messages:
                     send(clone({**message, **inherited}))
@@ -110,6 +107,15 @@ class Pinned(Node):
         if self.at_start:
             ctx.after(_START_DELAY_S, begin)
         return receive
+
+
+def is_per_call(key: str, value: Any) -> bool:
+    """Tell whether a property ties a message to one request or call.
+
+    It is not pinned, but taken from the message that fires the node, so the caller gets an answer.
+    """
+    is_open_request = isinstance(value, HttpRequest | HttpResponse)
+    return is_open_request or key in ("_msgid", "_linkSource", TRACE_KEY)
 
 
 def pins_of(entry: Mapping[str, Any]) -> Pin | None:
@@ -230,7 +236,6 @@ def check_pins(view: View) -> Iterator[Problem]:
 
 __all__ = (
     "FORMAT",
-    "FROM_TRIGGER",
     "MAX_STORED_BYTES",
     "Pin",
     "PinReader",
@@ -238,6 +243,7 @@ __all__ = (
     "check_pins",
     "fires_on",
     "is_display_table",
+    "is_per_call",
     "pins_of",
     "truncation_of",
     "with_pins",

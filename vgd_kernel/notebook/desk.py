@@ -19,6 +19,7 @@ from vgd_kernel.notebook.flow_pins import output_of_run, pinned_bytes
 from vgd_kernel.notebook.hosting_questions import Hosting
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.packages import package_questions
+from vgd_kernel.notebook.pinning import why_pins_are_ignored
 from vgd_kernel.notebook.versioned import revision_questions
 from vgd_kernel.services.inspection import Questions, choice_questions, editor_questions
 from vgd_kernel.services.inspection.barrier import try_node
@@ -79,7 +80,7 @@ class Desk:
     def started(self, run: LiveRun) -> None:
         """Show a run on the canvas."""
         self._edited = False
-        message = ""
+        message = why_pins_are_ignored(run.document)
         if run.part is not None:
             part, node = run.part
             label = self._flow.entry(node).get("name") or node

@@ -123,7 +123,7 @@ def output_of_run(flow: Flow, node: str, timeout_s: float | None) -> list[list[M
         if not run.wait(timeout_s):
             raise FlowError(
                 f'The run up to node "{name}" did not finish within {timeout_s:g} s, so nothing '
-                "was pinned. Call flow.pin() with a longer timeout_s."
+                "was pinned. Run it with the Node panel open, or give flow.pin() a timeout_s."
             )
         outputs = engine_loop().call(inspection.peeks.last_output, node)
     if outputs is None:

@@ -46,7 +46,7 @@ def is_unattended() -> bool:
 
 
 def _descends_from_runner() -> bool:
-    """Tell whether a flow or a batch notebook started this script, as an exec node or ``!`` does."""
+    """Tell whether a flow or a batch notebook started this script, by an exec node or ``!``."""
     import psutil  # type: ignore[import-untyped]  # it has no types
 
     process = psutil.Process()
@@ -72,12 +72,18 @@ def with_usable_pins(document: FlowDocument, *, pins: bool) -> FlowDocument:
     cleared = without_pins(document)
     if cleared is document or not pins or is_unattended():
         return cleared
-    if any(entry["type"] == "offer" and not entry.get("d") for entry in document):
-        logger.warning(
-            "Pins are ignored because the flow has an offer node, which others can call."
-        )
+    if reason := why_pins_are_ignored(document):
+        logger.warning("%s", reason)
         return cleared
     return document
+
+
+def why_pins_are_ignored(document: FlowDocument) -> str:
+    """Return why a flow's pins do not apply even when a person runs it, or an empty string."""
+    has_offer = any(entry["type"] == "offer" and not entry.get("d") for entry in document)
+    if has_offer and any(pins_of(entry) is not None for entry in document):
+        return "Pins are ignored because the flow has an offer node, which others can call."
+    return ""
 
 
 def report_pins(document: FlowDocument) -> None:
@@ -99,4 +105,4 @@ def report_pins(document: FlowDocument) -> None:
             )
 
 
-__all__ = ("is_unattended", "report_pins", "with_usable_pins")
+__all__ = ("is_unattended", "report_pins", "why_pins_are_ignored", "with_usable_pins")

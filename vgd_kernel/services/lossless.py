@@ -193,12 +193,10 @@ def _write_index(index: Any, inner: Callable[..., Any]) -> Any:
     data: dict[str, Any] = {MARK: "Index", "names": inner(list(index.names))}
     if isinstance(index, pandas.RangeIndex):
         return data | {"range": [index.start, index.stop, index.step]}
-    levels = (index.get_level_values(level).to_series() for level in range(index.nlevels))
-    return data | {
-        "levels": [_write_column(level, inner) for level in levels],
-        "is_multi": isinstance(index, pandas.MultiIndex),
-        "freq": getattr(index, "freqstr", None),
-    }
+    if isinstance(index, pandas.MultiIndex):
+        return data | {"levels": inner(list(index.levels)), "codes": inner(list(index.codes))}
+    values = _write_column(pandas.Series(index, dtype=index.dtype), inner)
+    return data | {"values": values, "freq": getattr(index, "freqstr", None)}
 
 
 def _write_column(series: Any, inner: Callable[..., Any]) -> dict[str, Any]:
@@ -304,11 +302,11 @@ def _read_index(data: dict[str, Any]) -> Any:
     index: Any
     if "range" in data:
         index = pandas.RangeIndex(*data["range"])
-    elif data["is_multi"]:
-        index = pandas.MultiIndex.from_arrays([_read_column(level) for level in data["levels"]])
+    elif "levels" in data:
+        index = pandas.MultiIndex(read(data["levels"]), read(data["codes"]))
     else:
-        level = _read_column(data["levels"][0])
-        index = pandas.Index(level, dtype=level.dtype, tupleize_cols=False)
+        values = _read_column(data["values"])
+        index = pandas.Index(values, dtype=values.dtype, tupleize_cols=False)
         if data["freq"] and not isinstance(index, pandas.PeriodIndex):
             index = type(index)(index, freq=data["freq"])
     index.names = read(data["names"])

@@ -13,10 +13,10 @@ from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.message import SENDER, Message
 from vgd_kernel.model.pins import (
     FORMAT,
-    FROM_TRIGGER,
     MAX_STORED_BYTES,
     Pin,
     is_display_table,
+    is_per_call,
     truncation_of,
 )
 from vgd_kernel.model.serialise import from_jsonable
@@ -42,11 +42,7 @@ def write_pin(outputs: Sequence[Sequence[Message]], *, used_bytes: int = 0) -> d
     Raises:
         MessageError: A value cannot be stored without loss, or the pin is too large.
     """
-    skipped = {*FROM_TRIGGER, SENDER}
-    outputs = [
-        [{key: value for key, value in msg.items() if key not in skipped} for msg in messages]
-        for messages in outputs
-    ]
+    outputs = [[_pinnable(msg) for msg in messages] for messages in outputs]
     check_value_size(estimated_bytes(outputs))
     try:
         data = [[lossless.write(msg) for msg in messages] for messages in outputs]
@@ -69,6 +65,12 @@ def write_pin(outputs: Sequence[Sequence[Message]], *, used_bytes: int = 0) -> d
             f"The pins of a flow are limited to {MAX_STORED_BYTES / 1e6:g} MB. {_SMALLER}"
         )
     return pin
+
+
+def _pinnable(msg: Message) -> Message:
+    return {
+        key: value for key, value in msg.items() if key != SENDER and not is_per_call(key, value)
+    }
 
 
 def check_value_size(size_bytes: int) -> None:

@@ -34,8 +34,8 @@ export function Messages(): JSX.Element {
               className="vgd-button"
               data-testid="notice-offer"
               onClick={() => {
+                live.dismiss(); // first, because the offer may show a notice of its own
                 notice.offer?.run();
-                live.dismiss();
               }}
             >
               {notice.offer.label}

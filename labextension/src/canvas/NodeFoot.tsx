@@ -2,7 +2,7 @@
 
 import { useState, type ComponentProps, type JSX } from 'react';
 import type { DisplayEvent, NodeStatus } from '../model/frames.js';
-import { Bundle } from './Bundle.js';
+import { DisplayedChart } from './DisplayedChart.js';
 import { PICTURE } from '../model/pictures.js';
 import { useEditor, useLive } from './context.js';
 import { Icon } from './icons.js';
@@ -99,7 +99,7 @@ function Preview({ id, display }: { id: string; display: DisplayEvent }): JSX.El
       >
         <Icon name={folded ? 'right' : 'down'} size={10} />
       </button>
-      {folded ? null : <Bundle bundle={display.bundle} width={200} height={104} small />}
+      {folded ? null : <DisplayedChart display={display} width={200} height={104} small />}
     </div>
   );
 }

@@ -2,7 +2,7 @@
 
 import { useLayoutEffect, useRef, useState, type JSX } from 'react';
 import { nodeLabel } from '../model/labels.js';
-import { Bundle } from './Bundle.js';
+import { DisplayedChart } from './DisplayedChart.js';
 import { useEditor, useLive, useSnapshot } from './context.js';
 
 export function OutputPanel(): JSX.Element {
@@ -31,7 +31,7 @@ export function OutputPanel(): JSX.Element {
             >
               {label}
             </button>
-            <Bundle bundle={display.bundle} width={width} height={Math.round(width * 0.62)} />
+            <DisplayedChart display={display} width={width} height={Math.round(width * 0.62)} />
           </section>
         );
       })}

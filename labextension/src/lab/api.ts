@@ -91,7 +91,9 @@ export class Api {
     const { wsUrl, appendToken, token, WebSocket: Socket } = this.settings;
     const url = URLExt.join(wsUrl, 'vgd', 'api', ...path.map(encodeURIComponent));
     const query = appendToken && token ? { token } : forgeryToken();
-    return new Socket(url + URLExt.objectToQueryString({ ...options, ...query, ...this.spaceQuery() }));
+    return new Socket(
+      url + URLExt.objectToQueryString({ ...options, ...query, ...this.spaceQuery() })
+    );
   }
 
   private spaceQuery(): Record<string, string> {

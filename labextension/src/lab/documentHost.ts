@@ -28,7 +28,7 @@ export interface DocumentOptions extends Omit<DeploymentOptions, 'isHidden' | 'i
 }
 
 /** Questions that need the flow as it is, but no run. */
-const ABOUT_FLOW = 'tests.';
+const ABOUT_FLOW = /^(tests|pin)\./;
 
 /** Questions of forms about tables, which the kernel answers even while the flow is deployed. */
 const ABOUT_TABLES = 'table.';
@@ -130,7 +130,7 @@ export class DocumentHost implements Host {
 
   ask(question: string, args: JsonObject = {}): Promise<Json> {
     if (OF_SERVER.test(question)) return this.deployment.ask(question, args);
-    if (question.startsWith(ABOUT_FLOW)) return this.kernel.ask(question, args, true);
+    if (ABOUT_FLOW.test(question)) return this.kernel.ask(question, args, true);
     if (question.startsWith(ABOUT_TABLES)) return this.kernel.ask(question, args, false);
     if (this.isDeployed()) return this.deployment.ask(question, args);
     return this.kernel.ask(question, args, false);

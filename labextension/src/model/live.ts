@@ -56,6 +56,15 @@ export interface Pinned {
   readonly path: readonly (string | number)[];
 }
 
+/** What has happened since a node displayed its chart. */
+export interface SinceDisplay {
+  readonly isOfEarlierRun: boolean;
+  /** The nodes that have reported an error. */
+  readonly failed: readonly string[];
+}
+
+const NOTHING_SINCE: SinceDisplay = { isOfEarlierRun: false, failed: [] };
+
 /** What can be listened to: everything, one subject, or one node (`node:ID`). */
 export type Topic =
   | ''
@@ -83,6 +92,7 @@ export interface LiveStore {
   dropped(): number;
   display(node: string): DisplayEvent | undefined;
   displays(): readonly DisplayEvent[];
+  sinceDisplay(node: string): SinceDisplay;
   pinned(): readonly Pinned[];
   pin(item: Pinned): void;
   unpin(item: Pinned): void;
@@ -121,6 +131,7 @@ export class Live implements LiveStore {
   private readonly measured = new Map<string, NodeMetrics>();
   private readonly shown = new Map<string, DisplayEvent>();
   private shownList: readonly DisplayEvent[] = [];
+  private readonly since = new Map<string, SinceDisplay>();
   private problems = new Map<string, ProblemNote[]>();
   private places: ReadonlyMap<string, Place> = new Map();
   private log: readonly NumberedEvent[] = [];
@@ -183,6 +194,7 @@ export class Live implements LiveStore {
   dropped = (): number => this.lost;
   display = (node: string): DisplayEvent | undefined => this.shown.get(node);
   displays = (): readonly DisplayEvent[] => this.shownList;
+  sinceDisplay = (node: string): SinceDisplay => this.since.get(node) ?? NOTHING_SINCE;
   pinned = (): readonly Pinned[] => this.pins;
   debugger = (): DebuggerState => this.debugging;
   recording = (): RecordingState => this.recorded;
@@ -260,6 +272,8 @@ export class Live implements LiveStore {
   private takeState(frame: StateFrame): void {
     if (frame.running && !this.current.running) {
       const ids = [...this.nodes.keys(), ...this.measured.keys()];
+      for (const id of this.shown.keys()) this.since.set(id, { isOfEarlierRun: true, failed: [] });
+      if (this.shown.size > 0) this.wake('displays');
       this.nodes.clear();
       this.measured.clear();
       for (const id of ids) this.wake(`node:${id}`);
@@ -295,12 +309,26 @@ export class Live implements LiveStore {
       }
       this.log = log.slice(-EVENTS_KEPT);
     }
-    for (const event of events) if (event.kind === 'display') this.shown.set(event.node, event);
+    for (const event of events) {
+      if (event.kind === 'display') {
+        this.shown.set(event.node, event);
+        this.since.delete(event.node);
+      } else if (event.kind === 'log' && event.level === 'error') this.noteFailure(event.node);
+    }
     this.lost += dropped;
     if (fresh.length > 0 || dropped > 0) this.wake('events');
     if (events.length > fresh.length) {
       this.shownList = [...this.shown.values()];
       for (const event of events) if (event.kind === 'display') this.wake(`node:${event.node}`);
+      this.wake('displays');
+    }
+  }
+
+  private noteFailure(node: string): void {
+    for (const id of this.shown.keys()) {
+      const since = this.sinceDisplay(id);
+      if (since.failed.includes(node)) continue;
+      this.since.set(id, { ...since, failed: [...since.failed, node] });
       this.wake('displays');
     }
   }

@@ -3,21 +3,49 @@
 import { isObject, isTab, textOf, type Entry, type Json, type JsonObject } from './entry.js';
 import type { FlowWriter } from './flow.js';
 
-/** Pinned messages by output; null when there are none. */
-export function pinsOf(entry: Entry): readonly (readonly Json[])[] | null {
-  const pin = ownOf(entry)['pin'];
-  if (!Array.isArray(pin) || !pin.some(port => Array.isArray(port) && port.length > 0)) return null;
-  return pin.map((port: Json): readonly Json[] => (Array.isArray(port) ? (port as Json[]) : []));
+export interface Pin {
+  /** How many messages the node sends each time that it fires. */
+  readonly messages: number;
+  /** It was written by release 0.2.0 or earlier and holds only the first rows of a table. */
+  readonly isTruncated: boolean;
 }
 
-/** Sets what a node sends in place of its work; null: nothing, it works. */
-export function setPins(
-  writer: FlowWriter,
-  id: string,
-  pins: readonly (readonly Json[])[] | null
-): void {
+/** What is known of a node's pin without decoding it; null when it has none. */
+export function pinOf(entry: Entry): Pin | null {
+  const pin = ownOf(entry)['pin'];
+  if (isObject(pin) && 'format' in pin) {
+    return { messages: Number(pin['messages'] ?? 0), isTruncated: false };
+  }
+  if (!Array.isArray(pin)) return null;
+  const messages = pin.filter(port => Array.isArray(port)).flat().length;
+  return messages > 0 ? { messages, isTruncated: hasTruncatedTable(pin) } : null;
+}
+
+function hasTruncatedTable(value: unknown): boolean {
+  if (Array.isArray(value)) return value.some(hasTruncatedTable);
+  if (!isObject(value)) return false;
+  const { type, data, rows } = value;
+  if (type === 'DataFrame' && Array.isArray(data)) return data.length < Number(rows);
+  return Object.values(value).some(hasTruncatedTable);
+}
+
+export function pinText({ messages, isTruncated }: Pin): string {
+  if (isTruncated) return 'This pin lacks rows of its table and is not sent. Pin the node again.';
+  const count = messages === 1 ? '1 saved message' : `${messages} saved messages`;
+  return `Pinned: sends ${count} instead of running. Jobs and deployments ignore pins.`;
+}
+
+/** The stored size of the pins of all nodes but one; they share one limit. */
+export function pinnedBytes(entries: Iterable<Entry>, otherThan: string): number {
+  return [...entries]
+    .filter(entry => entry.id !== otherThan && pinOf(entry))
+    .reduce((sum, entry) => sum + JSON.stringify(ownOf(entry)['pin']).length, 0);
+}
+
+/** Stores a pin as the kernel encoded it; null removes it. */
+export function setPin(writer: FlowWriter, id: string, pin: JsonObject | null): void {
   const entry = writer.get(id);
-  if (entry) setOwn(writer, entry, 'pin', pins);
+  if (entry) setOwn(writer, entry, 'pin', pin);
 }
 
 export interface FlowTest {

@@ -5,8 +5,9 @@ import type { Host } from '../../../labextension/src/canvas/host.js';
 import { readMessage } from '../../../labextension/src/canvas/watch/GiveMessage.js';
 import { parseDebugger, parseMoment } from '../../../labextension/src/model/debugger.js';
 import { FlowDoc } from '../../../labextension/src/model/flow.js';
+import { parseFrame } from '../../../labextension/src/model/frames.js';
 import { Live } from '../../../labextension/src/model/live.js';
-import { pinsOf, testsOf, testText } from '../../../labextension/src/model/pins.js';
+import { testsOf, testText } from '../../../labextension/src/model/pins.js';
 import { askedHost, type Answers } from '../askedHost.js';
 import { ENTRIES, PALETTE } from '../samples.js';
 
@@ -182,24 +183,95 @@ describe('parts of a flow', () => {
 });
 
 describe('a node that is looked at', () => {
+  const PIN = { format: 2, messages: 1, json: '[[{"payload":5}]]' };
+
   it('shows its messages, and pins the last one to its output', async () => {
     const seen = { number: 1, time: 1, port: 0, msg: { payload: 5 }, ref: 9 };
     show({
       'peek.read': () => ({ in: [], out: [seen], seen: { in: 0, out: 1 } }),
-      'value.text': () => '{"_msgid": "x", "payload": 5}'
+      'peek.pin': () => PIN
     });
     select('a');
     run('peek');
     fireEvent.click(await screen.findByTestId('pin-output'));
     expect(await screen.findByTestId('pinned-a')).toBeTruthy();
-    const entry = doc.getSnapshot().byId.get('a');
-    expect(entry && pinsOf(entry)).toEqual([[{ payload: 5 }]]);
+    expect(host.ask).toHaveBeenCalledWith('peek.pin', { node: 'a', used_bytes: 0 });
+    expect(screen.getByTestId('pinned-output').textContent).toContain('1 saved message instead');
     fireEvent.click(screen.getByTestId('unpin-output'));
     expect(doc.getSnapshot().byId.get('a')?.['vgd']).toBeUndefined();
     run('pin-output');
     await waitFor(() => {
-      expect(doc.getSnapshot().byId.get('a')?.['vgd']).toEqual({ pin: [[{ payload: 5 }]] });
+      expect(doc.getSnapshot().byId.get('a')?.['vgd']).toEqual({ pin: PIN });
     });
+  });
+
+  it('offers a run when its output was not recorded, and shows why a pin is refused', async () => {
+    show({
+      'peek.read': () => ({ in: [], out: [], seen: { in: 0, out: 0 } }),
+      'peek.pin': () => null,
+      'pin.run': () => {
+        throw new Error('The output is too large to pin.');
+      }
+    });
+    select('a');
+    run('pin-output');
+    fireEvent.click(await screen.findByTestId('notice-offer'));
+    expect(await screen.findByText('The output is too large to pin.')).toBeTruthy();
+    expect(screen.queryByTestId('pinned-a')).toBeNull();
+  });
+
+  it('says so when an old pin has only the first rows of a table', () => {
+    show({});
+    const payload = { type: 'DataFrame', columns: ['n'], data: [[1]], rows: 400 };
+    act(() => {
+      doc.change(writer => {
+        writer.update('a', { vgd: { pin: [[{ payload }]] } });
+      });
+    });
+    expect(screen.getByTestId('pinned-a').title).toContain('lacks rows');
+  });
+});
+
+describe('a chart', () => {
+  const tell = (frame: object): void => {
+    const parsed = parseFrame({ nodes: {}, problems: [], where: 'kernel', ...frame });
+    act(() => {
+      if (parsed) live.take(parsed);
+    });
+  };
+  const draw = (node: string): void => {
+    tell({ kind: 'live', events: [{ kind: 'display', node, bundle: { 'text/plain': 'bars' } }] });
+  };
+
+  it('is marked as out of date from a new run until it is drawn again', async () => {
+    show({});
+    tell({ kind: 'state', running: true });
+    draw('b');
+    tell({ kind: 'state', running: false });
+    await screen.findByText('bars');
+    expect(screen.queryByTestId('stale-b')).toBeNull();
+    tell({ kind: 'state', running: true });
+    expect((await screen.findByTestId('stale-b')).textContent).toContain('earlier run');
+    draw('b');
+    await waitFor(() => {
+      expect(screen.queryByTestId('stale-b')).toBeNull();
+    });
+  });
+
+  it('is marked when a node before it fails, but not for one after it', async () => {
+    show({});
+    const fail = (node: string): void => {
+      tell({ kind: 'live', events: [{ kind: 'log', level: 'error', node, text: 'no table' }] });
+    };
+    draw('a');
+    draw('b');
+    fail('b');
+    expect((await screen.findByTestId('stale-b')).textContent).toContain('failed');
+    expect(screen.queryByTestId('stale-a')).toBeNull();
+    draw('b');
+    fail('a');
+    await screen.findByTestId('stale-a');
+    expect(screen.getByTestId('stale-b').textContent).toContain('failed');
   });
 });
 

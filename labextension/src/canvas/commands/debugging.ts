@@ -2,7 +2,7 @@
 
 import type { DebugPlace } from '../../model/debugger.js';
 import { samePlace } from '../../model/debugger.js';
-import { pinsOf, setPins, testsOf } from '../../model/pins.js';
+import { pinOf, setPin, testsOf } from '../../model/pins.js';
 import { afterForms } from '../form/openForms.js';
 import { askDebugger, askRecording } from '../watch/asking.js';
 import { pinOutput } from '../watch/peeking.js';
@@ -139,11 +139,11 @@ export const DEBUGGING: readonly EditorCommand[] = [
     offered: ({ graph, snapshot }) =>
       [...graph.selected].some(id => {
         const entry = snapshot.byId.get(id);
-        return entry !== undefined && pinsOf(entry) !== null;
+        return entry !== undefined && pinOf(entry) !== null;
       }),
     run: ({ graph, actions }) => {
       actions.change(writer => {
-        for (const id of graph.selected) setPins(writer, id, null);
+        for (const id of graph.selected) setPin(writer, id, null);
       });
     }
   },

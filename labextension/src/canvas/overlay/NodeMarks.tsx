@@ -2,7 +2,7 @@
 
 import type { JSX } from 'react';
 import type { Entry } from '../../model/entry.js';
-import { pinsOf } from '../../model/pins.js';
+import { pinOf, pinText } from '../../model/pins.js';
 import { glance } from '../../model/value.js';
 import { useEditor, useLive } from '../context.js';
 import { Icon } from '../icons.js';
@@ -20,7 +20,7 @@ export function NodeMarks({ entry }: { entry: Entry }): JSX.Element {
     store => store.debugger().held.filter(each => each.node === id).length,
     'debugger'
   );
-  const pins = pinsOf(entry);
+  const pin = pinOf(entry);
   return (
     <>
       {point ? (
@@ -33,12 +33,12 @@ export function NodeMarks({ entry }: { entry: Entry }): JSX.Element {
           data-testid={`breakpoint-${id}`}
         />
       ) : null}
-      {pins ? (
+      {pin ? (
         <i
           className="vgd-pinned"
           role="img"
           aria-label="Pinned output"
-          title={`Pinned: sends ${pins.flat().length} saved messages instead of running`}
+          title={pinText(pin)}
           data-testid={`pinned-${id}`}
         >
           <Icon name="pin" size={11} />

@@ -3,7 +3,7 @@
 import { useState, type JSX } from 'react';
 import { isObject, type Entry } from '../../model/entry.js';
 import { nodeLabel } from '../../model/labels.js';
-import { pinsOf, setPins } from '../../model/pins.js';
+import { pinOf, pinText, setPin } from '../../model/pins.js';
 import { outputLabel } from '../../model/palette.js';
 import { useEditor, useSnapshot } from '../context.js';
 import { clock } from '../debug/DebugLine.js';
@@ -98,22 +98,22 @@ function Peek({ entry }: { entry: Entry }): JSX.Element {
   );
 }
 
-/** Pins the last message of each output to the node, so that it need not work again. */
+/** Pins the last output of the node, so that it does not have to run again. */
 function PinBar({ entry, sent }: { entry: Entry; sent: boolean }): JSX.Element | null {
   const { actions, scope } = useEditor();
-  const pins = pinsOf(entry);
-  if (pins) {
+  const pin = pinOf(entry);
+  if (pin) {
     return (
       <div className="vgd-pin-bar" data-testid="pinned-output">
         <Icon name="pin" size={13} />
-        <span>Pinned: sends {pins.flat().length} saved messages instead of running.</span>
+        <span>{pinText(pin)}</span>
         <button
           type="button"
           className="vgd-button"
           data-testid="unpin-output"
           onClick={() => {
             actions.change(writer => {
-              setPins(writer, entry.id, null);
+              setPin(writer, entry.id, null);
             });
           }}
         >

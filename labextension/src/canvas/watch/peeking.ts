@@ -1,10 +1,10 @@
 /** The last messages that went into and came out of a node. */
 
 import { isObject, type Json, type JsonObject } from '../../model/entry.js';
-import { setPins } from '../../model/pins.js';
+import { pinnedBytes, setPin } from '../../model/pins.js';
+import { reasonOf } from '../../model/reason.js';
 import { plainOf } from '../../model/value.js';
 import type { Scope } from '../commands/command.js';
-import { askOrSay } from './asking.js';
 
 export type Way = 'in' | 'out';
 
@@ -46,26 +46,40 @@ export async function lastInput(
   }
 }
 
-/** Pins the last message of each output to the node, so that it need not work again. */
-export async function pinOutput(
-  { host, live, actions, store }: Scope,
-  node: string
-): Promise<void> {
-  const seen = seenOf(await askOrSay(host, live, 'peek.read', { node }), 'out');
-  const outputs = store.getSnapshot().byId.get(node)?.['wires'];
-  if (!Array.isArray(outputs) || seen.length === 0) return;
-  const ports: Json[][] = outputs.map(() => []);
-  for (const [port, list] of ports.entries()) {
-    const last = seen.find(each => each.port === port);
-    if (!last) continue;
-    const text = await askOrSay(host, live, 'value.text', { ref: last.ref, path: ['msg'] });
-    if (typeof text !== 'string') return;
-    list.push(withoutId(JSON.parse(text) as JsonObject));
+/** Pins the last output of a node. The kernel encodes it, as only it has the whole value. */
+export async function pinOutput(scope: Scope, node: string): Promise<void> {
+  const { host, live, store } = scope;
+  const usedBytes = pinnedBytes(store.getSnapshot().byId.values(), node);
+  if (await storePin(scope, node, 'peek.pin', { used_bytes: usedBytes })) return;
+  const run = (): void => {
+    live.say('info', 'Running the flow up to the node…');
+    void storePin(scope, node, 'pin.run', {});
+  };
+  live.say(
+    'info',
+    'The output of this node was not recorded. Run the flow with this panel open, then pin it.',
+    host.capabilities.parts ? { label: 'Run up to here and pin', run } : undefined
+  );
+}
+
+/** Asks for a pin, and stores it or shows why it was refused; false if there was no output. */
+async function storePin(
+  { host, live, actions }: Scope,
+  node: string,
+  question: string,
+  args: JsonObject
+): Promise<boolean> {
+  try {
+    const pin = await host.ask(question, { node, ...args });
+    if (!isObject(pin)) return false;
+    actions.change(writer => {
+      setPin(writer, node, pin);
+    });
+    live.say('info', 'Pinned: from the next run on, this node sends this instead of running.');
+  } catch (error) {
+    live.say('error', reasonOf(error));
   }
-  actions.change(writer => {
-    setPins(writer, node, ports);
-  });
-  live.say('info', 'Pinned: from the next run on, this node sends this instead of running.');
+  return true;
 }
 
 function withoutId(msg: JsonObject): JsonObject {
