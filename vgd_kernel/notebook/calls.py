@@ -13,6 +13,7 @@ from vgd_kernel.model.errors import CallError, UnknownNodeError
 from vgd_kernel.model.events import Event, LogRecord
 from vgd_kernel.model.faults import Fault, failures, summarize
 from vgd_kernel.model.pieces import END, Follower, piece_of
+from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.wiring import returns
 
 CALLER = "vgd-call"
@@ -168,7 +169,7 @@ class Calls:
     def _only(self, types: Sequence[str], what: str) -> Any:
         """Return the only node of the first of some types that the flow has."""
         for type_name in types:
-            found = [entry for entry in self.document if entry["type"] == type_name]
+            found = [entry for entry in self.document if has_type(entry, type_name)]
             if len(found) == 1:
                 return found[0]
         raise UnknownNodeError(

@@ -96,6 +96,8 @@ def _entry(entry: Entry) -> Iterator[tuple[str, str]]:
 def _value(
     value: Any, field: str, name: str, beside: Mapping[str, Any]
 ) -> Iterator[tuple[str, str]]:
+    if field == "vgd.pin.zlib":
+        return  # megabytes of compressed data, in which no pattern can be found
     if isinstance(value, Mapping):
         yield from _named_pair(value, field)
         for key, item in value.items():
