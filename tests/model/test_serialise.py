@@ -29,7 +29,9 @@ def test_what_others_read_as_json_has_null_as_json_stringify_writes_it():
 
 
 def test_a_debug_message_of_a_deployment_shows_them():
-    told = DebugMessage("d", "", {"payload": math.inf}, math.nan, "payload", 0.0).to_json(numbers="marked")
+    told = DebugMessage("d", "", {"payload": math.inf}, math.nan, "payload", 0.0).to_json(
+        numbers="marked"
+    )
     assert (told["msg"], told["value"]) == ({"payload": INFINITY}, NAN)
 
 
