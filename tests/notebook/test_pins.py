@@ -14,12 +14,11 @@ import pytest
 from kernels import kernel_manager
 from nbclient import NotebookClient
 
-from vgd_kernel import Flow
+from vgd_kernel import Flow, equipment
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.pins import pins_of
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.pins import read_pin
-from vgd_kernel.testing.nodered.fixtures import free_port
 
 CALL = 'from vgd_kernel import Flow; print(Flow.load("rate.flow.json").call({})["payload"])'
 
@@ -40,6 +39,13 @@ def rate(flow):
     flow.pin("fetch", "stale")
     flow.save("rate.flow.json")
     return flow
+
+
+@pytest.fixture
+def own_port(monkeypatch):
+    monkeypatch.setenv("VGD_HTTP_PORT", "0")
+    # the cached services of this process may have another port
+    monkeypatch.setattr("vgd_kernel.app.runtime_services", equipment.runtime_services.__wrapped__)
 
 
 def values(flow, *presses, **options):
@@ -89,12 +95,11 @@ def test_a_pinned_inject_node_fires_on_its_timer(flow):
         assert [next(ticks)["payload"] for _ in range(3)] == [Decimal("1.50")] * 3
 
 
-def test_a_request_fires_a_pinned_http_in_node_and_is_answered(flow, monkeypatch):
-    monkeypatch.setenv("VGD_HTTP_PORT", str(port := free_port()))
+def test_a_request_fires_a_pinned_http_in_node_and_is_answered(flow, own_port):
     flow.add("http in", name="hook", url="/hook", method="get") >> flow.add("http response")
     flow.pin("hook", {"payload": "pinned"})
     flow.run()
-    engine_loop().wait(flow.inspection.questions.answer("run.http", {}))  # the port is open
+    port = engine_loop().wait(flow.inspection.questions.answer("run.http", {}))["port"]
     assert httpx.get(f"http://127.0.0.1:{port}/hook", trust_env=False, timeout=60).text == "pinned"
 
 
@@ -204,8 +209,7 @@ def test_a_flow_that_a_node_calls_ignores_pins(rate):
     assert values(outer, "call") == ["fresh"]
 
 
-def test_a_flow_with_an_offer_ignores_pins(rate, monkeypatch, caplog):
-    monkeypatch.setenv("VGD_HTTP_PORT", str(free_port()))
+def test_a_flow_with_an_offer_ignores_pins(rate, own_port, caplog):
     rate.add("offer", name="rates")
     assert rate.call({})["payload"] == "fresh"
     assert "offer node" in caplog.text
