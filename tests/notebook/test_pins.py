@@ -77,6 +77,17 @@ def test_a_pinned_table_is_whole_after_a_save_and_fires_at_the_start_and_on_a_pr
         assert len(run.values("out")) == 1
 
 
+def test_pinning_reads_files_from_the_folder_of_the_flow(flow, tmp_path):
+    (tmp_path / "sub").mkdir()
+    (tmp_path / "sub" / "t.csv").write_text("n\n1\n")
+    (tmp_path / "t.csv").write_text("n\n2\n")
+    flow.add("read table", name="src", path="t.csv")
+    loaded = Flow.load(flow.save("sub/pins.flow.json"))
+    loaded.pin("src")
+    ((msg,),) = read_pin(pins_of(loaded.entry("src")))
+    assert msg["payload"]["n"].tolist() == [1]
+
+
 def test_a_pinned_reader_that_would_wait_does_not_fire_at_the_start(flow):
     out = flow.add("debug", name="out")
     flow.add("read table", name="no file") >> out

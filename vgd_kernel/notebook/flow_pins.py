@@ -117,7 +117,12 @@ def output_of_run(flow: Flow, node: str, timeout_s: float | None) -> list[list[M
     part = part_of(FlowDocument(entries), node, "to")
     name = flow.entry(node).get("name") or node
     with LiveRun.start(
-        part, flow.registry, name=flow.name, inspection=inspection, part=("to", node)
+        part,
+        flow.registry,
+        name=flow.name,
+        inspection=inspection,
+        part=("to", node),
+        file=flow.source_file(),
     ) as run:
         run.press_starts(node)
         if not run.wait(timeout_s):
