@@ -228,7 +228,7 @@ class Keeping:
         return (
             f'The canvas changes of "{self._drawn.flow.name}" are unclear. {self.question} '
             f"{where if self._is_unattended else 'Choose'} on the canvas; then save the notebook. "
-            f"Or call {' or '.join([*calls, 'flow.edits.drop()'])} in the cell that builds the flow."
+            f"Or call {' or '.join([*calls, 'flow.edits.drop()'])} in the flow's cell."
         )
 
     def choose(self, source: str) -> Sheet:
