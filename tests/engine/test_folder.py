@@ -93,6 +93,8 @@ LATER += "N = 't.txt'"
     READ + "import asyncio\nasync def later():\n await asyncio.sleep(0); return open_text('t.txt')"
 )
 
+PICKLE = "from pickle import dumps, loads"
+
 CODE = {
     "open": python("open_text('t.txt')", READ),
     "await": python("await later()", LATER),
@@ -115,7 +117,7 @@ CODE = {
     "import in a process": python("PLACE", "from own_code import PLACE", run_in="process"),
     "import_module": python("importlib.import_module('own_code').PLACE", "import importlib"),
     "unpickle": python(r"pickle.loads(b'cown_code\nThing\n.').place", "import pickle"),
-    "pickle": python("pickle.loads(pickle.dumps(own_code.Thing())).place", "import pickle, own_code"),
+    "pickle": python("loads(dumps(own_code.Thing())).place", "import own_code\n" + PICKLE),
     "exec": {"type": "exec", "command": "cat t.txt", "addpay": "", "wires": [["out"], [], []]},
     "file in": {"type": "file in", "filename": "t.txt", "filenameType": "str", "format": "utf8"},
 }  # fmt: skip

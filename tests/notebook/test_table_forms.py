@@ -58,6 +58,14 @@ def test_before_any_run_a_form_knows_columns_values_and_what_its_draft_would_do(
     assert answer["result"]["head"][0] == ["South", "2.5", "2025-01-14"]
 
 
+def test_the_preview_and_the_file_list_start_at_the_folder_of_the_flows_file(flow, tmp_path):
+    (tmp_path / "north").mkdir()
+    (tmp_path / "north" / "sales.csv").write_text("shop,n\nNorth,1\n")
+    flow.save("north/a.flow.json")
+    assert flow.ask("table.files") == ["sales.csv"]
+    assert flow.form("sales")["result"]["head"] == [["North", "1"]]
+
+
 def test_a_wrong_expression_is_placed_and_the_columns_are_still_known(flow):
     answer = flow.form(mode="expression", expression="1 < prise")
     assert (answer["problem"]["field"], answer["problem"]["span"]) == ("expression", [4, 9])

@@ -105,7 +105,7 @@ class Activity:
         if self.closed:
             work.close()
             return None
-        task = self._loop.create_task(self._folder.stepping(work))
+        task = self._loop.create_task(work if self._folder is None else self._folder.stepping(work))
         self._tasks[task] = owner
         if not source:
             self.begun += 1
