@@ -153,7 +153,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
         else:
             ctx.spawn(unasked({"_msgid": ctx.new_id()}))
 
-    if node.at_start and node.path:
+    if node.fires_on() == "start":
         if not platform(ctx).senders:
             ctx.report_starting("reading its file")
         ctx.after(START_DELAY_S, begin)
