@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from axe import prepare, violations
-from lab_driver import Lab, choose_command, stand_still
+from lab_driver import Lab, choose_command, picture, stand_still
 from mesh.pictures import plant
 from playwright.sync_api import Locator, Page, expect
 from test_document import open_flow
@@ -188,7 +188,24 @@ def test_the_panels_show_what_runs_where_and_change_it(plain_lab: Lab, page: Pag
     expect(panel.get_by_test_id("no-deployments")).to_be_visible()
     assert found == [], "\n".join(found)
 
-    # 7. Dask's dashboard opens through the server.
+    # 7. A source that cannot start: canvas and side bar say so, until it works.
+    watch = {**IN_PARTS[1], "type": "watch", "files": "inbox", "wires": [[]]}
+    (lab.root / "mail.flow.json").write_text(json.dumps([IN_PARTS[0], watch]), "utf-8")
+    editor = open_flow(page, lab, "mail.flow.json")
+    if not panel.is_visible():
+        choose_command(page, "Show Workers and Deployments")
+    editor.get_by_test_id("tool-deploy").click()
+    state, mail = editor.get_by_test_id("run-state"), panel.get_by_test_id("deployment-mail")
+    expect(state).to_have_attribute("data-running", "degraded")
+    expect(mail).to_have_attribute("data-state", "degraded")
+    for place in (state, mail):
+        expect(place).to_contain_text('Node "start" (watch) could not start')
+    picture(page, "degraded")
+    (lab.root / "inbox").mkdir()
+    expect(state).to_have_attribute("data-running", "true")
+    expect(mail).to_have_attribute("data-state", "running")
+
+    # 8. Dask's dashboard opens through the server.
     with page.expect_popup() as opened:
         panel.get_by_test_id("dask-dashboard").click()
     opened.value.locator("canvas").first.wait_for(timeout=120_000)

@@ -98,7 +98,21 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
             with pytest.raises(ServerError, match="cannot be read"):
                 client.create_job("echo.flow.json", trigger={"kind": "cron", "cron": "99 * * * *"})
 
-            # 6. when the process ends, the other server takes over what it kept
+            # 6. every command gives the same verdict on a source that cannot start
+            watch = {"id": "w", "type": "watch", "z": "tab", "files": "inbox", "wires": [["out"]]}
+            (folder / "mail.flow.json").write_text(json.dumps([*ECHO, watch]))
+            deploy = ["deploy", str(folder / "mail.flow.json"), "--wait", str(PATIENCE_S)]
+            for command, code in ((deploy, 1), (["start", "mail"], 1), (["ps"], 0), (["top"], 0)):
+                assert main(command) == code
+                (row,) = (row for row in capsys.readouterr().out.splitlines() if row[:4] == "mail")
+                assert "degraded" in row
+                assert 'Node "w" (watch) could not start' in row
+            assert client.deployment("mail")["state"] == "running"
+            (folder / "inbox").mkdir()
+            assert main(deploy) == 0
+            client.remove("mail")
+
+            # 7. when the process ends, the other server takes over what it kept
             client.stop("plant")
             process.send_signal(signal.SIGTERM)
             printed += process.stdout.read()
