@@ -13,16 +13,18 @@ from typing import Any
 
 from vgd_kernel.app import check_flow, start_run, under_policy
 from vgd_kernel.cli.ending import end_for_certain
-from vgd_kernel.cli.files import read_flow
+from vgd_kernel.cli.files import flow_file, read_flow
+from vgd_kernel.cli.number_format import add_number_format, number_format
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine import Run, RunOptions
+from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowSyntaxError, MessageError
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.serialise import to_jsonable, to_line
+from vgd_kernel.model.serialise import Numbers, to_jsonable, to_line
 from vgd_kernel.model.well_formed import well_formed
 
 NAME = "run"
@@ -62,6 +64,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--node-timeout", type=float, default=30.0, metavar="S",
         help="interrupt a node that does not return within S seconds (default 30)",
     )  # fmt: skip
+    add_number_format(parser)
 
 
 def run(arguments: argparse.Namespace) -> int:
@@ -76,7 +79,7 @@ def run(arguments: argparse.Namespace) -> int:
     injections = [parse_injection(text, document) for text in arguments.inject]
     for problem in problems:
         say(f"vgd: {problem.severity}: {problem}", error=True)
-    printer = Printer(as_json=arguments.json)
+    printer = Printer(as_json=arguments.json, numbers=number_format(arguments))
     asyncio.run(_run(document, injections, printer, arguments))
     return 1 if printer.failed else 0
 
@@ -110,10 +113,11 @@ class Printer:
             not be written without loss.
     """
 
-    def __init__(self, *, as_json: bool) -> None:
+    def __init__(self, *, as_json: bool, numbers: Numbers = "null") -> None:
         """Print JSON lines, or text for people."""
         self.failed = False
         self._as_json = as_json
+        self._numbers = numbers
 
     def __call__(self, event: Event) -> None:
         """Print one event."""
@@ -139,11 +143,11 @@ class Printer:
 
     def _debug(self, event: DebugMessage) -> None:
         try:
-            msg = to_jsonable(event.msg, strict=True, numbers="marked")
+            msg = to_jsonable(event.msg, strict=True, numbers=self._numbers)
         except MessageError as error:
             self.failed = True
             say(f'vgd: error: node "{event.node}" {error}', error=True)
-            msg = to_jsonable(event.msg, numbers="marked")
+            msg = to_jsonable(event.msg, numbers=self._numbers)
         if self._as_json:
             line = json.dumps({"node": event.node, "msg": msg}, ensure_ascii=False)
             print(well_formed(line), flush=True)
@@ -163,6 +167,7 @@ async def _run(
         strict=arguments.strict,
         node_time_limit_s=arguments.node_timeout,
         observer=printer,
+        folder=RunFolder.of_file(flow_file(arguments.file)),
     )
     document = under_policy(document, "imported")
     flow_run = await start_run(document, installed(), options, state=arguments.state)

@@ -27,7 +27,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, ClassVar, Literal, Self
+from typing import TYPE_CHECKING, Any, ClassVar, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from pydantic.config import JsonDict
@@ -41,11 +41,21 @@ from vgd_kernel.model.message import Message
 from vgd_kernel.model.port_types import Shape
 from vgd_kernel.model.run_in import RunIn
 
+if TYPE_CHECKING:
+    from vgd_kernel.model.folders import Input
+
+_WITHOUT_FILES = frozenset({"common", "function", "network", "parser", "sequence"})
+"""Categories whose built-in nodes do not leave relative paths to libraries, unless they say so."""
+
 Receive = Callable[[Message], None] | Callable[[Message], Awaitable[None]]
 """What handles one message; ``async def`` when it waits."""
 
 FindService = Callable[[type[Any]], Any]
 """Returns the service that implements a protocol."""
+
+FiresOn = Literal["input", "start", "events"]
+"""``input``: nothing else; ``start``: the start of the flow, if nothing is wired into the node;
+``events``: a timer, request or other event that the node waits for without doing further work."""
 
 TYPED_INPUTS = (
     "msg", "flow", "global", "str", "num", "bool", "json", "bin", "date", "jsonata", "env", "re",
@@ -168,6 +178,9 @@ class Node(BaseModel):
     absent: ClassVar[Mapping[str, Any]] = {}
     """What Node-RED takes for a field that an entry does not have, where a new node differs."""
 
+    merges_sent_properties: ClassVar[bool] = False
+    """The node builds its own message, and finds properties sent from outside under `GIVEN_KEY`."""
+
     name: str = Field(default="", title="Name")
 
     @classmethod
@@ -239,6 +252,32 @@ class Node(BaseModel):
     def is_source(self) -> bool:
         """Tell whether the node may send messages without receiving any."""
         return not self.spec.inputs
+
+    def fires_on(self) -> FiresOn:
+        """Return what makes the node send, besides a message or a press of its button.
+
+        A pinned node sends its pinned output at these times.
+        """
+        listens = self.is_source() and self.spec.category in ("network", "storage")
+        if listens or self.spec.hears:
+            return "events"
+        return "start" if self.spec.inputs and self.is_source() else "input"
+
+    def input_files(self) -> Iterable[Input]:
+        """Return the files that it reads, so that a worker can report missing ones at the start."""
+        return ()
+
+    def uses_folder(self) -> bool:
+        """Tell whether it needs the flow's folder as the working directory of its thread.
+
+        A run without such a node saves the cost of changing the directory.
+        """
+        is_built_in = type(self).__module__.startswith("vgd_kernel.nodes.")
+        return not is_built_in or self.spec.category not in _WITHOUT_FILES
+
+    def runs_file_code(self) -> bool:
+        """Tell whether its author's code mentions files that only a working directory finds."""
+        return False
 
     def starts_late(self) -> bool:
         """Tell whether `start` only compiles: it tells nobody anything and touches nothing.
@@ -375,6 +414,7 @@ __all__ = (
     "TOLERANT",
     "TYPED_INPUTS",
     "FindService",
+    "FiresOn",
     "Node",
     "NodeSpec",
     "OutputsFrom",

@@ -90,6 +90,9 @@ class Deployment(Answering):
     def _log_trouble(self, status: Mapping[str, Any]) -> None:
         if status["state"] in ("degraded", "failed"):
             logger.warning('Deployment "%s": %s. %s', self.name, status["state"], status["reason"])
+        for problem in status["problems"]:
+            if problem.get("code") == "file":  # only the worker can know these
+                logger.warning('Deployment "%s": %s', self.name, problem["text"])
 
     @property
     def healing(self) -> Healing:
@@ -204,7 +207,7 @@ class Deployment(Answering):
         while True:
             left = max(0.0, deadline - time.monotonic()) if is_checked else 0.0
             answer = self._server().messages(
-                self.name, node, after=after, wait_s=min(left, 5.0), exact=True
+                self.name, node, after=after, wait_s=min(left, 5.0), exact=True, numbers="marked"
             )
             arrived += [restored(message, cuts.append) for message in answer["messages"]]
             after = answer["next"]

@@ -10,8 +10,10 @@ from pydantic import Field
 from vgd_kernel.model import Context, NodeSpec, text_field
 from vgd_kernel.model.addresses import Address
 from vgd_kernel.model.calls import Target
+from vgd_kernel.model.code_paths import command_paths
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
+from vgd_kernel.model.folders import NO_FOLDER, current, folder_of
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.labels import Label
 from vgd_kernel.nodes.agents._calling import COLOR, router_of
@@ -77,7 +79,7 @@ class McpServer(TargetConfig):
     url: str = text_field(title="URL", description="Of a server that runs; or give a command.")
     command: str = text_field(title="Command", description="Starts a server that speaks on stdio.")
     variables: dict[str, str] = Field(default={}, title="Environment variables")
-    folder: str = text_field(title="Working folder")
+    folder: str = text_field(title="Working folder", description="Empty: the flow's folder.")
     login: Literal["none", "token", "key", "password", "client", "person"] = login_field()  # type: ignore[assignment]  # one more
     issuer: str = text_field(title="Issuer", description="URL of who gave out the client id.")
     own_url: str = own_url_field()
@@ -113,7 +115,11 @@ class McpServer(TargetConfig):
         if not words:
             raise FlowError("the mcp server has no URL and no command; expected one. Enter it.")
         address = Address("mcp", f"stdio://{self.name or words[0].rpartition('/')[2]}")
-        process = {"command": words, "env": self.variables, "cwd": self.folder}
+        folder = current.folder if ctx is None else folder_of(ctx.service)
+        directory = folder.locate(self.folder)
+        if not directory and folder is not NO_FOLDER:
+            directory = str(folder.for_code(command_paths(self.command)).directory)
+        process = {"command": words, "env": self.variables, "cwd": directory}
         return self._target(address, ctx, asks_people=True, **process)
 
     def start(self, ctx: Context) -> None:
