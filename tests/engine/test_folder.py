@@ -88,11 +88,12 @@ thread = threading.Thread(target=lambda: seen.append(open_text('t.txt')))
 thread.start(); thread.join()
 """
 READ = "from pathlib import Path\ndef open_text(name): return Path(name).read_text()\n"
-LATER = READ + "import asyncio\nasync def later(): await asyncio.sleep(0); return open_text(N)\n"
-LATER += "N = 't.txt'"
-    READ + "import asyncio\nasync def later():\n await asyncio.sleep(0); return open_text('t.txt')"
-)
-
+LATER = f"""{READ}
+import asyncio
+async def later():
+    await asyncio.sleep(0)
+    return open_text("t.txt")
+"""
 PICKLE = "from pickle import dumps, loads"
 
 CODE = {

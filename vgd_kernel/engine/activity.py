@@ -20,7 +20,7 @@ class Activity:
     """
 
     def __init__(
-        self, loop: asyncio.AbstractEventLoop, queue: Scheduler, folder: FolderUse
+        self, loop: asyncio.AbstractEventLoop, queue: Scheduler, folder: FolderUse | None = None
     ) -> None:
         """Watch a queue and what is begun here.
 

@@ -22,6 +22,7 @@ from importlib.util import module_from_spec, resolve_name
 from pathlib import Path
 from types import ModuleType
 from typing import Any
+from weakref import WeakSet
 
 from vgd_kernel.model.folders import current
 
@@ -31,7 +32,7 @@ _LOADERS = (
 )
 
 _aliases_lock = threading.Lock()
-_alias_users: dict[str, set[FolderModules]] = {}
+_alias_users: dict[str, WeakSet[FolderModules]] = {}
 _process_modules: dict[str, ModuleType] = {}
 """The process's own modules whose place in `sys.modules` an alias has taken."""
 
@@ -167,7 +168,7 @@ class FolderModules:
 
     def _publish(self, name: str) -> None:
         with _aliases_lock:
-            _alias_users.setdefault(name, set()).add(self)
+            _alias_users.setdefault(name, WeakSet()).add(self)
             if type(module := sys.modules.get(name)) is not _Alias:
                 if module is not None:
                     _process_modules[name] = module
