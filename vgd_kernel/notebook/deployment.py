@@ -107,6 +107,9 @@ class Deployment(Answering):
     def _log_trouble(self, status: Mapping[str, Any]) -> None:
         if status["state"] in ("degraded", "failed"):
             logger.warning('Deployment "%s": %s. %s', self.name, status["state"], status["reason"])
+        for problem in status["problems"]:
+            if problem.get("code") == "file":  # only the worker can know these
+                logger.warning('Deployment "%s": %s', self.name, problem["text"])
 
     @property
     def healing(self) -> Healing:
@@ -221,7 +224,7 @@ class Deployment(Answering):
         while True:
             left = max(0.0, deadline - time.monotonic()) if is_checked else 0.0
             answer = self._server().messages(
-                self.name, node, after=after, wait_s=min(left, 5.0), exact=True
+                self.name, node, after=after, wait_s=min(left, 5.0), exact=True, numbers="marked"
             )
             arrived += [restored(message, cuts.append) for message in answer["messages"]]
             after = answer["next"]
@@ -385,7 +388,7 @@ class Deployment(Answering):
             state=status["state"],
             about=status["reason"] if is_degraded else self._news(status),  # a fact would be cut
             facts={key: status.get(key) for key in ("revision", "worker", "labels")}
-            | {"reason": "" if is_degraded else status["reason"]},
+            | {"reason": "" if is_degraded else status.get("reason")},
             lines=(*url_lines(status), *status.get("url_notes", ())),
             columns=("part", "state", "worker", ""),
             rows=map(_part_row, parts if len(parts) > 1 else ()),

@@ -8,21 +8,26 @@ from typing import TYPE_CHECKING, Any
 from uuid import uuid4
 
 from vgd_kernel.app import runtime_services, secret_store
+from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.cases import cases_of
 from vgd_kernel.model.errors import FlowInvalidError, VgdError
 from vgd_kernel.model.flow import Change
+from vgd_kernel.model.folders import FlowFolder
 from vgd_kernel.model.parts import nodes_of, starts_of
 from vgd_kernel.model.preview import preview
 from vgd_kernel.notebook.drawn.questions import edit_questions
+from vgd_kernel.notebook.flow_pins import output_of_run, pinned_bytes
 from vgd_kernel.notebook.hosting_questions import Hosting
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.packages import package_questions
+from vgd_kernel.notebook.pinning import why_pins_are_ignored
 from vgd_kernel.notebook.versioned import revision_questions
 from vgd_kernel.services.inspection import Questions, choice_questions, editor_questions
 from vgd_kernel.services.inspection.barrier import try_node
 from vgd_kernel.services.inspection.tables.previews import TablePreviews
 from vgd_kernel.services.inspection.tables.upstream import LastMessages
+from vgd_kernel.services.pins import write_pin
 from vgd_kernel.settings import process_environment
 
 if TYPE_CHECKING:
@@ -33,6 +38,8 @@ Post = Callable[[Mapping[str, Any]], None]
 """Sends a frame to the browser; from any thread."""
 
 _PARTS = {"this": "only", "from": "from", "to": "up to"}
+
+_PIN_TIMEOUT_S = 60.0
 
 
 class Desk:
@@ -51,11 +58,13 @@ class Desk:
         self.hosting = Hosting(flow, post)
         secrets = secret_store(flow.registry)
         last = flow.inspection.last_messages = flow.inspection.last_messages or LastMessages()
-        tables = TablePreviews(lambda: flow.registry, last, process_environment, secrets.give)
+        tables = TablePreviews(
+            lambda: flow.registry, last, process_environment, secrets.give, self._services
+        )
         self.questions = Questions(
-            {"tests.run": self._run_tests},
+            {"tests.run": self._run_tests, "pin.run": self._run_and_pin},
             editor_questions(flow.registry, secrets),
-            choice_questions(flow.registry, secrets.give, runtime_services),
+            choice_questions(flow.registry, secrets.give, self._services),
             tables.questions(),
             revision_questions(flow),
             self.hosting.own,
@@ -75,7 +84,7 @@ class Desk:
     def started(self, run: LiveRun) -> None:
         """Show a run on the canvas."""
         self._edited = False
-        message = ""
+        message = why_pins_are_ignored(run.document)
         if run.part is not None:
             part, node = run.part
             label = self._flow.entry(node).get("name") or node
@@ -158,6 +167,21 @@ class Desk:
 
         asyncio.run_coroutine_threadsafe(try_node(engine, node, send), engine_loop().loop)
 
+    async def _run_and_pin(self, node: str) -> dict[str, Any]:
+        """Run the flow up to a node, and return the node's output as a pin."""
+
+        def make_pin() -> dict[str, Any]:
+            outputs = output_of_run(self._flow, node, _PIN_TIMEOUT_S)
+            return write_pin(outputs, used_bytes=pinned_bytes(self._flow, other_than=node))
+
+        return await asyncio.to_thread(make_pin)
+
+    def _services(self) -> Mapping[type, Any]:
+        """Return the services that a run would have, with the flow's folder."""
+        folder = RunFolder.of_file(self._flow.source_file())
+        folder.on_warning = lambda text: None  # a run reports them
+        return {**runtime_services(), FlowFolder: folder}
+
     async def _run_tests(self, names: Sequence[str] | None = None) -> list[dict[str, Any]]:
         """Play test cases that the flow carries, all of them or by name."""
         from vgd_kernel.testing import run_case
@@ -166,7 +190,9 @@ class Desk:
         results = []
         for case in cases_of(document):
             if names is None or case.name in names:
-                result = await run_case(document, case, self._flow.registry)
+                result = await run_case(
+                    document, case, self._flow.registry, file=self._flow.source_file()
+                )
                 arrived = {node: preview(msgs) for node, msgs in result.arrived.items()}
                 results.append({**result.to_json(), "arrived": arrived})
         return results

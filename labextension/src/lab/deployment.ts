@@ -23,6 +23,8 @@ export interface DeploymentOptions {
   readonly title: string;
   /** Name of the deployment, from the file's name. */
   name(): string;
+  /** The path of the flow file on the server that has it; its relative paths start there. */
+  source?(): string;
   /** The flow as JSON data. */
   flow(): unknown;
   /** The flow lies in another space, where the person has these permissions. */
@@ -30,6 +32,8 @@ export interface DeploymentOptions {
   readonly readOnly?: string;
   /** Hears which revision is deployed, and whether it has just been deployed from here. */
   onRevision?(revision: number, isOwn: boolean): void;
+  /** Hears the deployments of the person's own space, before `name` is asked. */
+  onList?(deployments: readonly Readonly<Record<string, unknown>>[]): void;
   /** Something else is shown: the canvas must not see this now. */
   isHidden(): boolean;
   /** The flow is not what was deployed from here. */
@@ -40,6 +44,7 @@ export interface DeploymentOptions {
 
 /** Questions that the server answers, whether the flow is deployed or not. */
 const EDITOR = 'editor.';
+const CHOICES = 'editor.choices';
 
 const NOTHING: Capabilities = { run: false, stop: false, press: false, deploy: false };
 
@@ -142,7 +147,9 @@ export class DeploymentHost implements Host {
     void this.carryOut(async () => {
       const { name, flow, visit } = this.options;
       const { space, groupKey } = this;
-      const body = { flow: flow(), ...fields };
+      // a group's space does not have the files of one's own
+      const source = visit || !space ? this.options.source?.() : undefined;
+      const body = { flow: flow(), ...(source ? { source } : {}), ...fields };
       await this.showChange(this.api.request('PUT', ['deployments', name()], body), true);
       if (!visit) rememberIds(groupKey, space ? [space] : []);
     });
@@ -172,8 +179,10 @@ export class DeploymentHost implements Host {
     if (question === 'hosting.name') return this.options.name();
     if (!question.startsWith(EDITOR)) return await this.asking.ask(question, args);
     // these need no run: the server answers them itself
-    const { api } = this.options;
-    const answer = await api.request('POST', ['editor', question.slice(EDITOR.length)], args);
+    const { api, visit } = this.options;
+    const source = question === CHOICES && !visit ? this.options.source?.() : undefined;
+    const body = source ? { ...args, source } : args;
+    const answer = await api.request('POST', ['editor', question.slice(EDITOR.length)], body);
     return isObject(answer) ? (answer['value'] as Json) : null;
   }
 
@@ -190,7 +199,7 @@ export class DeploymentHost implements Host {
     this.options.live.say('info', 'Press Deploy to start the deployment.');
   }
 
-  /** The file has another name now, so another deployment is meant. */
+  /** The file has another name now; it keeps a deployment that names it as its source. */
   renamed(): void {
     this.disconnect();
     void this.refresh();
@@ -215,6 +224,7 @@ export class DeploymentHost implements Host {
       this.looks.answered = look;
       const list: unknown = isObject(all) ? all['deployments'] : null;
       const found = Array.isArray(list) ? list.filter(isObject) : [];
+      if (!this.space) this.options.onList?.(found);
       const own = found.find(deployment => deployment['name'] === name());
       if (own) this.show(own);
       else if (!this.options.isHidden()) live.take(stateFrame(false, 'Not deployed', []));

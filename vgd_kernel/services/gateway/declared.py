@@ -11,8 +11,7 @@ from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.offers import address_of_entry
 from vgd_kernel.model.partitions import cut
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.model.registry import has_type
-from vgd_kernel.model.type_names import BUILTIN_PREFIX
+from vgd_kernel.model.registry import canonical_type, has_type
 from vgd_kernel.services.network.claims import Claim
 
 _QUESTIONS = ("agent", "ask a person", "langgraph")
@@ -85,7 +84,7 @@ def _claims(entry: Entry) -> Iterator[tuple[str, Claim]]:
     def prefix(path: str) -> str:
         return f"/{path.strip().strip('/')}".rstrip("/")
 
-    type = entry["type"].removeprefix(BUILTIN_PREFIX)
+    type = canonical_type(entry)
     if type == "http in" and text("url"):
         method = text("method").upper() or "GET"
         yield "http", Claim("http", method, "/" + text("url").removeprefix("/"))
