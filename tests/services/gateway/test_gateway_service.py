@@ -235,6 +235,7 @@ async def test_a_stage_has_its_own_prefix_and_never_gets_the_requests_of_another
         assert '"shop.production"' in described["url_notes"][0]
         assert described["condition"]["state"] == "running"
     async with machine.server(card) as service:
+        await until(lambda: service.describe("shop.dev")["urls"])  # the worker may have the port
         assert [await machine.get(each) for each in ("/pay", url)] == ["real", "play"]
         await service.set_desired("shop.production", running=False)
         assert [await machine.get(each) for each in ("/pay", url)] == [404, "play"]
