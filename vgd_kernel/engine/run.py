@@ -299,6 +299,15 @@ class Run(Feeding, Repairable):
 
     # stopping
 
+    def halt(self) -> None:
+        """Deliver no more messages; `stop` must follow."""
+        self._scheduler.close()
+
+    async def cancel_tasks(self, timeout_s: float) -> None:
+        """Cancel timers and tasks, and give them more time to end than `stop` does."""
+        self._world.timers.cancel()
+        await self._world.activity.cancel(timeout_s)
+
     async def stop(self) -> None:
         """Cancel timers and tasks, close the nodes; at most `STOP_LIMIT_S`.
 
