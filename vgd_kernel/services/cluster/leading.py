@@ -17,11 +17,12 @@ from typing import Any, Protocol, TypeVar
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.cluster.lease import LEASE_CHECK_S, LEASE_S, boot_clock
 from vgd_kernel.services.cluster.link import Link
+from vgd_kernel.services.interrupts import STOP_GRACE_S
 
 LOOK_S = 0.1
 """How soon a term that has lapsed is noticed; well within the margin of a worker's lease."""
 
-ENDING_S = 3.0
+ENDING_S = STOP_GRACE_S + 3.0
 """Time for a deposed leader to end the runs of its jobs."""
 
 T = TypeVar("T")

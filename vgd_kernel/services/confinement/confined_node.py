@@ -23,6 +23,7 @@ from vgd_kernel.services.confinement.meter import beyond
 from vgd_kernel.services.confinement.supervisor import Promise, Supervisor, error_of
 from vgd_kernel.services.confinement.turns import Turns
 from vgd_kernel.services.confinement.zygotes import Zygote
+from vgd_kernel.services.interrupts import INTERRUPT, interruptible
 
 MOST_TIMERS = 10_000
 MOST_CHARACTERS = 10_000
@@ -74,6 +75,7 @@ class ConfinedNode(Supervisor, Pipeline):
         self._loaded = asyncio.Event()
         self._is_stopping = self._is_marked = self._has_status = False
         ctx.on_close(self._stop)
+        interruptible.add(self)
         if self._acts_alone:
             self._load()
 
@@ -99,6 +101,14 @@ class ConfinedNode(Supervisor, Pipeline):
         self._loaded.clear()
         self._begin()
         self._ctx.spawn(keep_busy())
+
+    async def interrupt(self) -> None:
+        """See `Interruptible`."""
+        self._is_stopping = True
+        if self._is_open and self.fork is not None and (self._jobs or self._tasks):
+            self.fork.send_signal(INTERRUPT)
+            with suppress(FlowError):
+                await self._request("interrupted").result()
 
     async def _stop(self) -> None:
         self._is_stopping = True

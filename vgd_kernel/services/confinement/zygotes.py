@@ -69,6 +69,11 @@ class Fork:
         with suppress(psutil.Error):
             self.process.kill()
 
+    def send_signal(self, number: int) -> None:
+        """Send it a signal, unless it has ended."""
+        with suppress(psutil.Error):
+            self.process.send_signal(number)
+
     def end(self) -> int | None:
         """Kill it, and remove its folder; return its exit code unless the zygote is gone."""
         self.kill()

@@ -16,7 +16,7 @@ import contextlib
 import threading
 import time
 import uuid
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from concurrent.futures import CancelledError, ThreadPoolExecutor
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -117,6 +117,7 @@ class ClusterTasks:
         value: Any,
         *,
         labels: Mapping[str, str] | None = None,
+        workers: Sequence[str] = (),
         hear: Callable[[Any], None] | None = None,
     ) -> Any:
         """Do a packed piece of work as a task; cancelled, the task is cancelled.
@@ -128,6 +129,7 @@ class ClusterTasks:
             tell: Told on this loop when no worker has these resources, so that the task waits.
             value: What the function gets.
             labels: Of the worker that does it; None: any one.
+            workers: Names of those that may do it, in place of ``labels``.
             hear: Gets on this loop what the task logs as events under its own key.
 
         Raises:
@@ -145,7 +147,9 @@ class ClusterTasks:
             return tell_here
 
         key = f"{name}-{uuid.uuid4().hex}"
-        where = {"key": key, "resources": dict(resources)}
+        where: dict[str, Any] = {"key": key, "resources": dict(resources)}
+        if workers:
+            where["workers"], labels = list(workers), None
         task = _task(client, work, value, where, here(tell), dict(labels or {}))
         if hear is not None:
             task = _heard(client, key, here(hear), task)

@@ -8,16 +8,23 @@ after the last one has stopped.
 from __future__ import annotations
 
 import asyncio
+import ctypes
 import os
 import threading
+import time
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
+from functools import wraps
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.services.heavy.work import Work, perform
+from vgd_kernel.services.interrupts import interruptible
 
 if TYPE_CHECKING:
     from vgd_kernel.services.heavy.process import WorkProcess
+
+_THREADS = "vgd-heavy"
+_SLEEP_SLICE_S = 0.1
 
 
 class Pool:
@@ -31,13 +38,30 @@ class Pool:
         self._threads: ThreadPoolExecutor | None = None
         self._processes: set[WorkProcess] = set()
         self._idle: list[WorkProcess] = []
+        self._futures: set[Future[Any]] = set()
+        self._busy_threads: set[int] = set()
+        self._is_interrupted = False
+        interruptible.add(self)
+
+    async def interrupt(self) -> None:
+        """See `Interruptible`. A thread is interrupted when it next runs Python code."""
+        self._is_interrupted = True
+        running = [future for future in tuple(self._futures) if not future.cancel()]
+        with self._lock:
+            for process in self._processes.difference(self._idle):
+                process.interrupt()
+            for thread in tuple(self._busy_threads):
+                ctypes.pythonapi.PyThreadState_SetAsyncExc(
+                    ctypes.c_ulong(thread), ctypes.py_object(KeyboardInterrupt)
+                )
+        await asyncio.gather(*map(asyncio.wrap_future, running), return_exceptions=True)
 
     def open(self) -> None:
         """Take note of one more node that works here."""
         with self._lock:
             self._users += 1
             if self._threads is None:
-                self._threads = ThreadPoolExecutor(self._size, thread_name_prefix="vgd-heavy")
+                self._threads = ThreadPoolExecutor(self._size, thread_name_prefix=_THREADS)
 
     async def release(self) -> None:
         """Take note that a node has stopped; after the last one all processes are ended.
@@ -58,7 +82,15 @@ class Pool:
 
     async def in_thread(self, work: Work, value: Any) -> Any:
         """Do a piece of work in a thread; cancelled, its result is dropped."""
-        return await self._submit(perform, work, value)
+        return await self._submit(self._perform, work, value)
+
+    def _perform(self, work: Work, value: Any) -> Any:
+        self._busy_threads.add(threading.get_ident())
+        try:
+            return perform(work, value)
+        finally:
+            with self._lock:
+                self._busy_threads.discard(threading.get_ident())
 
     async def in_process(self, work: bytes, value: Any) -> Any:
         """Do a packed piece of work in a process; cancelled, the process is ended.
@@ -71,13 +103,16 @@ class Pool:
             return await self._submit(self._call, work, value, held)
         except asyncio.CancelledError:
             with self._lock:
-                for process in held:
+                for process in () if self._is_interrupted else held:
                     process.kill()
             raise
 
     def _submit(self, call: Callable[..., Any], *arguments: Any) -> asyncio.Future[Any]:
         assert self._threads is not None, "a node works only between `open` and `release`"
-        return asyncio.wrap_future(self._threads.submit(call, *arguments))
+        future = self._threads.submit(call, *arguments)
+        self._futures.add(future)
+        future.add_done_callback(self._futures.discard)
+        return asyncio.wrap_future(future)
 
     def _call(self, work: bytes, value: Any, held: list[WorkProcess]) -> Any:
         """Hand work to a process that is idle, or to a new one; ``held`` has it meanwhile."""
@@ -101,4 +136,23 @@ class Pool:
                 process.close()
 
 
-__all__ = ("Pool",)
+def make_sleep_interruptible() -> None:
+    """Let `Pool.interrupt` reach threads that are in `time.sleep`; for the process of a job only.
+
+    Python wakes only the main thread for an exception, so the pool's threads sleep in slices.
+    """
+    sleep = time.sleep
+
+    @wraps(sleep)
+    def sleep_in_slices(seconds: float) -> None:
+        if threading.current_thread().name.startswith(_THREADS):
+            end = time.monotonic() + seconds
+            while seconds > _SLEEP_SLICE_S:
+                sleep(_SLEEP_SLICE_S)
+                seconds = max(0.0, end - time.monotonic())
+        sleep(seconds)
+
+    time.sleep = sleep_in_slices  # type: ignore[assignment]  # the same for callers
+
+
+__all__ = ("Pool", "make_sleep_interruptible")

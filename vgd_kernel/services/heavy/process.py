@@ -10,6 +10,7 @@ from typing import Any
 from vgd_kernel.model.errors import NodeMemoryError
 from vgd_kernel.services.heavy.pickling import pack, pack_message, unpack
 from vgd_kernel.services.heavy.pipe import read, write
+from vgd_kernel.services.interrupts import INTERRUPT
 
 COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.services.heavy.child")
 
@@ -64,6 +65,10 @@ class WorkProcess:
         if succeeded:
             return result
         raise result
+
+    def interrupt(self) -> None:
+        """Raise `KeyboardInterrupt` in the work that it is doing."""
+        self._process.send_signal(INTERRUPT)
 
     def kill(self) -> None:
         """End it at once, whatever it is doing; may be called from any thread."""

@@ -10,9 +10,12 @@ import asyncio
 import importlib
 import inspect
 import os
+import signal
 import sys
+import traceback
 from collections.abc import Awaitable, Callable
 from functools import reduce
+from types import FrameType
 from typing import Any
 
 from vgd_kernel.model.errors import MessageError
@@ -28,6 +31,7 @@ from vgd_kernel.services.confinement.inside.failures import describe, is_out_of_
 from vgd_kernel.services.confinement.inside.link import Link, current_job
 from vgd_kernel.services.confinement.inside.node import InnerNode
 from vgd_kernel.services.confinement.lookout import Lookout
+from vgd_kernel.services.interrupts import INTERRUPT
 
 FORMATTERS = "IPython.core.formatters"
 """The module that would make HTML of what a node displays."""
@@ -45,10 +49,13 @@ class Jobs:
         self._thing: Any = None
         self._loop: asyncio.AbstractEventLoop | None = None
         self._tasks: set[asyncio.Task[None]] = set()
+        self._is_interrupted = False
+        self._interrupted_task: asyncio.Task[Any] | None = None
 
     def serve(self, layers: dict[str, str], scratch: str) -> None:
         """Say which layers hold, and work in a folder until the platform hangs up."""
         self._scratch = scratch
+        signal.signal(INTERRUPT, self._interrupt)
         self._link.send(READY, layers)
         while self._loop is None:
             self._lookout.has_come()
@@ -64,7 +71,7 @@ class Jobs:
                 value = self._link.codec.read(kind, body)
                 if kind & ~IN_PARTS == MESSAGE:
                     assert self._node is not None, "the first job loads the code"
-                    result = self._node.receive(value)
+                    result = None if self._is_interrupted else self._node.receive(value)
                 else:
                     result = getattr(self, f"_on_{value.pop('call')}")(**value)
                 if result is not None and inspect.isawaitable(result):
@@ -128,6 +135,25 @@ class Jobs:
     def _on_timer(self, number: int) -> Any:
         assert self._node is not None, "the code has set the timer"
         return self._node.fire(number)
+
+    def _interrupt(self, number: int, frame: FrameType | None) -> None:
+        """Take no more messages, and raise in the node's code if that is what is running."""
+        self._is_interrupted = True
+        stack = traceback.walk_stack(frame)
+        if any(each.f_code.co_filename.startswith("<node") for each, _ in stack):
+            self._interrupted_task = self._loop and asyncio.current_task(self._loop)
+            raise KeyboardInterrupt
+
+    def _on_interrupted(self) -> Awaitable[Any] | None:
+        """Cancel the code that awaits, and answer when all of it has cleaned up."""
+        tasks = asyncio.all_tasks(self._loop) if self._loop else set()
+        for task in tasks - {self._interrupted_task}:
+            task.cancel()
+
+        async def cleaned_up() -> None:
+            await asyncio.wait(tasks)
+
+        return cleaned_up() if tasks else None
 
     def _on_stop(self) -> Awaitable[None] | None:
         return None if self._node is None else self._node.stop()

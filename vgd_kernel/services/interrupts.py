@@ -1,0 +1,37 @@
+"""Interrupts node code that runs outside the event loop, so that its ``finally`` blocks run.
+
+Only the process of a job's run does this, when the run is stopped. Everywhere else a node that
+stops kills its process and abandons its thread.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import signal
+from typing import Protocol
+from weakref import WeakSet
+
+STOP_GRACE_S = 10.0
+"""Time that a stopped run has to clean up before it is killed; the same as ``docker stop``."""
+
+INTERRUPT = signal.SIGUSR1
+"""Raises `KeyboardInterrupt` in node code. SIGINT would also come from Ctrl+C in a terminal."""
+
+
+class Interruptible(Protocol):
+    """Runs node code in threads or processes."""
+
+    async def interrupt(self) -> None:
+        """Raise `KeyboardInterrupt` in the code that is running, and wait until it has ended."""
+
+
+interruptible: WeakSet[Interruptible] = WeakSet()
+"""Those of this process; each adds itself."""
+
+
+def interrupt_all() -> list[asyncio.Task[None]]:
+    """Start to interrupt all of them."""
+    return [asyncio.ensure_future(each.interrupt()) for each in interruptible]
+
+
+__all__ = ("INTERRUPT", "STOP_GRACE_S", "Interruptible", "interrupt_all", "interruptible")
