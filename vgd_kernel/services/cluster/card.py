@@ -10,7 +10,7 @@ from typing import Any, Self
 PROTOCOL = 4
 """Grows when servers and workers of before could not understand what is said on links or wires."""
 
-CAPABILITIES: tuple[str, ...] = ()
+CAPABILITIES: tuple[str, ...] = ("job-runs",)
 """What workers of this version can do that those of release 0.2.0 cannot.
 
 A server accepts the workers of the previous release. So an addition to the protocol gets a name
