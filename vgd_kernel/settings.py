@@ -45,6 +45,8 @@ PROCESS_VARIABLES = {
     "VGD_WRITTEN": "File that lists what a job's run writes; set by jobs that wait for files.",
     "VGD_RUN_FOLDER": "Folder of a job's run, where its notebook leaves files; set by the job.",
     "VGD_NOTEBOOK": "Absolute path of the notebook that a job executes; set by the job.",
+    "VGD_DUE_TIME": "The time that a job's run is for, as ISO 8601 in its zone; set by the job.",
+    "VGD_DUE_PARAMETER": "Name of the parameter that gets the due time; set by the job.",
     "VGD_RUN_SINCE": "Start of a job's run in seconds since 1970; set by the job.",
 }
 """Variables that are no settings of a server: they tell a process where it belongs."""
