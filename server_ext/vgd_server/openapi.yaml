@@ -1942,6 +1942,71 @@ paths:
         "200": {$ref: "#/components/responses/Job"}
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/backfills:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+    get:
+      summary: The backfills of a job with their progress, newest first.
+      operationId: listBackfills
+      x-permission: jobs:read
+      responses:
+        "200":
+          description: The backfills.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [backfills]
+                properties:
+                  backfills: {type: array, items: {$ref: "#/components/schemas/Backfill"}}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+    post:
+      summary: Run a job for each due time of a past range, at most 1000.
+      operationId: backfillJob
+      x-permission: jobs:run
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [start]
+              additionalProperties: false
+              properties:
+                start: {type: string, description: "ISO date or time; in the job's zone unless it has an offset."}
+                end: {type: string, description: "Likewise, inclusive; a date means its whole day. Now when absent."}
+                rerun: {type: boolean, description: Also run the times that have succeeded.}
+                dry_run: {type: boolean, description: Only show what would run.}
+      responses:
+        "200":
+          description: Nothing was queued; it was a dry run, or no time needs a run.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/BackfillPlan"}
+        "202":
+          description: The runs are queued.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/BackfillPlan"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/backfills/{backfill}/cancel:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+      - {name: backfill, in: path, required: true, schema: {type: string}, description: Id of the backfill.}
+    post:
+      summary: Cancel the queued and running runs of a backfill.
+      operationId: cancelBackfill
+      x-permission: jobs:run
+      responses:
+        "200":
+          description: The backfill.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Backfill"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
   /jobs/{id}/runs:
     parameters:
       - {$ref: "#/components/parameters/id"}
@@ -1967,6 +2032,7 @@ paths:
                 parameters: {type: object, description: Values for this run in place of the job's.}
                 resume: {type: string, description: Id of the run whose finished notebooks stand.}
                 within: {type: string, description: Id of the run that asks and waits for this one.}
+                due_time: {type: string, description: ISO date or time that the run is for; now when absent.}
       responses:
         "202": {$ref: "#/components/responses/JobRun"}
         "400": {$ref: "#/components/responses/Refused"}
@@ -2780,18 +2846,23 @@ components:
             kind: {const: cron}
             cron: {type: string, description: "Minute hour day month weekday, or seconds first."}
             timezone: {type: string, description: "IANA name; UTC when absent, on a change that of the cron text before."}
+            parameter: {type: string, description: Gets the due time.}
         - type: object
           required: [kind, every_s]
           additionalProperties: false
           properties:
             kind: {const: interval}
             every_s: {type: number, minimum: 1}
+            parameter: {type: string, description: Gets the due time.}
+            timezone: {type: string, description: "IANA name of the zone of due times; when absent, the server's."}
         - type: object
           required: [kind, at]
           additionalProperties: false
           properties:
             kind: {const: once}
             at: {type: string, format: date-time}
+            parameter: {type: string, description: Gets the due time.}
+            timezone: {type: string, description: "IANA name of the zone of due times; when absent, the offset of at."}
         - type: object
           required: [kind, path]
           additionalProperties: false
@@ -2836,6 +2907,35 @@ components:
           description: After a change, what may be a slip, such as values that the notebook does not declare.
         last_run:
           oneOf: [{$ref: "#/components/schemas/JobRun"}, {type: "null"}]
+    Backfill:
+      type: object
+      required: [id, job, state, first, last, total, done, counts]
+      additionalProperties: false
+      properties:
+        id: {type: string}
+        job: {type: string}
+        state: {enum: [running, succeeded, failed, cancelled]}
+        first: {type: string, description: Earliest due time of its runs.}
+        last: {type: string, description: Latest due time of its runs.}
+        total: {type: integer, description: Number of its runs.}
+        done: {type: integer, description: Number of those that have ended.}
+        counts: {type: object, additionalProperties: {type: integer}, description: Its runs by state.}
+    BackfillPlan:
+      type: object
+      required: [times, warnings, backfill]
+      additionalProperties: false
+      properties:
+        times:
+          type: array
+          items:
+            type: object
+            required: [due_time, action]
+            properties:
+              due_time: {type: string}
+              action: {enum: [run, succeeded, pending], description: "It is run, or why it is skipped."}
+        warnings: {type: array, items: {type: string}}
+        backfill:
+          oneOf: [{$ref: "#/components/schemas/Backfill"}, {type: "null"}]
     JobRun:
       type: object
       required: [id, job, state, attempt, cause, scheduled, started, finished, parameters, resumes, within, folder, output, files, results, error, progress]
@@ -2850,6 +2950,9 @@ components:
         started: {type: [number, "null"]}
         finished: {type: [number, "null"]}
         parameters: {type: object}
+        due_time: {type: string, description: "The time that it is for, as ISO 8601 in the job's zone; the run gets it as VGD_DUE_TIME."}
+        due_parameter: {type: string, description: Name of the parameter that gets the due time.}
+        backfill: {type: string, description: Id of the backfill that it belongs to.}
         resumes: {type: string, description: Id of the run whose work it goes on with.}
         within: {type: string, description: Id of the run that has asked for it and waits.}
         traceparent: {type: string, description: The trace of the request that has asked for it; its notebook gets the variable TRACEPARENT.}

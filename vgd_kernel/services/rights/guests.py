@@ -17,7 +17,8 @@ _ABOUT_ONE: Mapping[Kind, tuple[str, ...]] = {
     "job": (
         "GET jobs/*", "PATCH jobs/*", "POST jobs/*/pause", "POST jobs/*/resume",
         "GET jobs/*/runs", "POST jobs/*/runs", "GET jobs/*/runs/*", "GET jobs/*/runs/*/log",
-        "POST jobs/*/runs/*/cancel",
+        "POST jobs/*/runs/*/cancel", "GET jobs/*/backfills", "POST jobs/*/backfills",
+        "POST jobs/*/backfills/*/cancel",
     ),
     "deployment": (
         "GET deployments/*", "PUT deployments/*", "GET deployments/*/nodes",
