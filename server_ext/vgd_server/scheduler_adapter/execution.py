@@ -16,6 +16,7 @@ from jupyter_scheduler.models import JobFeature
 
 from vgd_kernel.app import FLOW_COMMAND
 from vgd_kernel.model.errors import VgdError
+from vgd_kernel.services.reports.cell_tags import apply_tags
 from vgd_kernel.services.schedule.running import Outcome
 from vgd_kernel.services.schedule.running.folder import LOG
 from vgd_kernel.services.schedule.running.runner import Runner
@@ -73,7 +74,10 @@ def _written(format: str, target: Path, folder: Path, outcome: Outcome) -> str:
     from nbconvert import get_exporter
 
     exporter: Any = get_exporter  # nbconvert has types, but not here
-    text, _ = exporter(format)().from_notebook_node(_notebook(target, folder, outcome))
+    notebook = _notebook(target, folder, outcome)
+    if format != "ipynb":
+        apply_tags(notebook)
+    text, _ = exporter(format)().from_notebook_node(notebook)
     return str(text)
 
 

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.services.reports.cell_tags import apply_tags
 
 PLOTLY = "application/vnd.plotly.v1+json"
 
@@ -55,6 +56,7 @@ def notebook_page(title: str, notebook: bytes) -> bytes:
         raise FlowError(
             f"the executed copy cannot be read ({error}); expected a notebook. Run the job again."
         ) from None
+    apply_tags(cells)
     cells.cells = [cell for cell in cells.cells if _is_for_readers(cell)]
     has_figures = False
     for cell in cells.cells:
@@ -75,9 +77,9 @@ def notebook_page(title: str, notebook: bytes) -> bytes:
 
 
 def _is_for_readers(cell: Any) -> bool:
-    """Leave out papermill's marks of a failure, and cells that are tagged ``remove-cell``."""
-    tags = set(cell.metadata.get("tags", ()))
-    return cell.cell_type != "raw" and not tags & {"papermill-error-cell-tag", "remove-cell"}
+    """Leave out papermill's marks of a failure, and raw cells."""
+    tags = cell.metadata.get("tags", ())
+    return cell.cell_type != "raw" and "papermill-error-cell-tag" not in tags
 
 
 def _is_shown(output: Any) -> bool:

@@ -21,6 +21,9 @@ TABLES = (".csv", ".tsv", ".xlsx", ".ods", ".parquet")
 READABLE = (*TABLES, ".html", ".pdf", ".png", ".jpg", ".jpeg", ".svg", ".docx", ".pptx")
 """Endings of the files that belong to a report; notebooks and logs show code, and do not."""
 
+_CACHED = ".page-2"
+"""Name of the cached page. Earlier releases wrote ``.page``, with outputs that tags now remove."""
+
 _making = threading.RLock()
 """One page or PDF is made at a time: ten readers of a new report would start ten browsers."""
 
@@ -69,7 +72,7 @@ class RunReport:
         if not self._run.output:
             return results_page(self._name, self._run.results).encode()
         copy = self._root / self._run.output
-        return self._once(".page.html", lambda: notebook_page(self._name, self._read(copy)))
+        return self._once(f"{_CACHED}.html", lambda: notebook_page(self._name, self._read(copy)))
 
     def pdf(self) -> bytes:
         """Return the page as PDF.
@@ -82,7 +85,7 @@ class RunReport:
         written = next(iter(self.pages()), "").removesuffix(PAGE_SUFFIX)
         if printed := self.files().get(written + PDF_SUFFIX):
             return self._read(printed)
-        return self._once(".page.pdf", lambda: to_pdf(self.page().decode("utf-8", "replace")))
+        return self._once(f"{_CACHED}.pdf", lambda: to_pdf(self.page().decode("utf-8", "replace")))
 
     def _read(self, file: Path) -> bytes:
         try:
