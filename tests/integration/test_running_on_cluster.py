@@ -28,7 +28,11 @@ pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtu
 WORK = """import asyncio, os, vgd_kernel as vgd
 vgd.output("pid").write_text(str(os.getpid()))
 node.status("at work")
-await asyncio.sleep(env("wait"))
+try:
+    await asyncio.sleep(env("wait"))
+finally:
+    await asyncio.sleep(0.1)
+    vgd.output("cleaned").write_text(env("VGD_DUE_TIME") or "")
 vgd.result("parent", os.getppid())
 vgd.result("server", os.environ["VGD_SERVER_URL"])
 assert not env("fail"), "as it was told"
@@ -73,6 +77,7 @@ async def test_a_run_goes_to_a_worker_with_its_labels(
             folder=tmp_path / name,
             progress=told.append,
             placement=place,
+            variables={"VGD_DUE_TIME": "2026-03-29T06:00:00+02:00"},
         )
 
     # 1
@@ -95,6 +100,7 @@ async def test_a_run_goes_to_a_worker_with_its_labels(
     await eventually(lambda: "work: at work" in [each.text for each in told])
     running.cancel()
     await asyncio.wait([running])
+    assert (tmp_path / "r3" / "cleaned").read_text() == "2026-03-29T06:00:00+02:00"
     await eventually(lambda: not is_alive(int(pid.read_text())))
 
     monkeypatch.setattr(cluster_tasks, "PATIENCE_S", 0.1)

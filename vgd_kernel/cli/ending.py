@@ -15,8 +15,6 @@ import contextlib
 import os
 import sys
 import threading
-from collections.abc import Coroutine
-from typing import Any
 
 LEFT_S = 2.0
 """Time for what still wants to end by itself."""
@@ -55,14 +53,10 @@ def _leave() -> None:
         _end(_codes[-1])
 
 
-def run_and_leave(work: Coroutine[Any, Any, None]) -> None:
-    """Run a coroutine as `asyncio.run` does, but leave tasks behind that do not end in `LEFT_S`."""
-    runner = asyncio.Runner()
-    try:
-        runner.run(work)
-    finally:
-        runner.run(_end_tasks())
-        runner.get_loop().close()  # not the runner, as that waits for each task and thread
+def leave_tasks(runner: asyncio.Runner) -> None:
+    """Close a runner as `asyncio.run` does, but leave tasks behind that do not end in `LEFT_S`."""
+    runner.run(_end_tasks())
+    runner.get_loop().close()  # not the runner, as that waits for each task and thread
 
 
 async def _end_tasks() -> None:
@@ -80,4 +74,4 @@ def _end(code: int) -> None:
     os._exit(code)
 
 
-__all__ = ("end_for_certain", "end_soon", "end_with", "run_and_leave")
+__all__ = ("end_for_certain", "end_soon", "end_with", "leave_tasks")

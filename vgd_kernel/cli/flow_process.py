@@ -3,19 +3,24 @@
 When all nodes have started, every inject node that does not send by itself at the start is
 pressed. The run ends when nothing goes on any more, or after ``run_for_s`` seconds. Its results are
 what `vgd_kernel.result` and notebook nodes recorded, and the last value of each debug node with a
-name; an error that no catch node took makes it fail. A node that cannot start is left out: the run
-fails of it when something was wired to it, after all the others have done their work.
+name; an error that no catch node took makes it fail. So does a node that was left out or a source
+that could not start, after the rest of the flow has done its work.
+
+A run that is stopped delivers no more messages. Code that awaits is cancelled, other code gets a
+`KeyboardInterrupt`, and both have `STOP_GRACE_S` for their ``finally`` blocks.
 """
 
 from __future__ import annotations
 
 import asyncio
+import signal
+import threading
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
 from vgd_kernel.app import check_flow, start_run, under_policy
-from vgd_kernel.cli.ending import end_soon, run_and_leave
+from vgd_kernel.cli.ending import end_soon, leave_tasks
 from vgd_kernel.cli.run import Printer
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine import Run, RunOptions, start
@@ -23,7 +28,9 @@ from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.message import GIVEN_KEY
 from vgd_kernel.model.serialise import to_jsonable
-from vgd_kernel.model.wiring import wires_of
+from vgd_kernel.services.heavy.pool import make_sleep_interruptible
+from vgd_kernel.services.interrupts import INTERRUPT, STOP_GRACE_S, interrupt_all
+from vgd_kernel.services.schedule.running.due_time import DUE_TIME_VARIABLE
 from vgd_kernel.services.schedule.running.flow_parameters import read_flow, with_values
 from vgd_kernel.services.schedule.running.parameters import TargetError
 from vgd_kernel.services.schedule.running.reports import Reports, serve
@@ -39,6 +46,12 @@ FIRST = (
 
 PROGRESS_S = 0.25
 """Progress is told at most so often: a node may change its status with every message."""
+
+BLOCKED_S = 0.3
+"""An event loop that does not take a stop request within this time is blocked by a node."""
+
+MOST_RESULT_BYTES = 10_000_000
+"""Debug values are recorded as they come up to this size; after that only the last ones are."""
 
 
 def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
@@ -58,10 +71,24 @@ def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
         if problem.severity == "error":
             say(f"vgd: error: {problem}", error=True)
     watcher = _Watcher(folder)
-    run_and_leave(_run(document, file.name, values, watcher, reports))
-    if watcher.failures:
-        more = f" (and {len(watcher.failures) - 1} more)" if watcher.failures[1:] else ""
-        raise TargetError(f"{file.name}: {watcher.failures[0]}{more}")
+    # a confined flow sees only the variables that it is given
+    due = {DUE_TIME_VARIABLE: task["due_time"]} if task.get("due_time") else {}
+    options = RunOptions(name=file.name, observer=watcher, environment=due)
+    runner = asyncio.Runner()
+    stop = _Stop(runner.get_loop())
+    signal.signal(INTERRUPT, stop.interrupt)
+    try:
+        reports.on_stop = stop.request
+        runner.run(_run(document, options, values, watcher, reports, stop))
+    except KeyboardInterrupt:
+        stop.clean_up(runner)
+        raise
+    finally:
+        leave_tasks(runner)
+        watcher.record_last_values()
+    if watcher.failure:
+        more = f" (and {watcher.failures - 1} more)" if watcher.failures > 1 else ""
+        raise TargetError(f"{file.name}: {watcher.failure}{more}")
     return read_results(folder)
 
 
@@ -69,44 +96,98 @@ class _Watcher:
     """Writes what happens to the log, and keeps what counts at the end."""
 
     def __init__(self, folder: Path) -> None:
-        self.errors: list[tuple[str, str]] = []
-        self.apart: frozenset[str] = frozenset()
+        self.failure = ""
+        self.failures = 0
+        self.failed_nodes: set[str] = set()
         self.text = ""
         self.names: dict[str, str] = {}
         self._folder = folder
+        self._recorded_bytes = 0
+        self._last_values: dict[str, Any] = {}
         self._print = Printer(as_json=False)
 
     def __call__(self, event: Event) -> None:
         self._print(event)
         match event:
             case DebugMessage(name=name, value=value) if name:
-                add_result(self._folder, name, to_jsonable(value))
+                if self._recorded_bytes < MOST_RESULT_BYTES:
+                    self._recorded_bytes += add_result(self._folder, name, to_jsonable(value))
+                else:
+                    self._last_values[name] = to_jsonable(value)
             case LogRecord(level="error", node=node, text=text):
-                self.errors.append((node, text))
+                self.fail(node, f'node "{self.names.get(node, node)}": {text}')
             case StatusChanged(node=node, text=text) if text:
                 self.text = f"{self.names.get(node, node)}: {text}"
 
-    @property
-    def failures(self) -> list[str]:
-        """What the run failed of, for people."""
-        return [
-            f'node "{self.names.get(node, node)}": {text}'
-            for node, text in self.errors
-            if node not in self.apart
-        ]
+    def fail(self, node: str, reason: str) -> None:
+        """Count a failure; the first one is the reason that the run gives."""
+        self.failure = self.failure or reason
+        self.failures += 1
+        self.failed_nodes.add(node)
+
+    def record_last_values(self) -> None:
+        """Record the debug values that were held back."""
+        for name, value in self._last_values.items():
+            add_result(self._folder, name, value)
+
+
+class _Stop:
+    """Stops the flow on request, also while a node blocks the event loop.
+
+    Attributes:
+        run: The run, once it has started.
+        is_interrupted: Set when the stop has begun; `clean_up` ends the run then.
+    """
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self.run: Run | None = None
+        self._loop = loop
+        self._is_cleaning_up = False
+        self.is_interrupted = threading.Event()
+
+    def request(self) -> bool:
+        """Make the loop raise `KeyboardInterrupt`; see `Reports.on_stop`."""
+        self._loop.call_soon_threadsafe(self._leave_loop)
+        if not self.is_interrupted.wait(BLOCKED_S):
+            signal.pthread_kill(threading.main_thread().ident or 0, INTERRUPT)
+        return True
+
+    def interrupt(self, *_: object) -> None:
+        """Raise once: between two callbacks of the loop, or else in the node that blocks it."""
+        if not self.is_interrupted.is_set():
+            self.is_interrupted.set()
+            if self.run is not None:
+                self.run.halt()
+            raise KeyboardInterrupt
+
+    def _leave_loop(self) -> None:
+        self.interrupt()
+        if not self._is_cleaning_up:  # the node has caught the interrupt
+            raise KeyboardInterrupt
+
+    def clean_up(self, runner: asyncio.Runner) -> None:
+        """Interrupt the rest of the flow's code, wait for it, and close the nodes."""
+        self._is_cleaning_up = True
+        runner.run(self._clean_up())
+
+    async def _clean_up(self) -> None:
+        if self.run is not None:
+            interrupted = interrupt_all()
+            await asyncio.sleep(0)  # so that work is interrupted before its task is cancelled
+            await asyncio.gather(*interrupted, self.run.cancel_tasks(STOP_GRACE_S))
+            await self.run.stop()
 
 
 async def _run(
     document: FlowDocument,
-    name: str,
+    options: RunOptions,
     values: Mapping[str, Any],
     watcher: _Watcher,
     reports: Reports,
+    stop: _Stop,
 ) -> None:
     watcher.names = {entry["id"]: str(entry.get("name") or entry["type"]) for entry in document}
-    options = RunOptions(name=name, observer=watcher)
-    run = await start_run(under_policy(document, "jobs"), installed(), options)
-    watcher.apart = _standing_apart(document, run)
+    run = stop.run = await start_run(under_policy(document, "jobs"), installed(), options)
     telling = asyncio.ensure_future(_tell(run, watcher, reports))
     try:
         _press(run, document, values.get("payload"))
@@ -114,19 +195,8 @@ async def _run(
         await (asyncio.sleep(seconds) if seconds else run.idle())
     finally:
         telling.cancel()
-        await run.stop()
-
-
-def _standing_apart(document: FlowDocument, run: Run) -> frozenset[str]:
-    """Return the nodes that were left out and are wired to none that runs: unfinished work."""
-    wrong = {problem.node for problem in run.problems if problem.severity == "error"}
-    running = run.counters().keys() - wrong
-    missed = set[str]()
-    for entry in document:
-        for _, target in wires_of(entry):
-            if (entry["id"] in running) != (target in running):
-                missed |= {str(entry["id"]), target}
-    return frozenset(str(entry["id"]) for entry in document) - running - missed
+        if not stop.is_interrupted.is_set():
+            await run.stop()
 
 
 def _press(run: Run, document: FlowDocument, payload: Any) -> None:
@@ -166,6 +236,7 @@ __all__ = ("execute", "get_ready")
 
 if __name__ == "__main__":
     asyncio.run(get_ready())
+    make_sleep_interruptible()
     code = 1
     try:
         serve(execute)

@@ -10,7 +10,14 @@ from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.cli.job_fields import add_fields, add_parameters, read_fields, send_parameters
+from vgd_kernel.cli.job_backfill import add_backfill_arguments, backfill, cancel_backfills
+from vgd_kernel.cli.job_fields import (
+    add_fields,
+    add_parameters,
+    read_fields,
+    refuse_unused,
+    send_parameters,
+)
 from vgd_kernel.cli.progress import watch_run
 from vgd_kernel.cli.remote import print_rows, save, server, take_json
 from vgd_kernel.cli.terminal import say
@@ -27,6 +34,7 @@ PERMISSION = {
     "list": "jobs:read",
     "show": "jobs:read",
     "run": "jobs:run",
+    "backfill": "jobs:run",
     "runs": "jobs:read",
     "logs": "jobs:read",
     "report": "jobs:read",
@@ -40,6 +48,7 @@ _VERBS = {
     "list": "list the jobs",
     "show": "print all fields of a job",
     "run": "run a job now, and wait for its end",
+    "backfill": "run a job for each due time of a past range",
     "runs": "list the runs of a job, newest first",
     "logs": "print the output of the last run of a job, or of another run",
     "report": "print the address of a job's newest report, or save the report",
@@ -78,6 +87,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--resume", metavar="RUN", default="",
         help="id of a failed run: notebooks of its flow that succeeded do not run again",
     )  # fmt: skip
+    made["run"].add_argument(
+        "--due", metavar="TIME", default="",
+        help="date or time that the run is for, in the job's time zone (default: now)",
+    )  # fmt: skip
+    add_backfill_arguments(made["backfill"])
     made["logs"].add_argument(
         "run_id", metavar="RUN", nargs="?", help="run id (default: the last one)"
     )
@@ -96,6 +110,7 @@ def run(arguments: argparse.Namespace) -> int:
     with server() as client:
         if arguments.verb == "add":
             fields = read_fields(arguments)
+            refuse_unused(arguments, fields["trigger"]["kind"])
             target = job_target(client, arguments.target, arguments.space, arguments.bring)
             if arguments.space and Path(arguments.target).is_file() and not arguments.json:
                 say(f"The job runs {target} in {arguments.space}.", error=True)
@@ -120,19 +135,25 @@ def run(arguments: argparse.Namespace) -> int:
             case "run":
 
                 def start(values: dict[str, Any]) -> dict[str, Any]:
-                    return client.run_job(job["id"], values, resume=arguments.resume)
+                    return client.run_job(
+                        job["id"], values, resume=arguments.resume, due_time=arguments.due
+                    )
 
                 started = send_parameters(client, job["target"], arguments.parameter, start)
                 if not arguments.no_wait:
                     started = watch_run(client, job["id"], started["id"], timeout_s=float("inf"))
                 _show_runs(arguments, [started])
                 return 0 if arguments.no_wait or started["state"] == "succeeded" else 1
+            case "backfill":
+                return backfill(client, job, arguments)
             case "runs":
                 _show_runs(arguments, client.runs(job["id"]))
             case "logs":
                 return _print_log(client, job, arguments)
             case "cancel":
                 going = [run for run in client.runs(job["id"]) if run["state"] not in ENDED]
+                if any(run.get("backfill") for run in going):
+                    cancel_backfills(client, job)
                 _show_runs(arguments, [client.cancel_run(job["id"], run["id"]) for run in going])
             case "pause":
                 return _show_jobs(arguments, [client.pause_job(job["id"])])
@@ -187,7 +208,8 @@ def _run_rows(runs: list[dict[str, Any]]) -> Iterator[dict[str, Any]]:
     for run in runs:
         ended = run["finished"] is not None and run["started"] is not None
         took = f"{run['finished'] - run['started']:.1f} s" if ended else None
-        yield {**run, "due": _moment(run["scheduled"]), "took": took, "try": run["attempt"]}
+        due = run.get("due_time", "").replace("T", " ") or _moment(run["scheduled"])
+        yield {**run, "due": due, "took": took, "try": run["attempt"]}
 
 
 def _moment(epoch_s: float | None) -> str | None:

@@ -21,6 +21,21 @@ BAD_REQUEST = 400
 
 _UNITS = {"": 1.0, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0}
 
+_FLAGS = {
+    "cron": "--cron", "interval": "--every", "once": "--at", "file": "--file", "topic": "--topic",
+    "job": "--after",
+}  # fmt: skip
+
+_TRIGGERS_OF = {
+    "timezone": ("cron", "interval", "once"),
+    "catch_up": ("cron", "interval", "once", "file"),
+    "when": ("job",),
+    "into": tuple(_FLAGS),
+    "when_busy": tuple(_FLAGS),
+    "paused": tuple(_FLAGS),
+}
+"""The kinds of triggers with which each option has an effect."""
+
 
 def duration(text: str) -> float:
     """Return a time in seconds: ``90``, ``90s``, ``15m``, ``1.5h``, ``1d``.
@@ -62,16 +77,17 @@ def add_fields(parser: argparse.ArgumentParser) -> None:
     when.add_argument("--after", metavar="JOB", help="when that job has ended")
     parser.add_argument(
         "--timezone", default="", metavar="ZONE",
-        help="time zone of --cron and --at, such as Europe/Berlin (default: the zone of this "
-        "machine)",
+        help="time zone of --cron, --at and due times, such as Europe/Berlin (default: the zone of "
+        "this machine)",
     )  # fmt: skip
     parser.add_argument(
-        "--when", choices=("success", "failure", "end"), default="success",
+        "--when", choices=("success", "failure", "end"),
         help="how the job of --after must have ended (default: success)",
     )  # fmt: skip
     parser.add_argument(
         "--into", default="", metavar="PARAMETER",
-        help="parameter that gets the changed files, the message, or the results of that job",
+        help="parameter that gets the due time (also in the variable VGD_DUE_TIME); with --file, "
+        "--topic or --after it gets the changed files, the message, or the results of that job",
     )  # fmt: skip
     parser.add_argument("--name", default="", help="display name (default: the file's name)")
     add_parameters(parser)
@@ -83,14 +99,19 @@ def add_fields(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--retries", type=int, default=0, metavar="N", help="retries after a failure"
     )
-    parser.add_argument("--timeout", type=duration, metavar="TIME", help="time limit: 10m")
+    parser.add_argument(
+        "--timeout",
+        type=duration,
+        metavar="TIME",
+        help="time limit, such as 10m; a run that is stopped has 10 s to clean up",
+    )
     parser.add_argument("--at-once", type=int, default=1, metavar="N", help="maximum parallel runs")
     parser.add_argument(
-        "--when-busy", choices=("wait", "skip"), default="wait",
+        "--when-busy", choices=("wait", "skip"),
         help="what to do when it is due and that many are running (default: wait)",
     )  # fmt: skip
     parser.add_argument(
-        "--catch-up", choices=("skip", "once", "all"), default="once",
+        "--catch-up", choices=("skip", "once", "all"),
         help="runs missed while no server was running: skip them, run once, or run all "
         "(default: once)",
     )  # fmt: skip
@@ -186,28 +207,43 @@ def _notify(arguments: argparse.Namespace) -> list[dict[str, Any]]:
     ]
 
 
+def refuse_unused(
+    arguments: argparse.Namespace, kind: str, options: Iterable[str] = _TRIGGERS_OF
+) -> None:
+    """Refuse options that have no effect with a kind of trigger, even with their default value.
+
+    Raises:
+        FlowError: There is one.
+    """
+    for option in options:
+        kinds = _TRIGGERS_OF[option]
+        if getattr(arguments, option) and kind not in kinds:
+            flags = ", ".join(_FLAGS[each] for each in kinds)
+            raise FlowError(
+                f"--{option.replace('_', '-')} has no effect here; it works only with {flags}. "
+                "Remove it, or change the trigger."
+            )
+
+
 def read_fields(arguments: argparse.Namespace) -> dict[str, Any]:
     """Return the fields of a job that arguments name."""
     trigger: dict[str, Any] = {"kind": "none"}
     if arguments.cron is not None:
         trigger = {"kind": "cron", "cron": arguments.cron}
-        if arguments.timezone:
-            trigger["timezone"] = arguments.timezone
     elif arguments.every is not None:
         trigger = {"kind": "interval", "every_s": arguments.every}
     elif arguments.at is not None:
         trigger = {"kind": "once", "at": moment_in(arguments.at, arguments.timezone)}
     elif arguments.file is not None:
-        trigger = {"kind": "file", "path": arguments.file, "parameter": arguments.into}
+        trigger = {"kind": "file", "path": arguments.file}
     elif arguments.topic is not None:
-        trigger = {"kind": "topic", "topic": arguments.topic, "parameter": arguments.into}
+        trigger = {"kind": "topic", "topic": arguments.topic}
     elif arguments.after is not None:
-        trigger = {
-            "kind": "job",
-            "job": arguments.after,
-            "when": arguments.when,
-            "parameter": arguments.into,
-        }
+        trigger = {"kind": "job", "job": arguments.after, "when": arguments.when or "success"}
+    for option, field in (("timezone", "timezone"), ("into", "parameter")):
+        if value := getattr(arguments, option):
+            trigger[field] = value
+    refuse_unused(arguments, trigger["kind"], ("timezone", "into", "when"))
     return {
         "trigger": trigger,
         "name": arguments.name,
@@ -217,8 +253,8 @@ def read_fields(arguments: argparse.Namespace) -> dict[str, Any]:
         "retries": {"times": arguments.retries},
         "timeout_s": arguments.timeout,
         "at_once": arguments.at_once,
-        "when_busy": arguments.when_busy,
-        "catch_up": arguments.catch_up,
+        "when_busy": arguments.when_busy or "wait",
+        "catch_up": arguments.catch_up or "once",
         "notify": _notify(arguments),
         "keep": {"runs": arguments.keep},
         "placement": {"labels": read_pairs(arguments.on)} if arguments.on else None,
@@ -231,5 +267,6 @@ __all__ = (
     "duration",
     "read_fields",
     "read_parameters",
+    "refuse_unused",
     "send_parameters",
 )

@@ -98,6 +98,17 @@ def watch_run(client: Client, job: str, run: str, *, timeout_s: float) -> dict[s
             show(told["done"], of=told["of"], text=told["text"])
 
 
+def watch_backfill(client: Client, status: dict[str, Any]) -> dict[str, Any]:
+    """Wait until all runs of a backfill have ended and return its status; a bar counts them."""
+    with Progress("backfill", unit="runs") as show:
+        while status["state"] == "running":
+            failed = status["counts"].get("failed")
+            show(status["done"], of=status["total"], text=f"{failed} failed" if failed else "")
+            time.sleep(LOOK_S)
+            status = client.backfill_status(status["job"], status["id"])
+    return status
+
+
 def _bar(**options: Any) -> Any:
     """Return tqdm's bar for where this process shows its output; False where there is none."""
     try:
@@ -109,4 +120,4 @@ def _bar(**options: Any) -> Any:
     return auto.tqdm(**options, leave=False, disable=False if in_notebook else None)
 
 
-__all__ = ("LOOK_S", "SHOWN_AFTER_S", "Progress", "watch_run")
+__all__ = ("LOOK_S", "SHOWN_AFTER_S", "Progress", "watch_backfill", "watch_run")

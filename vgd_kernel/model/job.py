@@ -26,12 +26,39 @@ ENDED = frozenset({"succeeded", "failed", "cancelled", "skipped"})
 MOST_RETRIES = 1000
 """More tries of one run are a slip of the keyboard."""
 
+MOST_BACKFILL_RUNS = 1000
+"""Due times in one backfill: almost three years of a daily job, six weeks of an hourly one."""
+
+BACKFILL_ACTIONS = {
+    "run": "run",
+    "succeeded": "skip: already succeeded",
+    "pending": "skip: already queued or running",
+}
+"""What a backfill does with a due time, and how that is shown."""
+
 
 class _Part(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
 
-class CronTrigger(_Part):
+class TimeTrigger(_Part):
+    """A schedule starts a run.
+
+    Attributes:
+        parameter: Name of the parameter that gets the due time; empty: none does.
+        timezone: IANA name of the zone that due times are given in; empty: the server's.
+    """
+
+    parameter: str = ""
+    timezone: str = ""
+
+    @model_serializer(mode="wrap")
+    def _without_empty(self, dump: Callable[[TimeTrigger], dict[str, Any]]) -> dict[str, Any]:
+        """Give a trigger without these fields the JSON that it had in earlier releases."""
+        return {name: value for name, value in dump(self).items() if value != ""}
+
+
+class CronTrigger(TimeTrigger):
     """Runs at the times of a cron text.
 
     Attributes:
@@ -45,7 +72,7 @@ class CronTrigger(_Part):
     timezone: str = "UTC"
 
 
-class IntervalTrigger(_Part):
+class IntervalTrigger(TimeTrigger):
     """Runs again and again, the first time one interval after the job was made.
 
     Attributes:
@@ -56,11 +83,12 @@ class IntervalTrigger(_Part):
     every_s: float = Field(ge=1, allow_inf_nan=False)
 
 
-class OnceTrigger(_Part):
+class OnceTrigger(TimeTrigger):
     """Runs once.
 
     Attributes:
         at: Moment with its distance to UTC, as ``2026-12-24T06:00:00+01:00``.
+        timezone: Empty: the due time has the offset of ``at``.
     """
 
     kind: Literal["once"] = "once"
@@ -256,6 +284,11 @@ class JobRun(_Part):
         attempt: Number of the try, from 1.
         cause: Why it runs: ``schedule``, ``asked by ada``, ``after nightly``, ….
         scheduled: When it was due or asked for, seconds since the epoch.
+        due_time: The time that it is for, like Airflow's logical date: ISO 8601 in the job's zone.
+            A run on demand or by an event is for the time at which it was requested; one that
+            follows, resumes or is started by another run is for that run's time.
+        due_parameter: Name of the parameter that gets the due time; empty: none does.
+        backfill: Id of the backfill that it belongs to; empty: of none.
         started: When its last try began, None before.
         finished: When it ended, None before.
         parameters: What the target gets.
@@ -275,6 +308,9 @@ class JobRun(_Part):
     attempt: int = 1
     cause: str = "schedule"
     scheduled: float
+    due_time: str = ""
+    due_parameter: str = ""
+    backfill: str = ""
     started: float | None = None
     finished: float | None = None
     parameters: dict[str, Any] = Field(default_factory=dict)
@@ -349,7 +385,9 @@ def utc_text(epoch_s: float) -> str:
 
 
 __all__ = (
+    "BACKFILL_ACTIONS",
     "ENDED",
+    "MOST_BACKFILL_RUNS",
     "MOST_RETRIES",
     "CronTrigger",
     "Enclosure",
@@ -369,6 +407,7 @@ __all__ = (
     "Progress",
     "Retries",
     "RunState",
+    "TimeTrigger",
     "TopicTrigger",
     "Trigger",
     "trigger_text",

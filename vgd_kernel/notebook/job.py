@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import warnings
 from collections.abc import Iterable, Mapping
-from datetime import datetime, timedelta
+from datetime import date, datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -13,12 +13,14 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.job import trigger_text, utc_text
 from vgd_kernel.model.sharing import Level
 from vgd_kernel.notebook.cards import STATE, card
+from vgd_kernel.notebook.job_backfill import Backfill
 from vgd_kernel.notebook.job_figure import draw
 from vgd_kernel.notebook.job_runs import ShownRun, comparison, duration_of, table
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.notebook.sharing import Shares
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.client_sharing import job_target
+from vgd_kernel.services.local_zone import moment_in
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -53,6 +55,7 @@ class Job:
         parameters: Mapping[str, Any] | None = None,
         *,
         resume: str = "",
+        due_time: str | date = "",
         wait: bool = True,
         timeout_s: float = 300.0,
     ) -> dict[str, Any]:
@@ -61,6 +64,7 @@ class Job:
         Args:
             parameters: Values for this run in place of the job's.
             resume: Id of a run that failed: notebooks of its flow that succeeded do not run again.
+            due_time: Date or time that the run is for, in the job's time zone; now by default.
             wait: Return when it has ended; else at once.
             timeout_s: Longest wait, in seconds.
 
@@ -70,11 +74,43 @@ class Job:
         Raises:
             ServerError: No server, or a parameter that it does not have.
         """
-        run = self._server().run_job(self.id, parameters, resume=resume)
+        run = self._server().run_job(self.id, parameters, resume=resume, due_time=str(due_time))
         _warn(run)
         if wait:
             run = watch_run(self._server(), self.id, run["id"], timeout_s=timeout_s)
         return ShownRun(run)
+
+    def backfill(
+        self,
+        start: str | date,
+        end: str | date = "",
+        *,
+        rerun: bool = False,
+        dry_run: bool = False,
+        wait: bool = True,
+    ) -> Backfill:
+        """Run it once for each due time of a past range, oldest first; at most 1000 times.
+
+        The runs take turns with the regular ones, and continue after a restart of the server.
+
+        Args:
+            start: First date or time, in the job's time zone unless it has its own.
+            end: Last one, inclusive; now by default.
+            rerun: Also run the times that have succeeded; by default they are skipped.
+            dry_run: Only show what would run.
+            wait: Return when all runs have ended, with a progress bar; else at once.
+
+        Raises:
+            ServerError: The job has no schedule, or the range is invalid, empty or too long.
+        """
+        answer = self._server().backfill(
+            self.id, str(start), str(end or ""), rerun=rerun, dry_run=dry_run
+        )
+        _warn(answer)
+        backfill = Backfill(self._server, self.id, answer)
+        if wait:
+            backfill.wait()
+        return backfill
 
     def runs(self) -> pd.DataFrame:
         """Return the runs, newest first: state, times (UTC), duration, results, parameters."""
@@ -196,6 +232,7 @@ def schedule(
     parameters: Mapping[str, Any] | None = None,
     name: str = "",
     timezone: str = "",
+    into: str = "",
     space: str = "",
     files: Iterable[str | Path] = (),
     **fields: Any,
@@ -210,8 +247,11 @@ def schedule(
         parameters: Values for the parameters of the target (a notebook's cell tagged
             ``parameters``).
         name: Name of the job; the target's name when absent.
-        timezone: IANA name of the zone that a cron text is meant in, such as ``Europe/Berlin``;
-            that of this machine when empty.
+        timezone: IANA name of the zone of the schedule and its due times, such as
+            ``Europe/Berlin``; that of this machine when empty.
+        into: Name of the parameter that gets the due time, which every run also has in the
+            variable ``VGD_DUE_TIME``. With a trigger that is no schedule it gets the results of the
+            job before, the changed files or the message.
         space: In a JupyterHub, the ``@GROUP`` in whose space it runs. The target is copied there,
             into a folder with your name; if it is not here, it is a path in that space.
         files: Further files or folders that are copied along, up to 25 MB a file.
@@ -224,7 +264,7 @@ def schedule(
     server = connect(space=space) if space else connect()
     created = server.create_job(
         job_target(server, target, space, [files] if isinstance(files, str | Path) else files),
-        trigger=trigger_of(when, timezone),
+        trigger=trigger_of(when, timezone, into),
         parameters=dict(parameters or {}),
         name=name,
         **fields,
@@ -240,22 +280,40 @@ def _warn(answer: Mapping[str, Any]) -> None:
 
 
 def trigger_of(
-    when: str | float | timedelta | datetime | Job | Mapping[str, Any], timezone: str
+    when: str | float | timedelta | datetime | Job | Mapping[str, Any],
+    timezone: str,
+    into: str = "",
 ) -> dict[str, Any]:
-    """Return the trigger of a job for the second argument of `schedule`."""
+    """Return the trigger of a job for these arguments of `schedule`.
+
+    Raises:
+        FlowError: ``timezone`` or ``into`` would have no effect.
+    """
+    trigger: dict[str, Any]
     match when:
         case str():
-            zone = {"timezone": timezone} if timezone else {}
-            return {"kind": "cron", "cron": when, **zone}
+            trigger = {"kind": "cron", "cron": when}
         case timedelta():
-            return {"kind": "interval", "every_s": when.total_seconds()}
+            trigger = {"kind": "interval", "every_s": when.total_seconds()}
         case datetime():
-            return {"kind": "once", "at": when.astimezone().isoformat()}
+            trigger = {"kind": "once", "at": when.isoformat()}
         case Job():
-            return {"kind": "job", "job": when.id}
+            trigger = {"kind": "job", "job": when.id}
         case Mapping():
-            return dict(when)
-    return {"kind": "interval", "every_s": when}
+            trigger = dict(when)
+        case _:
+            trigger = {"kind": "interval", "every_s": when}
+    kind = trigger.get("kind")
+    for argument, field, value, applies in (
+        ("timezone", "timezone", timezone, kind in ("cron", "interval", "once")),
+        ("into", "parameter", into, kind != "none"),
+    ):
+        if value and (not applies or trigger.setdefault(field, value) != value):
+            reason = f"the trigger has its own {field}" if applies else "the job has no schedule"
+            raise FlowError(f"{argument}={value!r} has no effect: {reason}. Remove it.")
+    if kind == "once" and isinstance(trigger.get("at"), str):
+        trigger["at"] = moment_in(trigger["at"], trigger.get("timezone", ""))
+    return trigger
 
 
 def jobs(space: str = "") -> list[Job]:

@@ -27,6 +27,7 @@ class ShownRun(dict[str, Any]):
             state=self["state"],
             about=self["error"],
             facts={
+                "due time": self.get("due_time", ""),
                 "took": "" if took is None else f"{took:.1f} s",
                 "executed copy": self["output"],
                 "files": ", ".join(self["files"]),

@@ -94,6 +94,7 @@ class JobCalls(ABC):
         resume: str = "",
         within: str = "",
         traceparent: str = "",
+        due_time: str = "",
     ) -> Json:
         """Run a job once, now, and return the run.
 
@@ -103,10 +104,39 @@ class JobCalls(ABC):
             resume: Id of an earlier run; finished notebooks of its flow are not run again.
             within: Id of the run that asks, if it waits for this one.
             traceparent: The trace that the run belongs to (W3C Trace Context).
+            due_time: ISO date or time that the run is for; now when empty.
         """
         body = {"parameters": dict(parameters or {}), "resume": resume, "within": within}
+        if due_time:
+            body["due_time"] = due_time
         headers = {"traceparent": traceparent} if traceparent else {}
         return self._call("POST", _path(id, "runs"), json=body, headers=headers)
+
+    def backfill(
+        self, id: str, start: str, end: str = "", *, rerun: bool = False, dry_run: bool = False
+    ) -> Json:
+        """Run a job for each due time of a past range; return ``{times, warnings, backfill}``."""
+        body = {"start": start, "end": end, "rerun": rerun, "dry_run": dry_run}
+        return self._call("POST", _path(id, "backfills"), json=body)
+
+    def backfills(self, id: str) -> list[Json]:
+        """Return the backfills of a job with their progress, newest first."""
+        return list(self._call("GET", _path(id, "backfills"))["backfills"])
+
+    def backfill_status(self, job: str, backfill: str) -> Json:
+        """Return one backfill with its progress.
+
+        Raises:
+            FlowError: Its runs are not in the job's history.
+        """
+        for status in self.backfills(job):
+            if status["id"] == backfill:
+                return status
+        raise FlowError(f"the backfill {backfill} is no longer in the run history of its job.")
+
+    def cancel_backfill(self, job: str, backfill: str) -> Json:
+        """Cancel the queued and running runs of a backfill and return it."""
+        return self._call("POST", _path(job, "backfills", backfill, "cancel"))
 
     def send_event(self, topic: str, payload: Any = None) -> list[Json]:
         """Run the jobs that wait for a message on a topic, and return the runs."""

@@ -24,6 +24,10 @@ export interface JobRun {
   readonly scheduled: number;
   readonly started: number;
   readonly finished: number;
+  /** The time that it is for, as ISO 8601 in the job's zone; empty for runs of older releases. */
+  readonly dueTime: string;
+  /** Id of the backfill that it belongs to; empty: of none. */
+  readonly backfill: string;
   readonly parameters: JsonObject;
   /** Path of the executed copy; empty: there is none. */
   readonly output: string;
@@ -93,6 +97,8 @@ function parseRun(item: Readonly<Record<string, unknown>>): JobRun {
     scheduled: numberOf(item['scheduled']),
     started: numberOf(item['started']),
     finished: numberOf(item['finished']),
+    dueTime: textOf(item['due_time']),
+    backfill: textOf(item['backfill']),
     parameters: objectOf(item['parameters']),
     output: textOf(item['output']),
     files: Array.isArray(item['files']) ? item['files'].map(textOf) : [],

@@ -23,6 +23,16 @@ class RunBody(Body):
     parameters: dict[str, Any] = Field(default_factory=dict)
     resume: str = ""
     within: str = ""
+    due_time: str = ""
+
+
+class BackfillBody(Body):
+    """A past range that is to be run."""
+
+    start: str
+    end: str = ""
+    rerun: bool = False
+    dry_run: bool = False
 
 
 class RunsHandler(VGDHandler):
@@ -47,6 +57,7 @@ class RunsHandler(VGDHandler):
             cause=cause,
             resumes=body.resume,
             within=body.within,
+            due_time=body.due_time,
             traceparent=trace.headers()["traceparent"] if trace and trace.is_sampled else "",
         )
         warnings = await schedule.undeclared(id, body.parameters)
@@ -87,6 +98,37 @@ class RunLogHandler(VGDHandler):
         """Return what a run printed after a number of bytes."""
         after = int(self.query_number("after", 0))
         self.answer(await (await self.platform()).schedule.log(id, run, after=after))
+
+
+class BackfillsHandler(VGDHandler):
+    """``/jobs/{id}/backfills``."""
+
+    @allowed("jobs:read")
+    async def get(self, id: str) -> None:
+        """Return the backfills of a job with their progress, newest first."""
+        schedule = (await self.platform()).schedule
+        self.answer({"backfills": await schedule.backfills.of(await schedule.get(id))})
+
+    @allowed("jobs:run")
+    async def post(self, id: str) -> None:
+        """Run a job for each due time of a past range, or show what would run."""
+        body = self.body(BackfillBody)
+        schedule = (await self.platform()).schedule
+        answer = await schedule.backfills.start(
+            await schedule.get(id), **body.model_dump(), cause=f"backfill by {self.user}"
+        )
+        self.answer(answer, 200 if answer["backfill"] is None else 202)
+
+
+class CancelBackfillHandler(VGDHandler):
+    """``/jobs/{id}/backfills/{backfill}/cancel``."""
+
+    @allowed("jobs:run")
+    async def post(self, id: str, backfill: str) -> None:
+        """Cancel the queued and running runs of a backfill."""
+        schedule = (await self.platform()).schedule
+        job = await schedule.get(id)
+        self.answer(await schedule.backfills.cancel(job, backfill, f"cancelled by {self.user}"))
 
 
 class CalendarHandler(VGDHandler):
@@ -134,6 +176,8 @@ class ComingHandler(VGDHandler):
 
 
 ROUTES = [
+    ("/jobs/{id}/backfills", BackfillsHandler),
+    ("/jobs/{id}/backfills/{backfill}/cancel", CancelBackfillHandler),
     ("/jobs/{id}/runs", RunsHandler),
     ("/jobs/{id}/runs/{run}", RunHandler),
     ("/jobs/{id}/runs/{run}/cancel", CancelHandler),

@@ -21,6 +21,7 @@ class FakeRunner:
     def __init__(self):
         self.asked = []
         self.resumed = []
+        self.due_times = []
         self.ends = asyncio.Event()
         self.error = None
         self.results = {"sum": 3}
@@ -32,7 +33,8 @@ class FakeRunner:
     async def close(self):
         pass
 
-    async def run(self, target, parameters, *, run, folder, progress, placement, resume):
+    async def run(self, target, parameters, *, run, folder, progress, placement, resume, variables):
+        self.due_times.append(variables["VGD_DUE_TIME"])
         self.asked.append((target.name, dict(parameters)))
         self.resumed.append(resume)
         folder.mkdir(parents=True, exist_ok=True)

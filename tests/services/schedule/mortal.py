@@ -46,7 +46,7 @@ class Target:
     async def close(self):
         pass
 
-    async def run(self, target, parameters, *, run, folder, progress, placement, resume):
+    async def run(self, target, parameters, *, run, folder, progress, placement, resume, variables):
         with (self.folder / "begun").open("a") as begun:
             begun.write(f"{run}\n")
         if self.mortal:

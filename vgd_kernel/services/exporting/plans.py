@@ -11,7 +11,7 @@ from pydantic import ValidationError
 
 from vgd_kernel.model.errors import wanted
 from vgd_kernel.model.fields import has_environment, number
-from vgd_kernel.model.job import CronTrigger, EventTrigger, JobPlan, trigger_text
+from vgd_kernel.model.job import CronTrigger, EventTrigger, JobPlan, TimeTrigger, trigger_text
 from vgd_kernel.nodes.common.inject import Inject
 from vgd_kernel.services.exporting.crontab import portable_cron
 from vgd_kernel.services.exporting.workflow import ExportError, Workflow
@@ -98,6 +98,8 @@ def _plan_notes(workflow: Workflow) -> Iterator[str]:
     plan = workflow.plan
     if isinstance(plan.trigger, EventTrigger):
         yield f"It runs on demand only, not {trigger_text(plan.trigger.model_dump())}."
+    if isinstance(plan.trigger, TimeTrigger) and plan.trigger.parameter:
+        yield f'The parameter "{plan.trigger.parameter}" does not get the due time.'
     if len(workflow.steps) > 1 and plan.timeout_s:
         yield "The time limit is for each notebook, not for the whole run."
     if len(workflow.steps) > 1 and plan.retries.times:

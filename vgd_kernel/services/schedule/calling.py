@@ -11,16 +11,23 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.job import FileTrigger, Job, JobRun, Progress
+from vgd_kernel.model.job import FileTrigger, Job, JobRun, Progress, TimeTrigger
 from vgd_kernel.services.schedule.checks import Checks
 from vgd_kernel.services.schedule.cleaning import remove_copies
 from vgd_kernel.services.schedule.running import JobRunner
+from vgd_kernel.services.schedule.running.due_time import (
+    DUE_PARAMETER_VARIABLE,
+    DUE_TIME_VARIABLE,
+    NOT_FOR_TIMES,
+    due_value,
+)
 from vgd_kernel.services.schedule.running.folder import LOG, files_of, new_folder
 from vgd_kernel.services.schedule.running.notebook_parameters import read_notebook
 from vgd_kernel.services.schedule.running.parameters import TargetError
 from vgd_kernel.services.schedule.running.results import notebook_results, read_results
-from vgd_kernel.services.schedule.running.targets import kind_of
+from vgd_kernel.services.schedule.running.targets import kind_of, read_parameters
 from vgd_kernel.services.schedule.running.written import WRITTEN
+from vgd_kernel.services.schedule.timetable import due_text
 
 MOST_LOG_BYTES = 1024 * 1024
 """Longest part of a log in one answer."""
@@ -59,6 +66,25 @@ class Calls:
         """Return a fresh folder for a run, as a path below the server's folder."""
         return new_folder(self._checks.root / job.target).relative_to(self._checks.root).as_posix()
 
+    def with_due_time(self, job: Job, run: JobRun) -> JobRun:
+        """Return a run with its due time among its parameters, unless it has a value there.
+
+        A run that follows another one gets it in the parameter of the same name, if it has one.
+
+        Raises:
+            VgdError: The target cannot be read, or the parameter cannot hold a time.
+        """
+        due_time = run.due_time or due_text(job, run.scheduled)  # queued by an earlier release
+        own = job.trigger.parameter if isinstance(job.trigger, TimeTrigger) else ""
+        name, parameters = own or run.due_parameter, dict(run.parameters)
+        if name and name not in parameters:
+            declared = (read_parameters(self._checks.path(job.target)) or {}).get(name)
+            if own or (declared and declared.kind not in NOT_FOR_TIMES):
+                parameters[name] = due_value(declared, due_time)
+        return run.model_copy(
+            update={"due_time": due_time, "due_parameter": name, "parameters": parameters}
+        )
+
     async def call(self, job: Job, run: JobRun, resumes: str) -> dict[str, Any]:
         """Run the target of a job; cancelled, it ends with all that it started.
 
@@ -88,6 +114,10 @@ class Calls:
                     progress=lambda progress: self.progress.__setitem__(run.id, progress),
                     placement=job.placement,
                     resume=resumes if resumes and is_flow else None,
+                    variables={
+                        DUE_TIME_VARIABLE: run.due_time,
+                        DUE_PARAMETER_VARIABLE: run.due_parameter,
+                    },
                     **kernel,
                     **({"traceparent": run.traceparent} if run.traceparent else {}),
                 )

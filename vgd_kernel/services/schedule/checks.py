@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
@@ -16,11 +17,18 @@ from vgd_kernel.model.job import (
     Job,
     Notify,
     OnceTrigger,
+    TimeTrigger,
     TopicTrigger,
 )
 from vgd_kernel.model.mqtt_topics import can_subscribe
+from vgd_kernel.model.registry import installed
 from vgd_kernel.services.schedule.errors import FieldError
+from vgd_kernel.services.schedule.no_effect import refuse_no_effect
+from vgd_kernel.services.schedule.running.cache import reads_due_time
+from vgd_kernel.services.schedule.running.due_time import DUE_TIME_VARIABLE, due_value
+from vgd_kernel.services.schedule.running.flow_parameters import read_flow
 from vgd_kernel.services.schedule.running.kernels import check_kernel, kernel_of
+from vgd_kernel.services.schedule.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.services.schedule.running.parameters import ParameterError, TargetError
 from vgd_kernel.services.schedule.running.targets import (
     kind_of,
@@ -28,7 +36,7 @@ from vgd_kernel.services.schedule.running.targets import (
     typed_values,
     undeclared,
 )
-from vgd_kernel.services.schedule.timetable import CronError, next_cron, zone
+from vgd_kernel.services.schedule.timetable import CronError, due_text, next_cron, zone
 
 _KINDS = "an object whose kind is cron, interval, once, file, job, topic or none"
 _MOMENT = "a date and time with its UTC offset, as in 2026-12-24T06:00:00+01:00"
@@ -85,28 +93,31 @@ class Checks:
         """Take the folder; nothing outside of it is run."""
         self.root = root.resolve()
 
-    def check(self, job: Job, now: float, *, new_trigger: bool = True) -> Job:
+    def check(self, job: Job, now: float, *, stored: Job | None = None) -> Job:
         """Return a job with its target as a relative path and its parameters typed.
 
         Args:
             job: The job.
             now: Seconds since the epoch.
-            new_trigger: Whether its trigger was changed; one that was set before may be over.
+            stored: The job before a change. What is unchanged may be over, or have no effect.
 
         Raises:
             FieldError: A field cannot be used.
         """
-        match job.trigger:
+        trigger = job.trigger
+        if isinstance(trigger, TimeTrigger) and (trigger.timezone or trigger.kind == "cron"):
+            try:
+                zone(trigger.timezone)
+            except CronError as error:
+                raise FieldError(("trigger.timezone", str(error))) from None
+        stored_at = getattr(stored and stored.trigger, "at", None)
+        match trigger:
             case CronTrigger(cron=cron, timezone=timezone):
-                try:
-                    zone(timezone)
-                except CronError as error:
-                    raise FieldError(("trigger.timezone", str(error))) from None
                 try:
                     next_cron(cron, timezone, now)
                 except CronError as error:
                     raise FieldError(("trigger.cron", str(error))) from None
-            case OnceTrigger(at=at) if new_trigger and at.timestamp() <= now:
+            case OnceTrigger(at=at) if at != stored_at and at.timestamp() <= now:
                 text = (
                     f"the moment {at.isoformat()} has passed; expected one in the future. Choose a "
                     "later one, or run the job now."
@@ -125,6 +136,10 @@ class Checks:
         values = self.values(job, job.parameters)
         if isinstance(job.trigger, EventTrigger) and job.trigger.parameter:
             self._check_parameter(job, job.trigger.parameter)
+        if isinstance(trigger, TimeTrigger) and trigger.parameter:
+            self._check_due_parameter(job, trigger.parameter, now)
+        refuse_no_effect(job, stored)
+        self._check_payload(job, stored)
         if kind_of(self.path(job.target)) == "notebook":
             self._check_kernel(job)
         elif job.kernel:
@@ -152,6 +167,60 @@ class Checks:
             if name not in [each["name"] for each in known]:
                 raise FieldError(("trigger.parameter", str(error))) from None
 
+    def _check_due_parameter(self, job: Job, name: str, now: float) -> None:
+        self._check_parameter(job, name)
+        path = self.path(job.target)
+        known, problem = read_parameters(path), ""
+        if kind_of(path) == "flow":
+            if name == "run_for_s":
+                problem = "run_for_s is the duration of the run. Choose another parameter."
+        elif known is not None and name not in known:
+            names_in_code = re.findall(r"\w+", "\n".join(code_of(read_notebook(path))))
+            if name not in names_in_code:
+                problem = (
+                    f"{path.name} has no parameter {name!r} (it has: {', '.join(known) or 'none'})"
+                    ". Correct the name, or add it to the cell tagged 'parameters'."
+                )
+        try:
+            due_value((known or {}).get(name), due_text(job, now))
+        except ParameterError as error:
+            problem = str(error)
+        if problem:
+            raise FieldError(("trigger.parameter", problem))
+
+    def _check_payload(self, job: Job, stored: Job | None) -> None:
+        """Refuse a new ``payload`` for a flow that has no inject node to send it."""
+        path, field = self.path(job.target), _payload_field(job)
+        if not field or kind_of(path) != "flow" or (stored and _payload_field(stored)):
+            return
+        if not any(map(_takes_payload, read_flow(path))):
+            text = (
+                f"payload has no effect: {path.name} has no inject node that the job triggers. Add "
+                "one that does not inject at the start, or use a variable of the flow."
+            )
+            raise FieldError((field, text))
+
+    def ignored_due_time(self, job: Job) -> list[str]:
+        """Return a warning when a job's target does not seem to read its due time.
+
+        Raises:
+            FieldError: The target cannot be used.
+        """
+        self.form(job.target)
+        path = self.path(job.target)
+        if isinstance(job.trigger, TimeTrigger) and job.trigger.parameter:
+            return []
+        if kind_of(path) == "notebook":
+            is_read = reads_due_time(path)
+        else:  # its steps are not searched
+            has_steps = any(entry["type"] in ("notebook", "job") for entry in read_flow(path))
+            is_read = has_steps or DUE_TIME_VARIABLE in path.read_text(encoding="utf-8")
+        warning = (
+            f"The job has no parameter for the due time, and {path.name} does not mention "
+            f"{DUE_TIME_VARIABLE}, so every run may compute the same result."
+        )
+        return [] if is_read else [warning]
+
     def values(self, job: Job, given: Mapping[str, Any]) -> dict[str, Any]:
         """Return values for the parameters of a job's target, in their types.
 
@@ -167,7 +236,7 @@ class Checks:
 
     def undeclared(self, job: Job, names: Iterable[str]) -> list[str]:
         """Return a warning for each name that a job's notebook does not declare."""
-        into = job.trigger.parameter if isinstance(job.trigger, EventTrigger) else ""
+        into = job.trigger.parameter if isinstance(job.trigger, EventTrigger | TimeTrigger) else ""
         try:
             return undeclared(self.path(job.target), [*names, *([into] if into else [])])
         except TargetError:
@@ -206,6 +275,21 @@ class Checks:
                 "'notebooks/report.ipynb'. Move the file or correct the path."
             )
         return path
+
+
+def _takes_payload(entry: Mapping[str, Any]) -> bool:
+    """Tell whether a job may start a node with its ``payload``."""
+    if entry["type"] == "inject":
+        return not entry.get("once")
+    node_class = installed().get(entry["type"])
+    return node_class is not None and node_class.spec.button == "press"
+
+
+def _payload_field(job: Job) -> str:
+    """Return the field by which a job sets the parameter ``payload``, empty when it does not."""
+    if getattr(job.trigger, "parameter", "") == "payload":
+        return "trigger.parameter"
+    return "" if job.parameters.get("payload") is None else "parameters.payload"
 
 
 def _check_attachments(notify: Notify, field: str) -> None:

@@ -17,7 +17,7 @@ from vgd_kernel.model.job import (
     RunState,
     utc_text,
 )
-from vgd_kernel.services.schedule.timetable import next_due
+from vgd_kernel.services.schedule.timetable import due_text, next_due
 from vgd_kernel.services.store import DueJob, Turn
 
 CORRECTION_S = 3 * 3600.0
@@ -72,6 +72,8 @@ def turn(
             runs.append(_left_out(job, first, reason, new_id()))
     elif not wanted:  # once; a run that is on time stands for the missed ones, too
         wanted = missed[-1:]
+    if missed and job.catch_up == "all":  # or all but the first would be skipped as overlapping
+        job = job.model_copy(update={"when_busy": "wait"})
     for due in wanted:
         runs.append(new_run(job, due, id=new_id(), busy=busy, limits=limits))
         busy += runs[-1].state == "queued"
@@ -86,7 +88,7 @@ _MISSED = (
 _TOO_MANY = (
     "no server was running when it was due at {} and before; at most {} missed runs are made up "
     "for. Run "
-    "it by hand for the times before."
+    "`vgd job backfill` for the earlier times."
 )
 
 
@@ -99,6 +101,7 @@ def new_run(
     limits: Limits,
     cause: str = "schedule",
     value: Any = None,
+    after: JobRun | None = None,
 ) -> JobRun:
     """Return a run that waits, or one that is left out because too many go on already.
 
@@ -110,14 +113,19 @@ def new_run(
         limits: See `Limits`.
         cause: Why it runs.
         value: What happened, for the parameter that the trigger names.
+        after: The run that it follows; it is for the same due time and in the same backfill.
     """
-    reason = _refusal(job, busy, limits)
+    due = {"due_time": due_text(job, scheduled)}
+    if after is not None:
+        due = after.model_dump(include={"due_time", "due_parameter", "backfill"})
+    reason = "" if due.get("backfill") else _refusal(job, busy, limits)
     if reason:
-        return _left_out(job, scheduled, reason, id)
+        return _left_out(job, scheduled, reason, id).model_copy(update=due)
     parameters = dict(job.parameters)
     if isinstance(job.trigger, EventTrigger) and job.trigger.parameter:
         parameters[job.trigger.parameter] = value
-    return JobRun(id=id, job=job.id, scheduled=scheduled, cause=cause, parameters=parameters)
+    run = JobRun(id=id, job=job.id, scheduled=scheduled, cause=cause, parameters=parameters)
+    return run.model_copy(update=due)
 
 
 def _refusal(job: Job, busy: int, limits: Limits) -> str:
@@ -204,8 +212,9 @@ def _follows_time(job: Job) -> bool:
 
 def _left_out(job: Job, due: float, reason: str, id: str) -> JobRun:
     return JobRun(
-        id=id, job=job.id, state="skipped", scheduled=due, finished=due, error=f"skipped: {reason}"
-    )
+        id=id, job=job.id, state="skipped", scheduled=due, due_time=due_text(job, due),
+        finished=due, error=f"skipped: {reason}",
+    )  # fmt: skip
 
 
 __all__ = (

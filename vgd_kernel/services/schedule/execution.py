@@ -6,10 +6,11 @@ import asyncio
 import contextlib
 import logging
 import secrets
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, Protocol, TypeVar
 
+from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.job import Job, JobRun, Progress, RunState
 from vgd_kernel.services.schedule.calling import Calls, reason_of
 from vgd_kernel.services.schedule.decisions import Limits, follows, new_run, next_try_s
@@ -124,7 +125,10 @@ class Execution:
 
     def _wait(self, job: Job, run: JobRun, ready: float) -> None:
         self._ends.setdefault(run.id, asyncio.Event())
-        waiting = Waiting(run.id, job.id, job.at_once, awaited=bool(run.within), name=job.name)
+        waiting = Waiting(
+            run.id, job.id, job.at_once, awaited=bool(run.within), name=job.name,
+            is_backfill=bool(run.backfill),
+        )  # fmt: skip
         self.line.add(waiting, ready=ready, now=self._clock())
         self.changed.set()
 
@@ -174,6 +178,16 @@ class Execution:
             if run_id in self._going:
                 self._going[run_id].cancel()
             await asyncio.wait({self._tasks[run_id]})
+            await self.cancel(run_id, reason)  # it may just have failed, and wait for a retry
+
+    async def cancel_all(self, runs: Sequence[JobRun], reason: str) -> None:
+        """Cancel many runs at once. Those that were queued start no jobs that follow."""
+        ended = {"state": "cancelled", "finished": self._clock(), "error": reason}
+        queued = [run.model_copy(update=ended) for run in runs if self.line.leave(run.id)]
+        await self.write(partial(self._store.runs.save_all, queued))
+        for run in queued:
+            self._ends.pop(run.id).set()
+        await asyncio.gather(*(self.cancel(run.id, reason) for run in runs))
 
     # -- one run -------------------------------------------------------------------------------
 
@@ -193,7 +207,7 @@ class Execution:
         finally:
             del self._tasks[waiting.run]
             self._cancelled.pop(waiting.run, None)
-            self.line.ended(waiting.job)
+            self.line.ended(waiting.job, is_backfill=waiting.is_backfill)
             if again is not None and job is not None and run is not None:
                 self._wait(job, run, again)
             self.go_on()
@@ -209,6 +223,10 @@ class Execution:
         # a further try of a flow goes on where the one before failed
         resumes = run.id if run.folder else run.resumes
         folder = run.folder or self._calls.new_folder(job)
+        try:
+            run = await asyncio.to_thread(self._calls.with_due_time, job, run)
+        except VgdError as problem:
+            return await self._failed(job, run, str(problem))
         run = run.model_copy(
             update={"state": "running", "started": now, "error": "", "folder": folder}
         )
@@ -220,7 +238,7 @@ class Execution:
         is_deposed = await self._follow(going)
         del self._going[run.id]
         if going.cancelled():
-            if self._closing.is_set():
+            if self._closing.is_set() and run.id not in self._cancelled:
                 return None  # the next server finds it as it is
             if is_deposed and run.id not in self._cancelled:
                 return await self._begin_anew(job, run)  # written only if it leads again
@@ -274,7 +292,7 @@ class Execution:
             job = found.job
             after = await asyncio.to_thread(self._store.jobs.after, job.id)
             starting = [each for each in after if follows(each, run.state)]
-            following = self.new_runs(starting, f"after {job.name}", run.results)
+            following = self.new_runs(starting, f"after {job.name}", run.results, after=run)
             before = await asyncio.to_thread(self._store.runs.last_end, job.id)
             told = notices(job, run, before)
             end = partial(self._store.runs.end, run, job.keep, [r for _, r in following], told)
@@ -288,13 +306,16 @@ class Execution:
         if ended is not None:
             ended.set()
 
-    def new_runs(self, jobs: Iterable[Job], cause: str, value: Any) -> list[tuple[Job, JobRun]]:
+    def new_runs(
+        self, jobs: Iterable[Job], cause: str, value: Any, *, after: JobRun | None = None
+    ) -> list[tuple[Job, JobRun]]:
         """Return runs for something that happened, each with its job; not written down yet.
 
         Args:
             jobs: The jobs that it starts.
             cause: Why they run, for people.
             value: What happened, for the parameter that a trigger names.
+            after: The run whose end starts them.
         """
         now = self._clock()
         return [
@@ -306,6 +327,7 @@ class Execution:
                     id=secrets.token_hex(8),
                     cause=cause,
                     value=value,
+                    after=after,
                     busy=self.line.busy(job.id),
                     limits=self._limits,
                 ),

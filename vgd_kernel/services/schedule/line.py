@@ -2,6 +2,9 @@
 
 A run leaves it when its moment has come, fewer runs than allowed go on in all, and fewer of its
 job. Who came first goes first, but nobody waits for a run that may not go yet.
+
+Runs of a backfill wait in a backlog and join the line a few at a time. So they take turns with the
+other runs, and do not count as busy for the overlap rule and the queue limit.
 """
 
 from __future__ import annotations
@@ -22,6 +25,7 @@ class Waiting:
         at_once: Runs of this job that may go on side by side.
         awaited: Another run waits for its end; so it may go however many do, or both would wait.
         name: Of its job.
+        is_backfill: It belongs to a backfill.
     """
 
     run: str
@@ -29,6 +33,7 @@ class Waiting:
     at_once: int
     awaited: bool = False
     name: str = ""
+    is_backfill: bool = False
 
 
 class Line:
@@ -48,21 +53,38 @@ class Line:
         self._came = 0
         self._running: Counter[str] = Counter()
         self._of_job: Counter[str] = Counter()
+        self._backlog: dict[str, dict[str, Waiting]] = {}
+        self._admitted: Counter[str] = Counter()
 
     def add(self, waiting: Waiting, *, ready: float, now: float) -> None:
         """Let a run wait, from a moment on that may lie ahead."""
-        self._of_job[waiting.job] += 1
+        if not waiting.is_backfill:
+            self._of_job[waiting.job] += 1
         if ready <= now:
-            self._waiting[waiting.run] = waiting
+            self._enter(waiting)
         else:
             self._came += 1
             heapq.heappush(self._later, (ready, self._came, waiting))
+
+    def _enter(self, waiting: Waiting) -> None:
+        queue = self._backlog.setdefault(waiting.job, {}) if waiting.is_backfill else self._waiting
+        queue[waiting.run] = waiting
+
+    def _admit(self) -> None:
+        """Move as many runs of each backlog into the line as their job may run at once."""
+        for job, backlog in list(self._backlog.items()):
+            while backlog and self._admitted[job] < (first := next(iter(backlog.values()))).at_once:
+                self._waiting[first.run] = backlog.pop(first.run)
+                self._admitted[job] += 1
+            if not backlog:
+                del self._backlog[job]
 
     def next(self, now: float) -> Waiting | None:
         """Take out the run that may go now; None when none may."""
         while self._later and self._later[0][0] <= now:
             _, _, waiting = heapq.heappop(self._later)
-            self._waiting[waiting.run] = waiting
+            self._enter(waiting)
+        self._admit()
         full = self._running.total() >= self.at_once
         for waiting in self._waiting.values():
             if full and not waiting.awaited:
@@ -74,22 +96,25 @@ class Line:
                 return waiting
         return None
 
-    def ended(self, job: str) -> None:
+    def ended(self, job: str, *, is_backfill: bool = False) -> None:
         """A run of a job that `next` gave goes on no more."""
         _less(self._running, job)
-        _less(self._of_job, job)
+        _less(self._admitted if is_backfill else self._of_job, job)
 
     def leave(self, run: str) -> bool:
         """Take out a run that waits; False when it does not."""
-        waiting = self._waiting.pop(run, None)
-        if waiting is None:
-            later = next((entry for entry in self._later if entry[2].run == run), None)
-            if later is None:
-                return False
-            self._later.remove(later)
-            heapq.heapify(self._later)
-            waiting = later[2]
-        _less(self._of_job, waiting.job)
+        if waiting := self._waiting.pop(run, None):
+            _less(self._admitted if waiting.is_backfill else self._of_job, waiting.job)
+            return True
+        if any(backlog.pop(run, None) for backlog in self._backlog.values()):
+            return True
+        later = next((entry for entry in self._later if entry[2].run == run), None)
+        if later is None:
+            return False
+        self._later.remove(later)
+        heapq.heapify(self._later)
+        if not later[2].is_backfill:
+            _less(self._of_job, later[2].job)
         return True
 
     def ready(self) -> list[Waiting]:

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import json
 import secrets
 import time
 from collections.abc import Callable, Iterable, Mapping
+from datetime import datetime, tzinfo
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.job import Job, JobRun, JobTrigger
+from vgd_kernel.model.job import Job, JobRun, JobTrigger, TimeTrigger
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
+from vgd_kernel.services.schedule.backfill import Backfills
 from vgd_kernel.services.schedule.calendar import Calendar
 from vgd_kernel.services.schedule.calling import Calls
 from vgd_kernel.services.schedule.checks import Checks, in_its_zone, read_job
@@ -24,8 +27,9 @@ from vgd_kernel.services.schedule.files import Files
 from vgd_kernel.services.schedule.notifier import Notifier, SendToFlow
 from vgd_kernel.services.schedule.preview import Preview, describe, preview
 from vgd_kernel.services.schedule.running import JobRunner
+from vgd_kernel.services.schedule.running.due_time import date_format
 from vgd_kernel.services.schedule.running.targets import kind_of
-from vgd_kernel.services.schedule.timetable import next_due
+from vgd_kernel.services.schedule.timetable import due_text, next_due, read_time
 from vgd_kernel.services.schedule.topics import Topics
 from vgd_kernel.services.store import DueJob, Store
 
@@ -66,6 +70,7 @@ class Schedule:
             leading: Given where other servers may take over.
 
         Attributes:
+            backfills: Runs for past ranges.
             calendar: The runs of all jobs by time.
             execution: The runs that wait and go on.
         """
@@ -87,6 +92,7 @@ class Schedule:
             may_run=may_run,
             leading=leading,
         )
+        self.backfills = Backfills(store, self._execution, self._checks, clock)
         self.calendar = Calendar(store, self._now, clock)
         self._due = DueTimes(store.jobs, self._execution, self._limits, clock)
         self._files = Files(self._checks.root, store, self._execution, settings.file_look_s)
@@ -138,8 +144,7 @@ class Schedule:
         _refuse_given(fields)
         job = read_job({**before.model_dump(), **in_its_zone(fields, before)})
         other_times = (job.trigger, job.paused) != (before.trigger, before.paused)
-        new_trigger = job.trigger != before.trigger
-        job = await asyncio.to_thread(self._checks.check, job, now, new_trigger=new_trigger)
+        job = await asyncio.to_thread(self._checks.check, job, now, stored=before)
         await self._check_order(job)
         if other_times:
             due = None if job.paused else next_due(job, now)
@@ -202,9 +207,9 @@ class Schedule:
                 "them first, or give them another trigger."
             )
             raise FieldError(("id", text))
-        for run in await asyncio.to_thread(self._store.runs.of, id):
-            if run.finished is None:
-                await self.cancel(run.id, reason="its job was removed")
+        runs = await asyncio.to_thread(self._store.runs.of, id)
+        unfinished = [run for run in runs if run.finished is None]
+        await self._execution.cancel_all(unfinished, "its job was removed")
         await asyncio.to_thread(self._store.jobs.remove, id)
         await self._jobs_changed()
 
@@ -259,6 +264,7 @@ class Schedule:
         resumes: str = "",
         within: str = "",
         traceparent: str = "",
+        due_time: str = "",
     ) -> JobRun:
         """Run a job once, at once or when its turn comes; return the run.
 
@@ -270,14 +276,17 @@ class Schedule:
                 and have not changed are not run again.
             within: Id of a run that waits for this one.
             traceparent: The trace that it belongs to.
+            due_time: ISO date or time that the run is for. When empty, it is that of the run in
+                ``resumes`` or ``within``, else the value of the due time's parameter, else now.
 
         Raises:
             FieldError: A parameter cannot be used, or the run would wait for its own end.
             UnknownJobError: There is no such job, or no such earlier run of it.
         """
         job = await self.get(id)
+        origin = await asyncio.to_thread(self._store.runs.get, within) if within else None
         if resumes:
-            await self.run(id, resumes)
+            origin = await self.run(id, resumes)
             if kind_of(Path(job.target)) == "notebook":
                 text = (
                     f"the notebook {job.target} has no steps to resume from; expected a flow, "
@@ -290,6 +299,8 @@ class Schedule:
             id=_new_id(),
             job=id,
             scheduled=self._clock(),
+            due_time=self._due_time(job, due_time, given, origin),
+            due_parameter=origin.due_parameter if origin else "",
             cause=cause,
             resumes=resumes,
             within=within,
@@ -299,6 +310,25 @@ class Schedule:
         await asyncio.to_thread(self._store.runs.add, run)
         self._execution.add(job, [run])
         return run
+
+    def _due_time(
+        self, job: Job, requested: str, values: Mapping[str, Any], origin: JobRun | None
+    ) -> str:
+        """Return the due time of a run on demand; see `run_now`."""
+        if origin is not None and origin.due_time and not requested:
+            return origin.due_time
+        if requested:
+            due = read_time(job, requested, field="due_time")
+            if not isinstance(job.trigger, TimeTrigger) and (offset := _offset_of(requested)):
+                return datetime.fromtimestamp(int(due), offset).isoformat()  # it has no zone
+            return due_text(job, due)
+        value = values.get(job.trigger.parameter) if isinstance(job.trigger, TimeTrigger) else None
+        if value is not None:
+            is_epoch = isinstance(value, int | float) and not date_format(value)
+            with contextlib.suppress(FieldError, ValueError, OverflowError, OSError):  # no time
+                text = str(value).removesuffix(".0")
+                return due_text(job, value if is_epoch else read_time(job, text, field="due_time"))
+        return due_text(job, origin.scheduled if origin else self._clock())
 
     async def happened(self, topic: str, value: Any) -> list[JobRun]:
         """Run the jobs that wait for a message on a topic, and return the runs."""
@@ -380,6 +410,10 @@ class Schedule:
     async def cancel(self, run_id: str, *, reason: str = "it was cancelled") -> None:
         """End a run with all that it started; harmless when it has ended."""
         await self._execution.cancel(run_id, reason)
+
+
+def _offset_of(text: str) -> tzinfo | None:
+    return datetime.fromisoformat(text.strip()).tzinfo
 
 
 def _new_id() -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from datetime import datetime
 from textwrap import shorten
 
 from vgd_kernel.model.job import Job, JobRun, Notice, Occasion, utc_text
@@ -67,7 +68,9 @@ def text(notice: Notice, settings: ScheduleSettings | None = None) -> str:
     """Return a notice for people; the settings say where it comes from."""
     settings = settings or ScheduleSettings()
     run = notice.run
-    due = utc_text(run.scheduled)
+    due = utc_text(
+        datetime.fromisoformat(run.due_time).timestamp() if run.due_time else run.scheduled
+    )
     lines = [
         f"{subject(notice, settings)}.",
         "",

@@ -11,6 +11,26 @@ from vgd_kernel.services.store.notices import insert_notice
 
 DAY_S = 86400.0
 
+_BACKFILL = "ifnull(json_extract(body, '$.backfill'), '')"
+
+_EXPIRED = f"""
+    WITH run AS MATERIALIZED (
+        SELECT rowid AS number, id, scheduled, {_BACKFILL} AS backfill,
+            state IN ('queued', 'running') OR id = ?2 AS is_needed
+        FROM scheduled_run WHERE job = ?1
+    ), ranked AS (
+        SELECT *, is_needed OR scheduled >= ifnull(?3, scheduled) AND ?4 >= row_number() OVER (
+            PARTITION BY backfill = '' ORDER BY scheduled DESC, number DESC
+        ) AS stays FROM run
+    )
+    SELECT rowid, body FROM scheduled_run WHERE rowid IN (
+        SELECT number FROM ranked WHERE NOT stays AND backfill NOT IN
+            (SELECT backfill FROM ranked WHERE stays AND backfill != '')
+    )
+"""  # noqa: S608 - constant texts
+"""The runs that a job no longer keeps. Backfills are counted separately, so that they do not push
+out the regular history, and each stays whole as long as one of its runs stays."""
+
 
 def insert_run(connection: sqlite3.Connection, run: JobRun) -> bool:
     """Add a run within a transaction; False when its job is gone."""
@@ -38,6 +58,10 @@ class RunTable:
     def of(self, job: str) -> list[JobRun]:
         """Return the runs of a job, newest first."""
         return self._read("WHERE job = ? ORDER BY scheduled DESC, rowid DESC", job)
+
+    def of_backfills(self, job: str) -> list[JobRun]:
+        """Return the runs of a job that belong to backfills, newest first."""
+        return self._read(f"WHERE job = ? AND {_BACKFILL} != '' ORDER BY rowid DESC", job)
 
     def between(self, begin: float, end: float, *, most: int) -> list[JobRun]:
         """Return the runs of all jobs that were due in a span of time, newest first."""
@@ -108,6 +132,14 @@ class RunTable:
                 (run.state, ready, run.model_dump_json(), run.id),
             )
 
+    def save_all(self, runs: Iterable[JobRun]) -> None:
+        """Write the states of several runs, all or none."""
+        with self._database.transaction() as connection:
+            connection.executemany(
+                "UPDATE scheduled_run SET state = ?, body = ? WHERE id = ?",
+                [(run.state, run.model_dump_json(), run.id) for run in runs],
+            )
+
     def end(
         self,
         run: JobRun,
@@ -137,13 +169,7 @@ class RunTable:
                 insert_run(connection, each)
             for notice in notices:
                 insert_notice(connection, notice)
-            rows = connection.execute(
-                "SELECT rowid, body FROM scheduled_run WHERE job = ?1 AND id != ?2 "
-                "AND state NOT IN ('queued', 'running') AND (scheduled < ?3 OR rowid IN "
-                "(SELECT rowid FROM scheduled_run WHERE job = ?1 "
-                "ORDER BY scheduled DESC, rowid DESC LIMIT -1 OFFSET ?4))",
-                (run.job, run.id, oldest, keep.runs),
-            ).fetchall()
+            rows = connection.execute(_EXPIRED, (run.job, run.id, oldest, keep.runs)).fetchall()
             connection.executemany(
                 "DELETE FROM scheduled_run WHERE rowid = ?", [(row,) for row, _ in rows]
             )

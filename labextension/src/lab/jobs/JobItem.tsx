@@ -1,6 +1,7 @@
 /** A job: how its last run went, when the next one comes, its runs, and what can be done. */
 
 import type { JSX } from 'react';
+import { hasSchedule } from '../../model/backfills.js';
 import type { Job } from '../../model/jobs.js';
 import { comingText } from '../../model/moment.js';
 import { Item } from '../sidebar/Item.js';
@@ -9,6 +10,7 @@ import { Removing } from '../sidebar/Removing.js';
 import { Refused } from '../sidebar/Refused.js';
 import { useChange, type Change } from '../sidebar/useChange.js';
 import { useSharePage } from '../spaces/sharePage.js';
+import { Backfill } from './Backfill.js';
 import { Bar } from './Bar.js';
 import { Comparison } from './Comparison.js';
 import { ReportLink } from './ReportLink.js';
@@ -25,6 +27,7 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
   // a job that starts after another one tells its id
   const said = jobs.reduce((text, other) => text.replace(other.id, other.name), when);
   const about = [said, paused ? 'paused' : '', owner];
+  const backfillPage = ['backfill', 'Backfill', () => <Backfill job={job} />] as const;
   return (
     <Item
       name={name}
@@ -50,6 +53,7 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
           ['runs', 'Runs', () => <Runs job={job} />],
           ['results', 'Results', () => <Results job={job} />],
           ['compare', 'Compare', () => <Comparison job={job} />],
+          ...(hasSchedule(job.plan) ? [backfillPage] : []),
           ...sharePage
         ]}
       />

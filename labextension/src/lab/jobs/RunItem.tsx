@@ -2,6 +2,7 @@
 
 import { useState, type JSX } from 'react';
 import { Icon } from '../../canvas/icons.js';
+import { dueText } from '../../model/backfills.js';
 import { typedText, type JsonObject } from '../../model/entry.js';
 import { durationOf, isOver, type Job, type JobRun } from '../../model/jobs.js';
 import { momentText, spanText } from '../../model/moment.js';
@@ -38,7 +39,7 @@ export function RunItem({ run, job }: RunProps): JSX.Element {
         <i className="vgd-side-dot" />
         <b>{state}</b>
         <span>
-          {momentText((started || scheduled) * 1000)}
+          {run.backfill ? `for ${dueText(run.dueTime)}` : momentText((started || scheduled) * 1000)}
           {attempt > 1 ? ` · try ${attempt}` : ''}
         </span>
         <span className="vgd-side-figure">{took > 0 ? spanText(took) : ''}</span>
@@ -63,7 +64,9 @@ function Details({ run, job }: RunProps): JSX.Element {
   return (
     <div className="vgd-run-details">
       <Actions run={run} job={job} />
-      <Facts facts={[['Cause', cause]]} />
+      <Facts
+        facts={[['Cause', cause], ...(run.dueTime ? [['Due time', run.dueTime] as const] : [])]}
+      />
       <Values title="Parameters" values={parameters} />
       <Values title="Results" values={results} />
       {run.state === 'succeeded' ? <ReportLink job={job.id} run={run.id} /> : null}
@@ -116,12 +119,12 @@ function Actions({ run, job }: RunProps): JSX.Element | null {
       {text}
     </button>
   );
-  const { parameters } = run;
+  const { parameters, dueTime } = run;
   return (
     <>
       <div className="vgd-side-actions">
         {isOver(run)
-          ? button('run-again', 'Run again', runs, { parameters })
+          ? button('run-again', 'Run again', runs, { parameters, due_time: dueTime })
           : button('run-cancel', 'Cancel', [...runs, run.id, 'cancel'], {})}
         {run.state === 'failed' && !job.target.endsWith('.ipynb') // a notebook has no steps
           ? button('run-resume', 'Resume where it failed', runs, { parameters, resume: run.id })

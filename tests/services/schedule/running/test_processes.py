@@ -13,43 +13,43 @@ pytestmark = pytest.mark.asyncio
 COMMAND = (sys.executable, "-S", "-c", "import sys; sys.stdin.readline()")
 
 
-@pytest.fixture
-def log(tmp_path):
-    return tmp_path / "log.txt"
+async def end(started):
+    os.close(started.output)
+    started.process.stdin.close()
+    return await started.process.wait()
 
 
-async def test_a_process_that_was_expected_is_taken_and_then_none_is_left(log):
+async def test_a_process_that_was_expected_is_taken_and_then_none_is_left():
     ours = Processes(os.environ)
     ours.expect(COMMAND, 2)
     ours.expect(COMMAND, 1)  # there are enough
-    taken = [await ours.take(COMMAND, log) for _ in range(2)]
-    assert not log.exists(), "both had been started before"
-    taken.append(await ours.take(COMMAND, log))
-    assert log.exists()
-    for process in taken:
-        process.stdin.close()
-        assert await process.wait() == 0
+    (waiting,) = ours._waiting.values()
+    expected = [await each for each in waiting]
+    taken = [await ours.take(COMMAND) for _ in range(3)]
+    assert [each in expected for each in taken] == [True, True, False]
+    assert [await end(each) for each in taken] == [0, 0, 0]
 
 
-async def test_a_process_that_died_meanwhile_is_not_taken(log):
+async def test_a_process_that_died_meanwhile_is_not_taken():
     ours = Processes(os.environ)
     ours.expect((sys.executable, "-S", "-c", ""), 1)
     (waiting,) = ours._waiting.values()
-    await (await waiting[0]).wait()
-    process = await ours.take((sys.executable, "-S", "-c", ""), log)
-    assert log.exists()
-    await process.wait()
+    dead = (await waiting[0]).process
+    await dead.wait()
+    taken = await ours.take((sys.executable, "-S", "-c", ""))
+    assert taken.process is not dead
+    await end(taken)
 
 
-async def test_who_is_not_taken_ends(log, monkeypatch):
+async def test_who_is_not_taken_ends(monkeypatch):
     monkeypatch.setattr(processes, "KEPT_S", 0.001)
     ours = Processes(os.environ)
     ours.expect(COMMAND, 1)
     (waiting,) = ours._waiting.values()
-    process = await waiting[0]
+    process, _ = await waiting[0]
     assert await process.wait() == 0
     monkeypatch.setattr(processes, "KEPT_S", 60)
     ours.expect(COMMAND, 1)
-    process = await waiting[0]
+    process, _ = await waiting[0]
     await ours.close()
     assert process.returncode == 0

@@ -2,7 +2,8 @@
 
 Every run has a process and a folder of its own (`folder`). The process gets its task as a line of
 JSON and tells its progress and its results in lines of JSON (`reports`); what it prints goes to
-the run's log. When the process that started it is gone, it ends itself with all that it started.
+the run's log. When its standard input closes, because the run is stopped or the process that
+started it is gone, it interrupts the user's code and then ends itself with all that it started.
 """
 
 from __future__ import annotations
@@ -51,8 +52,9 @@ class JobRunner(Protocol):
         resume: str | None = None,
         kernel: str = "",
         traceparent: str = "",
+        variables: Mapping[str, str] | None = None,
     ) -> Outcome:
-        """Run once; cancelled, the run ends with all that it started.
+        """Run once; cancelled, it is interrupted, and killed after a grace period.
 
         Args:
             target: A ``.ipynb`` or a ``.flow.json``.
@@ -66,6 +68,7 @@ class JobRunner(Protocol):
                 that succeeded since it began are not run again, if nothing of theirs has changed.
             kernel: Name of the kernel that runs a notebook; empty: the one that it names.
             traceparent: The trace that the run belongs to; it gets it as ``TRACEPARENT``.
+            variables: Further environment variables of the run; see `due_time`.
 
         Raises:
             VgdError: It cannot run, or failed; the text says where and why.

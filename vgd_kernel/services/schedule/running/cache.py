@@ -8,17 +8,22 @@ from __future__ import annotations
 
 import hashlib
 import json
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.services.schedule.running.due_time import DUE_TIME_VARIABLE
 from vgd_kernel.services.schedule.running.folder import RUNS
-from vgd_kernel.services.schedule.running.notebook_parameters import read_notebook
+from vgd_kernel.services.schedule.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.services.schedule.running.parameters import TargetError
 
 MOST_KEPT = 1000
 """Runs that are remembered for the notebooks of a folder, the newest."""
+
+_USES = re.compile(r"^.*(?:\bimport\b|%run\b|\bsource\(|^\s*!).*$", re.MULTILINE)
+_CODE = (".py", ".ipynb", ".R", ".sh")
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,23 +70,28 @@ class Cache:
             old.unlink(missing_ok=True)
 
 
-def key_of(notebook: Path, values: Mapping[str, Any], inputs: Sequence[str]) -> str:
+def key_of(
+    notebook: Path, values: Mapping[str, Any], inputs: Sequence[str], due_time: str = ""
+) -> str:
     """Return the digest of all that a run depends on, 64 hex digits.
 
     Args:
         notebook: The notebook.
         values: Its parameters.
         inputs: Files that it reads, relative to its folder; ``*`` and ``**`` stand for several.
+        due_time: Of the job's run. It counts if the notebook `reads_due_time`.
 
     Raises:
         TargetError: There is no such input file.
     """
     data = read_notebook(notebook)
-    cells = ["".join(c["source"]) for c in data["cells"] if c["cell_type"] == "code"]
+    cells = code_of(data)
     kernel = data["metadata"].get("kernelspec", {}).get("name", "")
     whole = hashlib.sha256(
         json.dumps([cells, kernel, dict(values)], sort_keys=True, default=repr).encode()
     )
+    if due_time and reads_due_time(notebook):
+        whole.update(due_time.encode())
     for pattern in inputs:
         files = sorted(path for path in notebook.parent.glob(pattern) if path.is_file())
         if not files:
@@ -96,4 +106,23 @@ def key_of(notebook: Path, values: Mapping[str, Any], inputs: Sequence[str]) -> 
     return whole.hexdigest()
 
 
-__all__ = ("Cache", "Found", "key_of")
+def reads_due_time(notebook: Path) -> bool:
+    """Tell whether the due time's variable is named in a notebook, or in local code that it uses.
+
+    Local code is each module, package, script or notebook in its folder whose name it mentions.
+    """
+    texts, seen = code_of(read_notebook(notebook)), {notebook.stem}
+    while texts:
+        text = texts.pop()
+        if DUE_TIME_VARIABLE in text:
+            return True
+        for line in _USES.findall(text):
+            for name in set(re.findall(r"[\w-]+", line)) - seen:
+                seen.add(name)
+                files = [*notebook.parent.glob(f"{name}.*"), *notebook.parent.glob(f"{name}/**/*")]
+                code = (file for file in files if file.suffix in _CODE and file.is_file())
+                texts += [file.read_text(encoding="utf-8", errors="replace") for file in code]
+    return False
+
+
+__all__ = ("Cache", "Found", "key_of", "reads_due_time")

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -12,9 +13,11 @@ from typing import Any
 from vgd_kernel.model.job import Progress
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
-from vgd_kernel.services.schedule.running import Tell
-from vgd_kernel.services.schedule.running.on_worker import Delivery, Order
+from vgd_kernel.services.interrupts import STOP_GRACE_S
+from vgd_kernel.services.schedule.running import Tell, old_workers
+from vgd_kernel.services.schedule.running.on_worker import CAPABILITY, Delivery, Order, topic_of
 from vgd_kernel.services.schedule.running.parameters import TargetError
+from vgd_kernel.services.schedule.running.process import EXIT_S, despite_cancellation
 
 logger = logging.getLogger(__name__)
 
@@ -55,21 +58,71 @@ class ClusterRuns:
         self._address = await self._scheduler()
         self._tasks.open()
         try:
-            delivery: Delivery = await self._tasks.perform(
-                cloudpickle.dumps(self._deliver),
-                placement.resources,
-                Path(order.target).name.partition(".")[0],
-                lambda text: progress(Progress(done=0, of=1, text=text)),
-                replace(order, environment=self._environment),
-                labels=placement.labels,
-                hear=lambda told: progress(Progress(done=told[0], of=told[1], text=told[2])),
-            )
+            client = await self._tasks.client()
+            workers = await asyncio.to_thread(_choose_workers, client, order, placement)
+            async with _until_ended(client, topic_of(order)):
+                delivery: Delivery = await self._tasks.perform(
+                    cloudpickle.dumps(self._deliver),
+                    placement.resources,
+                    Path(order.target).name.partition(".")[0],
+                    lambda text: progress(Progress(done=0, of=1, text=text)),
+                    replace(order, environment={**self._environment, **order.environment}),
+                    workers=workers,
+                    labels=placement.labels,
+                    hear=lambda told: progress(Progress(done=told[0], of=told[1], text=told[2])),
+                )
         finally:
             await self._tasks.release()
         await asyncio.to_thread(_unpack, Path(order.folder), delivery.files)
         if delivery.error:
             raise TargetError(delivery.error)
+        if not hasattr(delivery, "is_current"):  # it may have joined after the choice
+            await asyncio.to_thread(old_workers.refuse_unsupported, order)
+            await asyncio.to_thread(old_workers.check_finished, order)
         return delivery.results
+
+
+def _choose_workers(client: Any, order: Order, placement: Placement) -> list[str]:
+    """Return the current workers for a run when older ones would also do; else none: any.
+
+    Raises:
+        TargetError: There are only older ones, and they cannot run it correctly.
+    """
+    from vgd_kernel.services.cluster.directory import read_cards
+
+    cards = [
+        card
+        for card in read_cards(client.sync(client.scheduler.identity))
+        if card.matches(placement.labels)
+        and all(card.resources.get(key, 0) >= need for key, need in placement.resources.items())
+    ]
+    current = [card.name for card in cards if card.can(CAPABILITY)]
+    if cards and not current:
+        old_workers.refuse_unsupported(order)
+    return current if len(current) < len(cards) else []
+
+
+@contextlib.asynccontextmanager
+async def _until_ended(client: Any, topic: str) -> AsyncIterator[None]:
+    """Hold back a cancellation until the worker has stopped the run, so no retry overlaps it."""
+    loop, is_idle = asyncio.get_running_loop(), asyncio.Event()
+    is_idle.set()
+
+    def hear(event: tuple[float, str]) -> None:
+        loop.call_soon_threadsafe(is_idle.clear if event[1] == "started" else is_idle.set)
+
+    async def wait() -> None:
+        with contextlib.suppress(TimeoutError):  # the worker may be gone
+            await asyncio.wait_for(is_idle.wait(), STOP_GRACE_S + 2 * EXIT_S)
+
+    client.loop.add_callback(client.subscribe_topic, topic, hear)
+    try:
+        yield
+    except asyncio.CancelledError:
+        await despite_cancellation(wait())
+        raise
+    finally:
+        client.loop.add_callback(client.unsubscribe_topic, topic)
 
 
 def _unpack(folder: Path, files: dict[str, bytes]) -> None:

@@ -19,6 +19,14 @@ TAG = "parameters"
 _TYPE_COMMENT = re.compile(r"type:\s*(\S+)\s*")
 """How papermill's users say a type without an annotation: ``n = None  # type: int  how many``."""
 
+_TIME_TYPES = ("date", "datetime", "Timestamp")
+
+_TIME_METHODS = frozenset({
+    "astimezone", "combine", "floor", "fromisoformat", "fromtimestamp", "normalize", "now",
+    "replace", "strptime", "today", "tz_convert", "tz_localize", "utcnow",
+})  # fmt: skip
+"""Methods of these types that return the same type."""
+
 _MAGIC = re.compile(r"^[%!].*$", re.MULTILINE)
 """Lines for IPython alone."""
 
@@ -44,6 +52,11 @@ def read_notebook(path: Path) -> dict[str, Any]:
             "of format 4. Open and save it in JupyterLab."
         ) from None
     return data
+
+
+def code_of(notebook: Mapping[str, Any]) -> list[str]:
+    """Return the source of each code cell."""
+    return ["".join(cell["source"]) for cell in notebook["cells"] if cell["cell_type"] == "code"]
 
 
 def notebook_parameters(notebook: Mapping[str, Any]) -> dict[str, Parameter] | None:
@@ -81,13 +94,50 @@ def _parse(source: str) -> dict[str, Parameter]:
             about = about[type_comment.end() :]
         else:
             kind, optional = type(default).__name__, True
+        time_type = kind if kind in _TIME_TYPES else ""
+        if not time_type and kind not in TYPES:
+            time_type = _time_type(statement.value)
         kind = kind if kind in TYPES else ""
         for target in targets:
             if isinstance(target, ast.Name):
                 found[target.id] = Parameter(
-                    target.id, default, kind, about, optional or default is None
+                    target.id,
+                    default,
+                    kind,
+                    about,
+                    optional or default is None,
+                    time_type,
+                    _time_format(statement.value),
                 )
     return found
+
+
+def _time_type(value: ast.expr | None) -> str:
+    """Return the type of a default such as ``date.today() - timedelta(1)``; empty for others."""
+    match value:
+        case ast.BinOp(left=left, op=ast.Add() | ast.Sub()):
+            return _time_type(left)
+        case ast.Call(func=ast.Attribute(value=owner, attr=method)) if method in _TIME_METHODS:
+            return _last_name(owner) if _last_name(owner) in _TIME_TYPES else _time_type(owner)
+        case ast.Call(func=ast.Attribute(value=owner, attr="date"), args=[]) if _time_type(owner):
+            return "date"
+        case ast.Call(func=function):
+            name = _last_name(function).replace("to_datetime", "Timestamp")
+            return name if name in _TIME_TYPES else ""
+    return ""
+
+
+def _time_format(value: ast.expr | None) -> str:
+    """Return the format of a default such as ``date.today().isoformat()``; empty for others."""
+    match value:
+        case ast.Call(func=ast.Attribute(attr="strftime"), args=[ast.Constant(value=str(pattern))]):
+            return pattern
+        case (
+            ast.Call(func=ast.Attribute(value=day, attr="isoformat"))
+            | ast.Call(func=ast.Name(id="str"), args=[day])
+        ) if _time_type(day) == "date":
+            return "%Y-%m-%d"
+    return ""
 
 
 def _kind(note: ast.expr | None) -> tuple[str, bool]:
@@ -148,4 +198,4 @@ def _literal(value: ast.expr | None) -> Any:
         return None
 
 
-__all__ = ("TAG", "notebook_parameters", "read_notebook")
+__all__ = ("TAG", "code_of", "notebook_parameters", "read_notebook")

@@ -12,9 +12,13 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.address_grammar import load_addresses_later
+from vgd_kernel.services.schedule.running.due_time import due_source
 from vgd_kernel.services.schedule.running.folder import KERNEL_START_VARIABLE
 from vgd_kernel.services.schedule.running.kernels import missing_kernel
-from vgd_kernel.services.schedule.running.notebook_parameters import read_notebook
+from vgd_kernel.services.schedule.running.notebook_parameters import (
+    notebook_parameters,
+    read_notebook,
+)
 from vgd_kernel.services.schedule.running.parameters import TargetError
 from vgd_kernel.services.schedule.running.reports import Reports, serve
 from vgd_kernel.services.schedule.running.results import notebook_results
@@ -35,7 +39,8 @@ def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
 
     Args:
         task: ``target`` (the notebook), ``output`` (where the executed copy goes), ``parameters``,
-            ``kernel`` (the name of another one than the notebook's; may be empty) and
+            ``kernel`` (the name of another one than the notebook's; may be empty),
+            ``due_parameter`` and
             ``kernel_start_s``.
         reports: Gets the progress, cell by cell.
 
@@ -99,6 +104,8 @@ def _execute(notebook: Path, task: Mapping[str, Any], at: _Cells) -> Any:
     from papermill.iorw import write_ipynb
     from traitlets.config import Config
 
+    from vgd_kernel.services.schedule.running.notebook_client import JobEngine
+
     kernel, output = task.get("kernel") or None, task["output"]
     # papermill fills names of files in as it does texts: braces would be names of parameters
     source, copy = (str(path).replace("{", "{{").replace("}", "}}") for path in (notebook, output))
@@ -111,13 +118,14 @@ def _execute(notebook: Path, task: Mapping[str, Any], at: _Cells) -> Any:
         prepared.metadata["kernelspec"] = {
             "name": kernel, "display_name": spec.display_name, "language": spec.language,
         }  # fmt: skip
-    executed = papermill_engines.execute_notebook_with_engine(
-        None,
+    _inject_time_object(prepared, task)
+    executed = JobEngine.execute_notebook(
         prepared,
         papermill_engines.nb_kernel_name(None, prepared, kernel),
         output_path=output,
         progress_bar=False,
-        start_timeout=task["kernel_start_s"],
+        reports=at.reports,
+        startup_timeout=task["kernel_start_s"],
         stdout_file=sys.stderr,
         stderr_file=sys.stderr,
         # others on this machine could read what goes over its ports
@@ -128,6 +136,16 @@ def _execute(notebook: Path, task: Mapping[str, Any], at: _Cells) -> Any:
     _raise_for_errors(executed, output)
     write_ipynb(executed, output)
     return executed
+
+
+def _inject_time_object(prepared: Any, task: Mapping[str, Any]) -> None:
+    """Turn the due time into the date or datetime that its parameter is; papermill injects text."""
+    name = task["due_parameter"]
+    parameter = (notebook_parameters(prepared) or {}).get(name) if name else None
+    value = task["parameters"].get(name)
+    if parameter is not None and parameter.time_type and value is not None:
+        cell = next(cell for cell in prepared.cells if _count([cell], _INJECTED))
+        cell.source += f"{name} = {due_source(parameter, value)}\n"
 
 
 def _raise_for_errors(executed: Any, output: str) -> None:
@@ -184,7 +202,7 @@ class _Cells:
 
     def __init__(self, reports: Reports) -> None:
         self.number = 0
-        self._reports = reports
+        self.reports = reports
         self._cells: Sequence[Any] = ()
 
     def begin(self, notebook: Any) -> None:
@@ -198,7 +216,7 @@ class _Cells:
         text = f"cell {self.number}: {line}"
         sys.stderr.write(f"--- {text}\n")
         whole = len(self._cells) - _count(self._cells, _INJECTED)
-        self._reports.progress(self.number - 1, whole, text)
+        self.reports.progress(self.number - 1, whole, text)
 
 
 def _count(cells: Sequence[Any], tag: str) -> int:

@@ -17,6 +17,12 @@ from vgd_kernel.model.job import Progress
 from vgd_kernel.model.services import NotebookResult
 from vgd_kernel.services.schedule.running import JobRunner, Outcome
 from vgd_kernel.services.schedule.running.cache import Cache, Found, key_of
+from vgd_kernel.services.schedule.running.due_time import (
+    DUE_PARAMETER_VARIABLE,
+    DUE_TIME_VARIABLE,
+    NOT_FOR_TIMES,
+    due_value,
+)
 from vgd_kernel.services.schedule.running.folder import (
     FOLDER_VARIABLE,
     new_folder,
@@ -45,6 +51,8 @@ class Notebooks:
         self._runner = runner
         self._at_once = at_once or os.cpu_count() or 1
         self._job = Path(environment[FOLDER_VARIABLE]) if FOLDER_VARIABLE in environment else None
+        self._due_time = environment.get(DUE_TIME_VARIABLE, "")
+        self._due_parameter = environment.get(DUE_PARAMETER_VARIABLE, "")
         self._slots: WeakKeyDictionary[asyncio.AbstractEventLoop, asyncio.Semaphore]
         self._slots = WeakKeyDictionary()
 
@@ -62,9 +70,9 @@ class Notebooks:
         """See `NotebookRunner.run`."""
         notebook = await asyncio.to_thread(notebook.absolute)
         tell = progress or _nobody
-        values = await asyncio.to_thread(_values, notebook, parameters, offered or {})
+        values = await asyncio.to_thread(self._values, notebook, parameters, offered or {})
         cache = Cache(notebook.parent)
-        key = await asyncio.to_thread(key_of, notebook, values, inputs)
+        key = await asyncio.to_thread(key_of, notebook, values, inputs, self._due_time)
         before = None if since is None else await asyncio.to_thread(cache.find, key, since)
         found = before or await self._execute(notebook, values, tell)
         if before is None:
@@ -77,6 +85,24 @@ class Notebooks:
         return NotebookResult(
             output or found.output, found.results, found.duration_s, before is not None
         )
+
+    def _values(
+        self, notebook: Path, given: Mapping[str, Any], offered: Mapping[str, Any]
+    ) -> dict[str, Any]:
+        """Return the values of a notebook's parameters: given, else offered, else the due time.
+
+        Raises:
+            TargetError: It cannot be read.
+            ParameterError: A value is of another type.
+        """
+        known = notebook_parameters(read_notebook(notebook))
+        if known is None:
+            return {**offered, **given}
+        values = {name: value for name, value in offered.items() if name in known} | dict(given)
+        due = known.get(self._due_parameter)
+        if due is not None and due.kind not in NOT_FOR_TIMES:
+            values.setdefault(due.name, due_value(due, self._due_time))
+        return in_types(known, values, of=f"the notebook {notebook.name}", more=True)
 
     async def _execute(
         self, notebook: Path, values: Mapping[str, Any], tell: Callable[[str], None]
@@ -109,20 +135,6 @@ def _nobody(text: str) -> None:
 
 def _shown(progress: Progress) -> str:
     return f"{progress.text} ({progress.done + 1} of {progress.of})"
-
-
-def _values(notebook: Path, given: Mapping[str, Any], offered: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the values of a notebook's parameters; given ones win over offered ones.
-
-    Raises:
-        TargetError: It cannot be read.
-        ParameterError: A value is of another type.
-    """
-    known = notebook_parameters(read_notebook(notebook))
-    if known is None:
-        return {**offered, **given}
-    wanted = {name: value for name, value in offered.items() if name in known}
-    return in_types(known, wanted | dict(given), of=f"the notebook {notebook.name}", more=True)
 
 
 def _copy(source: Path, target: Path) -> None:

@@ -17,6 +17,10 @@ from vgd_kernel.model.job import Progress
 from vgd_kernel.services.schedule.running import JobRunner
 from vgd_kernel.services.schedule.running.folder import read_record
 
+CAPABILITY = "job-runs"
+"""Of a worker that has typed due times, the grace period, output limits, and fails on left-out
+nodes."""
+
 LOOK_S = 0.5
 """A cancelled run is ended after so long: Dask does not interrupt what a task does."""
 
@@ -33,7 +37,7 @@ class Order:
         parameters: Values of its parameters.
         resume: Id of the run that it goes on with, where the worker sees that one's folder.
         kernel: Name of the kernel that runs a notebook; empty: the one that it names.
-        environment: Variables of the run that a worker cannot know: where the server is.
+        environment: Variables of the run that a worker cannot know: the server, the due time.
         traceparent: The trace that it belongs to, if any.
     """
 
@@ -56,11 +60,18 @@ class Delivery:
         results: What was recorded.
         error: Why it failed, empty when it did not.
         files: What it left in its folder, by path in it; empty where the server sees that folder.
+        is_current: True; a worker without `CAPABILITY` sends a delivery that lacks the attribute.
     """
 
     results: dict[str, Any] = field(default_factory=dict)
     error: str = ""
     files: dict[str, bytes] = field(default_factory=dict)
+    is_current: bool = True
+
+
+def topic_of(order: Order) -> str:
+    """Return the topic of Dask's events on which a worker logs ``started`` and ``ended``."""
+    return f"vgd-run-{order.run}"
 
 
 def deliver(order: Order, runner: JobRunner) -> Delivery:
@@ -91,6 +102,7 @@ async def _run(
     def tell(progress: Progress) -> None:
         worker.log_event(key, [progress.done, progress.of, progress.text])
 
+    worker.log_event(topic_of(order), "started")
     running = asyncio.ensure_future(
         runner.run(
             target,
@@ -108,10 +120,11 @@ async def _run(
         task = worker.state.tasks.get(key)
         if task is None or task.state not in ("executing", "long-running"):
             running.cancel()  # nobody waits for it any more
+    worker.log_event(topic_of(order), "ended")
     try:
         return (await running).results, ""
     except VgdError as error:
         return {}, str(error)
 
 
-__all__ = ("LOOK_S", "Delivery", "Order", "deliver")
+__all__ = ("CAPABILITY", "LOOK_S", "Delivery", "Order", "deliver", "topic_of")

@@ -53,6 +53,8 @@ class Parameter:
         kind: ``bool``, ``int``, ``float``, ``str``, ``list``, ``dict``, or empty: anything.
         help: What it is for; may be empty.
         optional: Whether it may be None: it has no annotation, or one that says so.
+        time_type: ``date``, ``datetime`` or ``Timestamp`` when it is such an object, else empty.
+        time_format: The ``strftime`` format in which its default is computed; may be empty.
     """
 
     name: str
@@ -60,6 +62,8 @@ class Parameter:
     kind: str
     help: str = ""
     optional: bool = False
+    time_type: str = ""
+    time_format: str = ""
 
 
 def read_text(text: str) -> Any:

@@ -3,18 +3,24 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Coroutine, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.job import Progress
+from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.services.schedule.running import Tell
 from vgd_kernel.services.schedule.running.ending import end_tree
 from vgd_kernel.services.schedule.running.folder import FOLDER_VARIABLE, LOG, last_line
 from vgd_kernel.services.schedule.running.going import Going
 from vgd_kernel.services.schedule.running.parameters import TargetError
 from vgd_kernel.services.schedule.running.processes import Processes
+from vgd_kernel.services.schedule.running.run_log import RunLog
+
+EXIT_S = 2.0
+"""Time after the grace period in which a process ends itself; then it is killed from outside."""
 
 
 async def carry_out(
@@ -27,7 +33,7 @@ async def carry_out(
     progress: Tell,
     going: Going,
 ) -> dict[str, Any]:
-    """Have a process do a task and return the results; cancelled, it ends with all its own.
+    """Have a process do a task and return the results; cancelled, it is stopped first.
 
     Args:
         processes: Has the process.
@@ -42,7 +48,8 @@ async def carry_out(
         TargetError: What the run failed of, or that its process broke off.
     """
     target = Path(task["target"])
-    process = await processes.take(command, folder / LOG)
+    process, output = await processes.take(command)
+    log = RunLog(output, folder / LOG)
     assert process.stdin is not None
     assert process.stdout is not None
     answer: dict[str, Any] | None = None
@@ -58,12 +65,8 @@ async def carry_out(
                 answer = told
                 going.answered()
         await process.wait()
-    except BaseException:
-        end_tree(process.pid)  # on the loop: who cancels must be able to count on it
-        await process.wait()
-        raise
     finally:
-        process.stdin.close()
+        await despite_cancellation(_stop(process, log))
     if answer is None and going.reason:
         raise TargetError(going.reason)
     if answer is None:
@@ -79,4 +82,31 @@ async def carry_out(
     return results
 
 
-__all__ = ("carry_out",)
+async def _stop(process: asyncio.subprocess.Process, log: RunLog) -> None:
+    """Ask a process to stop, kill it if it has not after the grace period, and finish its log."""
+    assert process.stdin is not None
+    process.stdin.close()
+    try:
+        with contextlib.suppress(TimeoutError):
+            await asyncio.wait_for(process.wait(), STOP_GRACE_S + EXIT_S)
+    finally:
+        if process.returncode is None:
+            end_tree(process.pid)  # on the loop: who cancels must be able to count on it
+        await asyncio.to_thread(log.finish)
+        await process.wait()
+
+
+async def despite_cancellation(cleanup: Coroutine[Any, Any, None]) -> None:
+    """Finish a cleanup even when cancelled again, as by a shutdown after a timeout."""
+    task, cancelled = asyncio.ensure_future(cleanup), None
+    while not task.done():
+        try:
+            await asyncio.wait({task})
+        except asyncio.CancelledError as error:
+            cancelled = error
+    task.result()
+    if cancelled is not None:
+        raise cancelled
+
+
+__all__ = ("EXIT_S", "carry_out", "despite_cancellation")

@@ -7,10 +7,10 @@ begin has its process started before, so that the run itself begins at once.
 from __future__ import annotations
 
 import asyncio
+import os
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from pathlib import Path
-from typing import IO
+from typing import NamedTuple
 
 MOST_BYTES = 256 * 1024 * 1024
 """Longest line of results; results are values to compare, not data sets."""
@@ -18,7 +18,20 @@ MOST_BYTES = 256 * 1024 * 1024
 KEPT_S = 60.0
 """A process that nobody took ends after so long: it holds some 100 MB."""
 
-Starting = asyncio.Task[asyncio.subprocess.Process]
+
+class Started(NamedTuple):
+    """A process that waits for its task.
+
+    Attributes:
+        process: The process.
+        output: Reading end of the pipe that is its standard error; whoever takes it closes it.
+    """
+
+    process: asyncio.subprocess.Process
+    output: int
+
+
+Starting = asyncio.Task[Started]
 
 
 class Processes:
@@ -29,27 +42,22 @@ class Processes:
         self._environment = environment
         self._waiting: dict[tuple[str, ...], list[Starting]] = defaultdict(list)
 
-    async def take(self, command: Sequence[str], log: Path) -> asyncio.subprocess.Process:
-        """Return a process that waits for its task.
-
-        Args:
-            command: Starts it, when none is ready.
-            log: File that gets what it writes until it has its task.
-        """
+    async def take(self, command: Sequence[str]) -> Started:
+        """Return a process that waits for its task; the command starts one when none is ready."""
         waiting = self._waiting[tuple(command)]
         while waiting:
-            process = await waiting.pop(0)
-            if process.returncode is None:
-                return process
-        with await asyncio.to_thread(log.open, "ab") as file:
-            return await self._start(command, file)
+            started = await waiting.pop(0)
+            if started.process.returncode is None:
+                return started
+            _end(started)
+        return await self._start(command)
 
     def expect(self, command: Sequence[str], count: int) -> None:
         """Have so many processes of a command ready soon."""
         waiting = self._waiting[tuple(command)]
         loop = asyncio.get_running_loop()
         while len(waiting) < count:
-            started = loop.create_task(self._start(command, asyncio.subprocess.DEVNULL))
+            started = loop.create_task(self._start(command))
             waiting.append(started)
             loop.call_later(KEPT_S, _give_up, waiting, started)
 
@@ -57,22 +65,28 @@ class Processes:
         """End those that wait."""
         started = [each for waiting in self._waiting.values() for each in waiting]
         self._waiting.clear()
-        for process in await asyncio.gather(*started):
-            _end(process)
-            await process.wait()
+        for each in await asyncio.gather(*started):
+            _end(each)
+            await each.process.wait()
 
-    async def _start(
-        self, command: Sequence[str], log: IO[bytes] | int
-    ) -> asyncio.subprocess.Process:
-        return await asyncio.create_subprocess_exec(
-            *command,
-            stdin=asyncio.subprocess.PIPE,
-            stdout=asyncio.subprocess.PIPE,
-            stderr=log,
-            env=self._environment,
-            start_new_session=True,
-            limit=MOST_BYTES,
-        )
+    async def _start(self, command: Sequence[str]) -> Started:
+        output, stderr = os.pipe()
+        try:
+            process = await asyncio.create_subprocess_exec(
+                *command,
+                stdin=asyncio.subprocess.PIPE,
+                stdout=asyncio.subprocess.PIPE,
+                stderr=stderr,
+                env=self._environment,
+                start_new_session=True,
+                limit=MOST_BYTES,
+            )
+        except BaseException:
+            os.close(output)
+            raise
+        finally:
+            os.close(stderr)
+        return Started(process, output)
 
 
 def _give_up(waiting: list[Starting], started: Starting) -> None:
@@ -81,9 +95,11 @@ def _give_up(waiting: list[Starting], started: Starting) -> None:
         started.add_done_callback(lambda task: _end(task.result()))
 
 
-def _end(process: asyncio.subprocess.Process) -> None:
+def _end(started: Started) -> None:
+    process, output = started
+    os.close(output)
     assert process.stdin is not None, "tasks come by it"
     process.stdin.close()  # it reads that there is no task, and has started nothing yet
 
 
-__all__ = ("KEPT_S", "MOST_BYTES", "Processes")
+__all__ = ("KEPT_S", "MOST_BYTES", "Processes", "Started")

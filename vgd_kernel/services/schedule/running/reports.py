@@ -2,24 +2,33 @@
 
 from __future__ import annotations
 
+import contextlib
 import io
 import json
 import os
 import sys
 import threading
+import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
+from typing import Any, NoReturn
 
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.secrecy import redact
 from vgd_kernel.services.discretion import print_no_secrets
+from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.services.schedule.running import written
-from vgd_kernel.services.schedule.running.folder import LOG
+from vgd_kernel.services.schedule.running.ending import end_children
 
 
 class Reports:
-    """Lines of JSON to the process that started this one."""
+    """Lines of JSON to the process that started this one.
+
+    Attributes:
+        on_stop: Interrupts the user's code when the run is stopped. It is called in another thread
+            and returns whether there is code that needs time to clean up.
+        is_stopping: The run is being stopped.
+    """
 
     def __init__(self) -> None:
         """Take the standard output for them; what is printed goes to the log."""
@@ -28,12 +37,39 @@ class Reports:
         os.dup2(2, 1)
         if isinstance(sys.stdout, io.TextIOWrapper):
             sys.stdout.reconfigure(line_buffering=True)
+        self.on_stop: Callable[[], bool] = lambda: False
+        self.is_stopping = False
+        self._children: list[Any] = []
 
-    def write_to(self, log: Path) -> None:
-        """Have the log of a run get what is printed from now on, here and by what is started."""
-        with log.open("ab") as file:
-            os.dup2(file.fileno(), 1)
-            os.dup2(file.fileno(), 2)
+    def wait_for_stop(self) -> None:
+        """Wait until the standard input closes; then interrupt the run, and exit in time."""
+        sys.stdin.read()
+        import psutil  # type: ignore[import-untyped]  # it has no types
+
+        deadline = time.monotonic() + STOP_GRACE_S
+        try:
+            # an interrupt may orphan some of them
+            self._children = psutil.Process().children(recursive=True)
+            self.is_stopping = True
+            _say(f"the run is being stopped; it has {STOP_GRACE_S:g} s to clean up")
+            if self.on_stop():
+                time.sleep(max(0.0, deadline - time.monotonic()))
+                _say("the run did not stop in time and is killed")
+        finally:
+            self.exit()
+
+    def exit(self) -> NoReturn:
+        """End this process now, with all that it started."""
+        import psutil
+
+        try:
+            end_children(psutil.Process())
+            for child in self._children:
+                with contextlib.suppress(psutil.Error):
+                    end_children(child)
+                    child.kill()
+        finally:
+            os._exit(1)
 
     def progress(self, done: int, of: int, text: str) -> None:
         """Tell how far the run has come; see `vgd_kernel.model.job.Progress`."""
@@ -44,8 +80,9 @@ class Reports:
         self._tell(answer)
 
     def _tell(self, line: dict[str, Any]) -> None:
-        self._lines.write(json.dumps(line, default=repr) + "\n")
-        self._lines.flush()
+        with contextlib.suppress(BrokenPipeError):  # the parent is gone, and the run is stopping
+            self._lines.write(json.dumps(line, default=repr) + "\n")
+            self._lines.flush()
 
 
 def serve(carry_out: Callable[[dict[str, Any], Reports], dict[str, Any]]) -> None:
@@ -62,27 +99,28 @@ def serve(carry_out: Callable[[dict[str, Any], Reports], dict[str, Any]]) -> Non
     if not line:
         return  # the process was started for a run that did not come
     task = json.loads(line)
-    reports.write_to(Path(task["folder"]) / LOG)
     os.environ.update(task.pop("environment"))
     os.environ.update(written.begin(Path(task["folder"])))
     os.chdir(Path(task["target"]).parent)  # names of files mean what they meant to who tried it
-    threading.Thread(target=_end_with_parent, daemon=True).start()
+    threading.Thread(target=reports.wait_for_stop, daemon=True).start()
     try:
         answer: dict[str, Any] = {"results": carry_out(task, reports)}
     except VgdError as error:
         answer = {"error": redact(str(error))}
+    finally:
+        if reports.is_stopping:
+            reports.exit()
     reports.end(answer)
 
 
-def _end_with_parent() -> None:
-    """Wait until nobody holds the other end of the standard input; nobody wants the run then."""
-    sys.stdin.read()
-    import psutil  # type: ignore[import-untyped]  # it has no types
-
-    from vgd_kernel.services.schedule.running.ending import end_children
-
-    end_children(psutil.Process())
-    os._exit(1)
+def _say(text: str) -> None:
+    """Write a line to the log. If its reader is gone, keep prints in cleanup code working."""
+    try:
+        os.write(2, f"--- {text}\n".encode())
+    except BrokenPipeError:
+        nowhere = os.open(os.devnull, os.O_WRONLY)
+        os.dup2(nowhere, 1)
+        os.dup2(nowhere, 2)
 
 
 __all__ = ("Reports", "serve")

@@ -14,11 +14,11 @@ RESULTS = "results.jsonl"
 """File in the folder of a flow's run: such an object per line."""
 
 
-def add_result(folder: Path, name: str, value: Any) -> None:
-    """Record a result of a flow; threads and processes may do so at once."""
+def add_result(folder: Path, name: str, value: Any) -> int:
+    """Record a result of a flow and return its size; threads and processes may do so at once."""
     line = json.dumps({"name": name, "value": value}, ensure_ascii=False)
     with (folder / RESULTS).open("a", encoding="utf-8") as file:
-        file.write(line + "\n")
+        return file.write(line + "\n")
 
 
 def read_results(folder: Path) -> dict[str, Any]:

@@ -17,6 +17,7 @@ from vgd_kernel.model.tracing import TRACE_VARIABLE
 from vgd_kernel.services.schedule.config import KERNEL_START_S
 from vgd_kernel.services.schedule.running import Outcome, Tell
 from vgd_kernel.services.schedule.running.cluster_runs import ClusterRuns
+from vgd_kernel.services.schedule.running.due_time import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
 from vgd_kernel.services.schedule.running.folder import (
     KERNEL_START_VARIABLE,
     NOTEBOOK_VARIABLE,
@@ -60,6 +61,7 @@ class Runner:
         """
         self._flow_command = flow_command
         self._processes = Processes(environment)
+        self._environment = environment
         self._cluster = cluster
         self.on_going: Callable[[Going], None] = lambda going: None
         self._kernel_start_s = int(environment.get(KERNEL_START_VARIABLE) or KERNEL_START_S)
@@ -76,11 +78,13 @@ class Runner:
         resume: str | None = None,
         kernel: str = "",
         traceparent: str = "",
+        variables: Mapping[str, str] | None = None,
     ) -> Outcome:
         """See `JobRunner.run`."""
         prepared = await asyncio.to_thread(
             _prepare, target, parameters, run, folder, resume, kernel
         )
+        prepared.environment.update(variables or {})
         if traceparent:
             prepared.environment[TRACE_VARIABLE] = traceparent
         outcome, error = Outcome(), "it was cancelled"
@@ -88,7 +92,7 @@ class Runner:
         self.on_going(going)
         try:
             if self._cluster is not None and placement is not None and placement.names_a_worker:
-                order = await asyncio.to_thread(_order, prepared, resume)
+                order = await asyncio.to_thread(_order, prepared, resume, variables or {})
                 results = await self._cluster.carry_out(order, placement, progress)
             else:
                 results = await self._here(prepared, progress, going)
@@ -106,10 +110,17 @@ class Runner:
         return outcome
 
     async def _here(self, prepared: _Prepared, progress: Tell, going: Going) -> dict[str, Any]:
+        environment = {**self._environment, **prepared.environment}
+        task = {
+            **prepared.task,
+            "kernel_start_s": self._kernel_start_s,
+            "due_time": environment.get(DUE_TIME_VARIABLE, ""),
+            "due_parameter": environment.get(DUE_PARAMETER_VARIABLE, ""),
+        }
         return await carry_out(
             self._processes,
             NOTEBOOK_COMMAND if prepared.output else self._flow_command,
-            {**prepared.task, "kernel_start_s": self._kernel_start_s},
+            task,
             folder=prepared.folder,
             environment=prepared.environment,
             progress=progress,
@@ -180,12 +191,12 @@ def _prepare(
     return _Prepared(folder, output, task, environment, record)
 
 
-def _order(prepared: _Prepared, resume: str | None) -> Order:
+def _order(prepared: _Prepared, resume: str | None, variables: Mapping[str, str]) -> Order:
     """Return what a worker needs to do the same."""
     target, record = Path(prepared.task["target"]), prepared.record
     return Order(
         record["run"], str(target), target.read_bytes(), str(prepared.folder),
-        record["parameters"], resume, prepared.task["kernel"],
+        record["parameters"], resume, prepared.task["kernel"], dict(variables),
         traceparent=prepared.environment.get(TRACE_VARIABLE, ""),
     )  # fmt: skip
 

@@ -16,6 +16,7 @@ import { reasonOf } from '../../../model/reason.js';
 import { findingsOf } from '../../../model/runs/check.js';
 import { fieldAt, withField } from '../../../model/runs/plan.js';
 import { withTypedValues } from '../../../model/runs/typed.js';
+import { catchUpChoices, hasTrigger, withoutUnused } from '../../../model/runs/unused.js';
 import { groupsWith } from '../../../model/spaces.js';
 import type { Findings } from '../../../model/validate.js';
 import { ApiError } from '../../api.js';
@@ -45,7 +46,7 @@ export function JobForm({ draft }: { readonly draft: Draft }): JSX.Element {
   const [refused, setRefused] = useState('');
   const parameters = useParameters(textOf(plan['target']));
   const typed = useMemo(
-    () => withTypedValues(plan, draft.plan, parameters),
+    () => withoutUnused(withTypedValues(plan, draft.plan, parameters)),
     [plan, draft, parameters]
   );
   const { checked, failure } = useChecked(typed);
@@ -198,23 +199,18 @@ function Failing(): JSX.Element {
 
 function Limits(): JSX.Element {
   const { plan, findings, set } = usePlan();
+  const catchUp = catchUpChoices(plan);
   return (
     <Section title="Limits and placement" open={false} wrong={isWrong(findings, LIMITS)}>
       <Amount
         path="timeout_s"
         title="Time limit in seconds"
-        description="A run that takes longer is stopped. Empty: no limit."
+        description="A run that takes longer is stopped, and has 10 seconds to clean up. Empty: no limit."
         none={null}
       />
-      <Choice
-        path="catch_up"
-        title="Runs missed while no server was running"
-        choices={[
-          ['skip', 'are skipped'],
-          ['once', 'are made up for with one run'],
-          ['all', 'are all made up for']
-        ]}
-      />
+      {catchUp.length > 0 ? (
+        <Choice path="catch_up" title="Runs missed while no server was running" choices={catchUp} />
+      ) : null}
       {textOf(plan['target']).endsWith('.ipynb') ? (
         <Text
           path="kernel"
@@ -223,14 +219,16 @@ function Limits(): JSX.Element {
         />
       ) : null}
       <Amount path="at_once" title="Maximum parallel runs" />
-      <Choice
-        path="when_busy"
-        title="When it is due and that many are running"
-        choices={[
-          ['wait', 'the run waits'],
-          ['skip', 'the run is skipped']
-        ]}
-      />
+      {hasTrigger(plan) ? (
+        <Choice
+          path="when_busy"
+          title="When it is due and that many are running"
+          choices={[
+            ['wait', 'the run waits'],
+            ['skip', 'the run is skipped']
+          ]}
+        />
+      ) : null}
       <Amount path="keep.runs" title="Number of runs to keep" />
       <PairsRow
         title="Worker labels"

@@ -4,6 +4,7 @@ import { useId, type JSX } from 'react';
 import { CrontabInput, EVERY_MORNING } from '../../../canvas/form/CrontabInput.js';
 import { IntervalInput } from '../../../canvas/form/IntervalInput.js';
 import { ChoiceRow, TextRow } from '../../../canvas/form/rows.js';
+import { hasSchedule } from '../../../model/backfills.js';
 import type { JsonObject } from '../../../model/entry.js';
 import { momentOfDay } from '../../../model/moment.js';
 import { useJobs } from '../store.js';
@@ -30,9 +31,9 @@ export function newTrigger(kind: string): JsonObject {
     case 'cron':
       return { kind, cron: EVERY_MORNING, timezone: ZONE };
     case 'interval':
-      return { kind, every_s: 3600 };
+      return { kind, every_s: 3600, timezone: ZONE };
     case 'once':
-      return { kind, at: new Date(Date.now() + DAY_MS).toISOString() };
+      return { kind, at: new Date(Date.now() + DAY_MS).toISOString(), timezone: ZONE };
     case 'job':
       return { kind, job: '', when: 'success' };
     case 'file':
@@ -51,7 +52,7 @@ export function TriggerFields(props: {
   readonly next: readonly number[];
 }): JSX.Element {
   const { when, next } = props;
-  const { set } = usePlan();
+  const { plan, set } = usePlan();
   const field = useField('trigger.kind');
   return (
     <fieldset className="vgd-job-part">
@@ -65,6 +66,13 @@ export function TriggerFields(props: {
         }}
       />
       <OfKind kind={field.value} />
+      {hasSchedule(plan) ? (
+        <Text
+          path="trigger.parameter"
+          title="Parameter for the due time"
+          description="Gets the time that each run is for. It is also in the variable VGD_DUE_TIME."
+        />
+      ) : null}
       <div className="vgd-job-next" role="status" data-testid="job-next">
         {when ? <b>{when}</b> : null}
         {next.length > 0 ? (
@@ -207,6 +215,7 @@ function AfterJob(): JSX.Element {
           ['end', 'in any way']
         ]}
       />
+      <Text path="trigger.parameter" title="Parameter for its results" />
     </>
   );
 }

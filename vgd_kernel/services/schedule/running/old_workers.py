@@ -1,0 +1,64 @@
+"""Runs on workers of release 0.2.0, which get the due time only as text and variables."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from vgd_kernel.services.schedule.running.cache import reads_due_time
+from vgd_kernel.services.schedule.running.due_time import DUE_PARAMETER_VARIABLE
+from vgd_kernel.services.schedule.running.flow_parameters import read_flow
+from vgd_kernel.services.schedule.running.folder import LOG
+from vgd_kernel.services.schedule.running.on_worker import Order
+from vgd_kernel.services.schedule.running.parameters import TargetError
+from vgd_kernel.services.schedule.running.targets import kind_of, read_parameters
+
+_ERROR = "vgd: error: "
+
+
+def refuse_unsupported(order: Order) -> None:
+    """Refuse a run that such a worker would compute for the wrong time or with the wrong type.
+
+    Raises:
+        TargetError: It would.
+    """
+    target, name = Path(order.target), order.environment.get(DUE_PARAMETER_VARIABLE, "")
+    problem = ""
+    if kind_of(target) == "notebook":
+        parameter = (read_parameters(target) or {}).get(name)
+        if parameter is not None and parameter.time_type:
+            problem = f"cannot pass the due time as a {parameter.time_type}"
+    else:
+        steps = [entry for entry in read_flow(target) if entry["type"] == "notebook"]
+        reused = (
+            target.parent / str(step.get("notebook", ""))
+            for step in steps
+            if step.get("reuse") == "always"
+        )
+        if (name and steps) or any(path.is_file() and reads_due_time(path) for path in reused):
+            problem = "does not pass the due time on to notebook nodes"
+    if problem:
+        raise TargetError(
+            f"the worker for {target.name} runs an older release, which {problem}. Upgrade the "
+            "worker, or run the job on another one."
+        )
+
+
+def check_finished(order: Order) -> None:
+    """Note in the log what such a worker lacks, and fail a flow in which it left a node out.
+
+    Raises:
+        TargetError: The log names an error, although the worker reported a success.
+    """
+    log, target = Path(order.folder) / LOG, Path(order.target)
+    with log.open("a+", encoding="utf-8", errors="replace") as file:
+        file.write(
+            "--- the worker runs an older release: it has no output limits, and kills a stopped "
+            "run without a grace period\n"
+        )
+        file.seek(0)
+        error = next((line for line in file if line.startswith(f'{_ERROR}node "')), "")
+    if error and kind_of(target) == "flow":
+        raise TargetError(f"{target.name}: {error.removeprefix(_ERROR).strip()}")
+
+
+__all__ = ("check_finished", "refuse_unsupported")
