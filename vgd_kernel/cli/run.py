@@ -7,7 +7,7 @@ import asyncio
 import contextlib
 import json
 import signal
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +19,7 @@ from vgd_kernel.engine import Run, RunOptions
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowSyntaxError, MessageError
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord
+from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.serialise import to_jsonable, to_line
@@ -55,7 +56,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--strict",
         action="store_true",
         help="start nothing if there is any error; by default, nodes with errors are left out "
-        "and the rest runs",
+        "and the rest runs, and the exit code is 1",
     )
     parser.add_argument(
         "--node-timeout", type=float, default=30.0, metavar="S",
@@ -66,7 +67,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Run the flow; 0, or 1 when a node failed: no catch node took its error.
 
-    So does a message that cannot be written as JSON, or that is for a node that was left out.
+    So does a node that was left out, a source that could not start, and a message that cannot be
+    written as JSON. The rest of the flow runs in any case.
     """
     document = read_flow(arguments.file)
     problems = check_flow(document, installed())
@@ -104,7 +106,8 @@ class Printer:
     """Prints the events of a run: debug messages to standard output, logs to standard error.
 
     Attributes:
-        failed: A message made a node fail, was taken by none, or could not be written without loss.
+        failed: A node did not start, or a message made a node fail, was taken by none, or could
+            not be written without loss.
     """
 
     def __init__(self, *, as_json: bool) -> None:
@@ -125,6 +128,14 @@ class Printer:
         """Print why the command does not do all that it was asked for."""
         self.failed = True
         say(f"vgd: error: {redact(text)}", error=True)
+
+    def conclude(self, faults: Sequence[Fault]) -> None:
+        """Print which nodes did not run; why one was left out has been printed at the start."""
+        for fault in faults:
+            if fault.kind != "left-out":
+                self.fail(str(fault))
+        if names := [f'"{each.name or each.node}"' for each in faults if each.kind == "left-out"]:
+            self.fail(f"The flow ran without these nodes, which were left out: {', '.join(names)}.")
 
     def _debug(self, event: DebugMessage) -> None:
         try:
@@ -167,16 +178,22 @@ async def _run(
             else:
                 flow_run.inject(node, msg)
         await _wait(flow_run, stopped, arguments)
+        printer.conclude(flow_run.start_failures())
     finally:
         await flow_run.stop()
         end_for_certain(arguments, int(printer.failed))
+
+
+async def _until_idle(flow_run: Run) -> None:
+    await flow_run.wait_started()
+    await flow_run.idle()
 
 
 async def _wait(flow_run: Run, stopped: asyncio.Event, arguments: argparse.Namespace) -> None:
     """Wait for a signal, for the time limit, or (when asked to) until the run is idle."""
     ends: list[asyncio.Task[Any]] = [asyncio.create_task(stopped.wait())]
     if arguments.until_idle:
-        ends.append(asyncio.create_task(flow_run.idle()))
+        ends.append(asyncio.create_task(_until_idle(flow_run)))
     try:
         await asyncio.wait(ends, timeout=arguments.timeout, return_when=asyncio.FIRST_COMPLETED)
     finally:
