@@ -14,6 +14,7 @@ from typing import Any, Literal, Protocol, get_args, runtime_checkable
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.node import Receive, config_field
+from vgd_kernel.model.run_variables import DUE_TIME_VARIABLE
 from vgd_kernel.model.type_names import BUILTIN_PREFIX, builtin_type
 
 SANDBOX_TYPE = "sandbox"
@@ -109,11 +110,12 @@ class Policy:
         return not self.confined or any(_covers(rule, type_name) for rule in rules)
 
     def visible(self, variables: Mapping[str, str]) -> dict[str, str]:
-        """Return those variables of the process that the flow may see."""
+        """Return those variables of the process that the flow may see; a due time is no secret."""
+        rules = (*self.variables, DUE_TIME_VARIABLE)
         return {
             name: value
             for name, value in variables.items()
-            if not self.confined or any(_covers(rule, name) for rule in self.variables)
+            if not self.confined or any(_covers(rule, name) for rule in rules)
         }
 
     def stricter(self, other: Policy) -> Policy:
