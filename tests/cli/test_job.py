@@ -70,14 +70,16 @@ def server(monkeypatch):
         (["--cron", "0 6 * * *", "--timezone", "Europe/Berlin"],
          {"kind": "cron", "cron": "0 6 * * *", "timezone": "Europe/Berlin"}),
         (["--every", "1.5h"], {"kind": "interval", "every_s": 5400.0}),
+        (["--every", "45s", "--into", "day"],
+         {"kind": "interval", "every_s": 45.0, "parameter": "day"}),
         (["--cron", "@daily"], {"kind": "cron", "cron": "@daily"}),
         (["--at", "2036-07-01 06:00", "--timezone", "Europe/Berlin"],
-         {"kind": "once", "at": "2036-07-01T06:00:00+02:00"}),
+         {"kind": "once", "at": "2036-07-01T06:00:00+02:00", "timezone": "Europe/Berlin"}),
         (["--at", "2036-01-01T00:00Z"], {"kind": "once", "at": "2036-01-01T00:00Z"}),
         (["--after", "daily", "--when", "end"],
-         {"kind": "job", "job": "a" * 16, "when": "end", "parameter": ""}),
+         {"kind": "job", "job": "a" * 16, "when": "end"}),
         (["--file", "*.csv", "--into", "n"], {"kind": "file", "path": "*.csv", "parameter": "n"}),
-        (["--topic", "a/#"], {"kind": "topic", "topic": "a/#", "parameter": ""}),
+        (["--topic", "a/#"], {"kind": "topic", "topic": "a/#"}),
     ],
 )  # fmt: skip
 def test_a_job_is_added_with_its_trigger(server, arguments, trigger):
@@ -85,6 +87,34 @@ def test_a_job_is_added_with_its_trigger(server, arguments, trigger):
     ((_, target, fields),) = server.asked
     assert target.endswith("/report.ipynb")
     assert fields["trigger"] == trigger
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        ["--into", "day"],
+        ["--paused"],
+        ["--when-busy", "wait"],
+        ["--timezone", "UTC", "--file", "*.csv"],
+        ["--when", "success", "--every", "1h"],
+        ["--catch-up", "once", "--after", "daily"],
+    ],
+)
+def test_an_option_without_effect_is_refused(server, capsys, arguments):
+    assert main(["job", "add", "report.ipynb", *arguments]) == 2
+    assert f"{arguments[0]} has no effect" in capsys.readouterr().err
+    assert server.asked == []
+
+
+@pytest.mark.parametrize(("state", "code"), [("succeeded", 0), ("failed", 1)])
+def test_a_backfill_shows_its_times_and_how_it_ended(server, capsys, state, code):
+    times = [{"due_time": "first", "action": "run"}, {"due_time": "second", "action": "succeeded"}]
+    status = {"id": "b1", "state": state, "first": "first", "last": "first", "counts": {state: 1}}
+    server.backfill = lambda *_, **__: {"times": times, "warnings": [], "backfill": status}
+    assert main(["job", "backfill", "daily", "--from", "2026-01-01"]) == code
+    printed = capsys.readouterr().out
+    assert "second  skip: already succeeded" in printed
+    assert f"1 {state}" in printed
 
 
 def test_parameters_are_json_or_text_and_fields_have_units(server):
@@ -113,7 +143,7 @@ def test_values_have_the_spellings_of_papermill_and_of_json(server, typed, value
 
 
 def test_a_number_typed_for_a_text_is_sent_as_it_was_typed(server, capsys):
-    def run_job(id, values, *, resume):
+    def run_job(id, values, *, resume, due_time):
         if not isinstance(values["version"], str):
             raise ServerError("expected str", status=400)
         server.asked.append(values)
@@ -138,7 +168,7 @@ def test_the_list_says_when_a_job_runs_and_how_its_last_run_ended(server, capsys
 
 def test_a_run_that_is_waited_for_gives_the_exit_code(server, capsys):
     assert main(["job", "run", "daily", "-p", "n=2"]) == 1
-    assert server.asked == [("run_job", "a" * 16, {"n": 2}, {"resume": ""})]
+    assert server.asked == [("run_job", "a" * 16, {"n": 2}, {"resume": "", "due_time": ""})]
     line = capsys.readouterr().out.splitlines()[1]
     assert "2.5 s  2    schedule  no network" in line
     assert main(["job", "run", "daily", "--no-wait"]) == 0

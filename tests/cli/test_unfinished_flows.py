@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import socket
 from pathlib import Path
 from typing import Any
 
@@ -79,16 +80,16 @@ class Reports:
         pass
 
 
-def test_a_job_does_the_rest_and_fails_only_of_what_was_wired(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+@pytest.mark.parametrize("kind", ["JavaScript", "type", "port"])
+def test_a_job_does_the_rest_and_fails_with_the_reason(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], kind: str
 ) -> None:
-    draft = {"id": "draft", "z": "t2", "wires": [[]], **UNFINISHED["JavaScript"]}
-    task = {"folder": str(tmp_path), "parameters": {}}
-    flow = write(tmp_path / "a.flow.json", draft)
-    assert flow_process.execute({**task, "target": str(flow)}, Reports()) == {"heating": 21}  # type: ignore[arg-type]
-    assert 'node "draft"' in capsys.readouterr().err
-    press = {"id": "press", "type": "inject", "z": "t2", "wires": [["draft"]]}
-    flow = write(tmp_path / "b.flow.json", draft, press)
-    with pytest.raises(TargetError, match='node "function": line 1: SyntaxError'):
-        flow_process.execute({**task, "target": str(flow)}, Reports())  # type: ignore[arg-type]
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        source = {"type": "tcp in", "server": "server", "port": str(taken.getsockname()[1])}
+        draft = {"id": "draft", "z": "t2", "wires": [[]], **UNFINISHED.get(kind, source)}
+        flow = write(tmp_path / "a.flow.json", draft)
+        task = {"folder": str(tmp_path), "parameters": {}, "target": str(flow)}
+        reason = "could not start" if kind == "port" else "was left out"
+        with pytest.raises(TargetError, match=f'"draft" .* {reason}'):
+            flow_process.execute(task, Reports())  # type: ignore[arg-type]
     assert "[heating] payload: 21" in capsys.readouterr().out

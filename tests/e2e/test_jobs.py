@@ -104,7 +104,20 @@ def test_a_notebook_is_scheduled_watched_compared_changed_and_removed(lab: Lab, 
     expect(last.get_by_test_id("run-error")).to_contain_text("cancelled by")
     found += violations_of_panel(page, "jobs-cancelled")
 
-    # 6. The executed copy opens; the job goes when that is confirmed.
+    # 6. A past range is previewed, started and cancelled.
+    job.get_by_test_id("page-backfill").click()
+    job.get_by_test_id("backfill-start").fill("2016-01-01")
+    job.get_by_test_id("backfill-end").fill("2024-12-31")
+    expect(job.get_by_test_id("backfill-times")).to_contain_text("2020-02-29 06:30")
+    job.get_by_test_id("backfill-run").click()
+    expect(job.get_by_test_id("backfill-status")).to_contain_text("0 of 3")
+    expect(job.get_by_test_id("backfill-times")).to_contain_text("already queued")
+    found += violations_of_panel(page, "jobs-backfill")
+    job.get_by_test_id("backfill-cancel").click()
+    expect(job.get_by_test_id("backfill-status")).to_contain_text("3 cancelled", timeout=30_000)
+    job.get_by_test_id("page-runs").click()
+
+    # 7. The executed copy opens; the job goes when that is confirmed.
     job.get_by_test_id("run-open").last.click()
     job.get_by_test_id("open-output").last.click()
     expect(page.locator(".jp-Notebook")).to_contain_text("rows of north")

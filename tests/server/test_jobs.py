@@ -101,3 +101,17 @@ async def test_a_calendar_is_told_what_comes(call, report):
     await call("DELETE", "/jobs/{id}", id=every["id"], expect=204)
     await call("PATCH", "/jobs/{id}", id=job["id"], body={"paused": True})
     assert (await call("GET", "/runs/coming", query=span))["coming"] == []
+
+
+async def test_a_past_range_is_previewed_queued_and_cancelled(call, report):
+    fields = {"target": report, "trigger": {**NIGHTLY, "parameter": "n"}}
+    id = (await call("POST", "/jobs", body=fields, expect=201))["id"]
+    path, days = "/jobs/{id}/backfills", {"start": "2025-03-01", "end": "2025-03-31"}
+    preview = await call("POST", path, id=id, body={**days, "dry_run": True})
+    assert preview["times"][0] == {"due_time": "2025-03-01T03:00:00+09:00", "action": "run"}
+    await call("POST", path, id=id, body={"start": "2001-01-01"}, expect=400)
+    backfill = (await call("POST", path, id=id, body=days, expect=202))["backfill"]
+    ended = await call("POST", path + "/{backfill}/cancel", id=id, backfill=backfill["id"])
+    assert (ended["state"], ended["done"], ended["total"]) == ("cancelled", 31, 31)
+    assert (await call("GET", path, id=id))["backfills"] == [ended]
+    await call("POST", path + "/{backfill}/cancel", id=id, backfill="none", expect=404)

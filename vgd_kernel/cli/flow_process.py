@@ -30,7 +30,6 @@ from vgd_kernel.model.message import GIVEN_KEY
 from vgd_kernel.model.serialise import to_jsonable
 from vgd_kernel.services.heavy.pool import make_sleep_interruptible
 from vgd_kernel.services.interrupts import INTERRUPT, STOP_GRACE_S, interrupt_all
-from vgd_kernel.services.schedule.running.due_time import DUE_TIME_VARIABLE
 from vgd_kernel.services.schedule.running.flow_parameters import read_flow, with_values
 from vgd_kernel.services.schedule.running.parameters import TargetError
 from vgd_kernel.services.schedule.running.reports import Reports, serve
@@ -63,7 +62,7 @@ def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
 
     Raises:
         FlowInvalidError: No node could be started.
-        TargetError: A node failed, and nothing in the flow took its error.
+        TargetError: A node was left out, could not start, or failed and nothing took its error.
     """
     file, folder, values = Path(task["target"]), Path(task["folder"]), dict(task["parameters"])
     document = FlowDocument(with_values(read_flow(file).entries(), values))
@@ -71,9 +70,7 @@ def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
         if problem.severity == "error":
             say(f"vgd: error: {problem}", error=True)
     watcher = _Watcher(folder)
-    # a confined flow sees only the variables that it is given
-    due = {DUE_TIME_VARIABLE: task["due_time"]} if task.get("due_time") else {}
-    options = RunOptions(name=file.name, observer=watcher, environment=due)
+    options = RunOptions(name=file.name, observer=watcher)
     runner = asyncio.Runner()
     stop = _Stop(runner.get_loop())
     signal.signal(INTERRUPT, stop.interrupt)
@@ -86,9 +83,10 @@ def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
     finally:
         leave_tasks(runner)
         watcher.record_last_values()
-    if watcher.failure:
-        more = f" (and {watcher.failures - 1} more)" if watcher.failures > 1 else ""
-        raise TargetError(f"{file.name}: {watcher.failure}{more}")
+    if watcher.failures:
+        first, *others = watcher.failures.values()
+        more = f" (and {len(others)} more)" if others else ""
+        raise TargetError(f"{file.name}: {first}{more}")
     return read_results(folder)
 
 
@@ -96,9 +94,7 @@ class _Watcher:
     """Writes what happens to the log, and keeps what counts at the end."""
 
     def __init__(self, folder: Path) -> None:
-        self.failure = ""
-        self.failures = 0
-        self.failed_nodes: set[str] = set()
+        self.failures: dict[str, str] = {}  # the first of each node
         self.text = ""
         self.names: dict[str, str] = {}
         self._folder = folder
@@ -115,15 +111,9 @@ class _Watcher:
                 else:
                     self._last_values[name] = to_jsonable(value)
             case LogRecord(level="error", node=node, text=text):
-                self.fail(node, f'node "{self.names.get(node, node)}": {text}')
+                self.failures.setdefault(node, f'node "{self.names.get(node, node)}": {text}')
             case StatusChanged(node=node, text=text) if text:
                 self.text = f"{self.names.get(node, node)}: {text}"
-
-    def fail(self, node: str, reason: str) -> None:
-        """Count a failure; the first one is the reason that the run gives."""
-        self.failure = self.failure or reason
-        self.failures += 1
-        self.failed_nodes.add(node)
 
     def record_last_values(self) -> None:
         """Record the debug values that were held back."""
@@ -192,7 +182,12 @@ async def _run(
     try:
         _press(run, document, values.get("payload"))
         seconds = float(values.get("run_for_s") or 0)
-        await (asyncio.sleep(seconds) if seconds else run.idle())
+        if seconds:
+            await asyncio.sleep(seconds)
+        else:
+            await run.wait_started()
+            await run.idle()
+        watcher.failures |= {fault.node: str(fault) for fault in run.start_failures()}
     finally:
         telling.cancel()
         if not stop.is_interrupted.is_set():

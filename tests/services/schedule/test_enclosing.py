@@ -4,6 +4,7 @@ import asyncio
 import email
 import email.policy
 import io
+import re
 
 import nbformat
 import pytest
@@ -143,3 +144,17 @@ def test_attachments_that_nobody_would_get_are_refused(root, notify):
     with pytest.raises(FieldError) as refused:
         Checks(root).check(job_with(attach=["pdf"], **notify), 0)
     assert refused.value.problems[0][0] == "notify.0.attach"
+
+
+def test_a_report_leaves_out_what_tags_remove_or_hide():
+    def cell(tag):
+        printed = new_output("stream", name="stdout", text=f"output of {tag}")
+        return new_code_cell(f"code of {tag}", outputs=[printed], metadata={"tags": [tag]})
+
+    spellings = [f"{verb}{dash}" for verb in ("remove", "hide") for dash in "-_"]
+    hidden = [cell(start + part) for start in spellings for part in ("cell", "output", "stdout")]
+    note = new_markdown_cell("output of a note", metadata={"tags": ["remove-input"]})
+    cells = [*hidden, note, cell("remove_input"), cell("remove-outliers")]
+    page = notebook_page("", nbformat.writes(new_notebook(cells=cells)).encode()).decode()
+    shown = re.findall(r"(?:output|code) of [\w-]+", page)
+    assert shown == ["output of remove_input", "output of remove-outliers"]

@@ -108,7 +108,7 @@ describe('the panel of jobs', () => {
     expect(changes()).toEqual([
       ['POST', ['jobs', 'j1', 'runs'], {}],
       ['POST', ['jobs', 'j1', 'pause'], {}],
-      ['POST', ['jobs', 'j1', 'runs'], { parameters: { region: 'west' } }],
+      ['POST', ['jobs', 'j1', 'runs'], { parameters: { region: 'west' }, due_time: '' }],
       ['DELETE', ['jobs', 'j1'], undefined]
     ]);
   });
@@ -206,7 +206,7 @@ describe('the form of a job', () => {
         ['jobs'],
         {
           target: 'report.ipynb',
-          trigger: { kind: 'interval', every_s: 3600 },
+          trigger: { kind: 'interval', every_s: 3600, timezone: expect.any(String) as string },
           parameters: { rows: '40' }
         }
       ]

@@ -12,15 +12,11 @@ from typing import Any
 
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.job import FileTrigger, Job, JobRun, Progress, TimeTrigger
+from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
 from vgd_kernel.services.schedule.checks import Checks
 from vgd_kernel.services.schedule.cleaning import remove_copies
 from vgd_kernel.services.schedule.running import JobRunner
-from vgd_kernel.services.schedule.running.due_time import (
-    DUE_PARAMETER_VARIABLE,
-    DUE_TIME_VARIABLE,
-    NOT_FOR_TIMES,
-    due_value,
-)
+from vgd_kernel.services.schedule.running.due_time import NOT_FOR_TIMES, due_value
 from vgd_kernel.services.schedule.running.folder import LOG, files_of, new_folder
 from vgd_kernel.services.schedule.running.notebook_parameters import read_notebook
 from vgd_kernel.services.schedule.running.parameters import TargetError

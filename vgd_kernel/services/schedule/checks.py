@@ -23,10 +23,11 @@ from vgd_kernel.model.job import (
 )
 from vgd_kernel.model.mqtt_topics import can_subscribe
 from vgd_kernel.model.registry import installed
+from vgd_kernel.model.run_variables import DUE_TIME_VARIABLE
 from vgd_kernel.services.schedule.errors import FieldError
 from vgd_kernel.services.schedule.no_effect import refuse_no_effect
 from vgd_kernel.services.schedule.running.cache import reads_due_time
-from vgd_kernel.services.schedule.running.due_time import DUE_TIME_VARIABLE, due_value
+from vgd_kernel.services.schedule.running.due_time import due_value
 from vgd_kernel.services.schedule.running.flow_parameters import read_flow
 from vgd_kernel.services.schedule.running.kernels import check_kernel, kernel_of
 from vgd_kernel.services.schedule.running.notebook_parameters import code_of, read_notebook

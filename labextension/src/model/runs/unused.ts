@@ -31,7 +31,7 @@ export function withoutUnused(plan: JsonObject): JsonObject {
   if (fieldAt(plan, 'retries.times') === 0) used['retries'] = { times: 0 };
   const placement = plan['placement'];
   if (isObject(placement)) {
-    const { labels = {}, resources = {} } = placement as JsonObject;
+    const { labels = {}, resources = {} } = placement;
     used['placement'] = { labels, resources };
   }
   return used;

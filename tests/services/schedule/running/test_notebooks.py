@@ -149,3 +149,19 @@ def test_only_the_newest_runs_are_remembered(tmp_path, monkeypatch):
         known.keep(str(number), cache.Found(copy, {}, 1.0, 1.0))
         os.utime(tmp_path / "runs" / "cache" / f"{number}.json", (number, number))
     assert [known.find(str(number), 0) is not None for number in range(3)] == [False, True, True]
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(
+    ("source", "runs"),
+    [("n = 1", 1), ("day = ''", 2), ("n = os.environ['VGD_DUE_TIME']", 2), ("import dates", 2)],
+)
+async def test_a_run_is_reused_for_another_due_time_only_if_it_does_not_read_it(
+    runner, report, source, runs
+):
+    write(report, source)
+    report.with_name("dates.py").write_text("import os\nday = os.getenv('VGD_DUE_TIME')")
+    for day in (1, 2, 2):
+        due = {"VGD_DUE_TIME": f"2026-01-0{day}T06:00:00+01:00", "VGD_DUE_PARAMETER": "day"}
+        await Notebooks(runner, 1, due).run(report, {}, since=0)
+    assert len(runner.asked) == runs

@@ -68,7 +68,7 @@ class JobRunner(Protocol):
                 that succeeded since it began are not run again, if nothing of theirs has changed.
             kernel: Name of the kernel that runs a notebook; empty: the one that it names.
             traceparent: The trace that the run belongs to; it gets it as ``TRACEPARENT``.
-            variables: Further environment variables of the run; see `due_time`.
+            variables: Further environment variables of the run; see `model.run_variables`.
 
         Raises:
             VgdError: It cannot run, or failed; the text says where and why.

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.services.schedule.running.due_time import DUE_TIME_VARIABLE
+from vgd_kernel.model.run_variables import DUE_TIME_VARIABLE
 from vgd_kernel.services.schedule.running.folder import RUNS
 from vgd_kernel.services.schedule.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.services.schedule.running.parameters import TargetError

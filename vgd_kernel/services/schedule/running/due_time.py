@@ -1,4 +1,4 @@
-"""The due time of a run as its code sees it: environment variables and a typed parameter. Pure.
+"""The due time of a run as the value of a parameter. Pure.
 
 A due time is ISO 8601 text with the UTC offset of the job's zone: ``2026-03-29T06:00:00+02:00``.
 """
@@ -10,12 +10,6 @@ from datetime import date, datetime
 from typing import Any
 
 from vgd_kernel.services.schedule.running.parameters import Parameter, ParameterError
-
-DUE_TIME_VARIABLE = "VGD_DUE_TIME"
-"""Environment variable with the due time of a run."""
-
-DUE_PARAMETER_VARIABLE = "VGD_DUE_PARAMETER"
-"""Environment variable with the name of the parameter that gets the due time; may be empty."""
 
 NOT_FOR_TIMES = ("bool", "list", "dict")
 """Kinds of parameters that cannot hold a due time."""
@@ -91,8 +85,6 @@ def due_source(parameter: Parameter, value: Any) -> str:
 
 
 __all__ = (
-    "DUE_PARAMETER_VARIABLE",
-    "DUE_TIME_VARIABLE",
     "NOT_FOR_TIMES",
     "date_format",
     "due_source",

@@ -14,15 +14,11 @@ from weakref import WeakKeyDictionary
 
 from vgd_kernel.engine.tracer import current_trace
 from vgd_kernel.model.job import Progress
+from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
 from vgd_kernel.model.services import NotebookResult
 from vgd_kernel.services.schedule.running import JobRunner, Outcome
 from vgd_kernel.services.schedule.running.cache import Cache, Found, key_of
-from vgd_kernel.services.schedule.running.due_time import (
-    DUE_PARAMETER_VARIABLE,
-    DUE_TIME_VARIABLE,
-    NOT_FOR_TIMES,
-    due_value,
-)
+from vgd_kernel.services.schedule.running.due_time import NOT_FOR_TIMES, due_value
 from vgd_kernel.services.schedule.running.folder import (
     FOLDER_VARIABLE,
     new_folder,

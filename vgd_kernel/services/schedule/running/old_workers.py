@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE
 from vgd_kernel.services.schedule.running.cache import reads_due_time
-from vgd_kernel.services.schedule.running.due_time import DUE_PARAMETER_VARIABLE
 from vgd_kernel.services.schedule.running.flow_parameters import read_flow
 from vgd_kernel.services.schedule.running.folder import LOG
 from vgd_kernel.services.schedule.running.on_worker import Order

@@ -12,12 +12,12 @@ from typing import Any
 
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE
 from vgd_kernel.model.services import RESUMED_SINCE
 from vgd_kernel.model.tracing import TRACE_VARIABLE
 from vgd_kernel.services.schedule.config import KERNEL_START_S
 from vgd_kernel.services.schedule.running import Outcome, Tell
 from vgd_kernel.services.schedule.running.cluster_runs import ClusterRuns
-from vgd_kernel.services.schedule.running.due_time import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
 from vgd_kernel.services.schedule.running.empty_flows import refuse_empty
 from vgd_kernel.services.schedule.running.flow_parameters import read_flow
 from vgd_kernel.services.schedule.running.folder import (
@@ -116,7 +116,6 @@ class Runner:
         task = {
             **prepared.task,
             "kernel_start_s": self._kernel_start_s,
-            "due_time": environment.get(DUE_TIME_VARIABLE, ""),
             "due_parameter": environment.get(DUE_PARAMETER_VARIABLE, ""),
         }
         return await carry_out(
