@@ -78,7 +78,7 @@ def add_fields(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--timezone", default="", metavar="ZONE",
         help="time zone of --cron, --at and due times, such as Europe/Berlin (default: the zone of "
-        "this machine)",
+        "this machine; with --every, that of the server)",
     )  # fmt: skip
     parser.add_argument(
         "--when", choices=("success", "failure", "end"),

@@ -77,7 +77,9 @@ class Job:
         Raises:
             ServerError: No server, or a parameter that it does not have.
         """
-        run = self._server().run_job(self.id, parameters, resume=resume, due_time=str(due_time))
+        run = self._server().run_job(
+            self.id, parameters, resume=resume, due_time=str(due_time or "")
+        )
         _warn(run)
         if wait:
             run = watch_run(self._server(), self.id, run["id"], timeout_s=timeout_s)
@@ -253,7 +255,7 @@ def schedule(
             ``parameters``).
         name: Name of the job; the target's name when absent.
         timezone: IANA name of the zone of the schedule and its due times, such as
-            ``Europe/Berlin``; that of this machine when empty.
+            ``Europe/Berlin``; when empty, that of this machine (for an interval, the server's).
         into: Name of the parameter that gets the due time, which every run also has in the
             variable ``VGD_DUE_TIME``. With a trigger that is no schedule it gets the results of the
             job before, the changed files or the message.
