@@ -141,7 +141,7 @@ class Jobs:
         self._is_interrupted = True
         stack = traceback.walk_stack(frame)
         if any(each.f_code.co_filename.startswith("<node") for each, _ in stack):
-            self._interrupted_task = self._loop and asyncio.current_task(self._loop)
+            self._interrupted_task = asyncio.current_task(self._loop) if self._loop else None
             raise KeyboardInterrupt
 
     def _on_interrupted(self) -> Awaitable[Any] | None:
