@@ -24,6 +24,7 @@ from vgd_kernel.cli.ending import end_soon, leave_tasks
 from vgd_kernel.cli.run import Printer
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine import Run, RunOptions, start
+from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.message import GIVEN_KEY
@@ -70,7 +71,8 @@ def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
         if problem.severity == "error":
             say(f"vgd: error: {problem}", error=True)
     watcher = _Watcher(folder)
-    options = RunOptions(name=file.name, observer=watcher)
+    directory = RunFolder(Path.cwd(), checks_inputs=True)  # the process is in the flow's folder
+    options = RunOptions(name=file.name, observer=watcher, folder=directory)
     runner = asyncio.Runner()
     stop = _Stop(runner.get_loop())
     signal.signal(INTERRUPT, stop.interrupt)

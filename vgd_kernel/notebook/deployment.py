@@ -90,6 +90,9 @@ class Deployment(Answering):
     def _log_trouble(self, status: Mapping[str, Any]) -> None:
         if status["state"] in ("degraded", "failed"):
             logger.warning('Deployment "%s": %s. %s', self.name, status["state"], status["reason"])
+        for problem in status["problems"]:
+            if problem.get("code") == "file":  # only the worker can know these
+                logger.warning('Deployment "%s": %s', self.name, problem["text"])
 
     @property
     def healing(self) -> Healing:
@@ -368,7 +371,7 @@ class Deployment(Answering):
             state=status["state"],
             about=status["reason"] if is_degraded else self._news(status),  # a fact would be cut
             facts={key: status.get(key) for key in ("revision", "worker", "labels")}
-            | {"reason": "" if is_degraded else status["reason"]},
+            | {"reason": "" if is_degraded else status.get("reason")},
             columns=("part", "state", "worker", ""),
             rows=map(_part_row, parts if len(parts) > 1 else ()),
         )

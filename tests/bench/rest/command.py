@@ -32,7 +32,7 @@ def rest_rows(repetitions: int, scale: int) -> Iterator[Row]:
         try:
             with Client(server.place.url, server.place.token) as client:
                 for number in range(20):
-                    client.create_job("none.flow.json", name=f"job {number}", paused=True)
+                    client.create_job("none.flow.json", name=f"job {number}")
             asyncio.run(_ask(server.place, scale // 1000))
             found = [asyncio.run(_ask(server.place, scale // 100)) for _ in range(repetitions)]
         finally:

@@ -10,10 +10,14 @@ from typing import Any, Self
 PROTOCOL = 4
 """The version of links and wires. Raising it cuts off all older workers: prefer a capability."""
 
+FOLDERS = "folders"
+"""The capability to start the relative paths of a deployment at its folder."""
+
 HTTP_TUNNEL = "http-tunnel"
 """The worker reports its HTTP routes, and takes requests from the server's gateway."""
 
 CAPABILITIES: tuple[str, ...] = (
+    FOLDERS,
     HTTP_TUNNEL,
     "faults",
     "job-runs",
@@ -117,4 +121,4 @@ def describe_labels(labels: Mapping[str, str]) -> str:
     return ", ".join(f"{key}={value}" for key, value in sorted(labels.items()))
 
 
-__all__ = ("CAPABILITIES", "HTTP_TUNNEL", "PROTOCOL", "WorkerCard", "describe_labels")
+__all__ = ("CAPABILITIES", "FOLDERS", "HTTP_TUNNEL", "PROTOCOL", "WorkerCard", "describe_labels")

@@ -1,4 +1,4 @@
-"""Runs of notebooks by what went into them: cells, kernel, parameters, input files.
+"""Runs of notebooks by what went into them: cells, canvas changes, kernel, parameters, files.
 
 What was printed into a notebook, its texts and the time of its file do not count. The list lies in
 ``runs/cache`` beside the notebook, a small file per run; without its executed copy a run is none.
@@ -18,6 +18,8 @@ from vgd_kernel.model.run_variables import DUE_TIME_VARIABLE
 from vgd_kernel.services.schedule.running.folder import RUNS
 from vgd_kernel.services.schedule.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.services.schedule.running.parameters import TargetError
+
+_FLOW_MIME = "application/vnd.visualgriddev.flow+json"
 
 MOST_KEPT = 1000
 """Runs that are remembered for the notebooks of a folder, the newest."""
@@ -92,6 +94,8 @@ def key_of(
     )
     if due_time and reads_due_time(notebook):
         whole.update(due_time.encode())
+    if changes := _canvas_changes(notebook, data):
+        whole.update(json.dumps(changes, sort_keys=True).encode())
     for pattern in inputs:
         files = sorted(path for path in notebook.parent.glob(pattern) if path.is_file())
         if not files:
@@ -123,6 +127,19 @@ def reads_due_time(notebook: Path) -> bool:
                 code = (file for file in files if file.suffix in _CODE and file.is_file())
                 texts += [file.read_text(encoding="utf-8", errors="replace") for file in code]
     return False
+
+
+def _canvas_changes(notebook: Path, data: Mapping[str, Any]) -> list[Any]:
+    """Return all that may say what was drawn on a notebook's canvases."""
+    outputs = [output for cell in data["cells"] for output in cell.get("outputs", ())]
+    flows = [output.get("data", {}).get(_FLOW_MIME, {}) for output in outputs]
+    changes = list(data["metadata"].get("vgd", {}).get("canvases", {}).values())
+    changes += [flow.get("changes", flow) for flow in flows if "kept" in flow or "unclear" in flow]
+    # version 0.2.0 stored them in files that belong to a notebook by its name
+    files = [
+        file.read_text("utf-8", "replace") for file in sorted(notebook.parent.glob("*.canvas.json"))
+    ]
+    return [*changes, notebook.name, *files] if files else changes
 
 
 __all__ = ("Cache", "Found", "key_of", "reads_due_time")
