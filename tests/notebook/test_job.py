@@ -46,7 +46,7 @@ class FakeClient:
     def runs(self, id: str) -> list[dict[str, Any]]:
         return RUNS
 
-    def run_job(self, id: str, parameters: object, resume: str) -> dict[str, Any]:
+    def run_job(self, id: str, parameters: object, resume: str, due_time: str) -> dict[str, Any]:
         return {**RUNS[2], "output": "runs/a/a.ipynb", "files": ["runs/a/table.csv"]}
 
     def run_log(self, id: str, run: str) -> dict[str, Any]:
