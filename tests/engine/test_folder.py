@@ -88,10 +88,13 @@ thread = threading.Thread(target=lambda: seen.append(open_text('t.txt')))
 thread.start(); thread.join()
 """
 READ = "from pathlib import Path\ndef open_text(name): return Path(name).read_text()\n"
-LATER = READ + "import asyncio\nasync def later(): await asyncio.sleep(0); return open_text(N)\n"
-LATER += "N = 't.txt'"
-    READ + "import asyncio\nasync def later():\n await asyncio.sleep(0); return open_text('t.txt')"
-)
+LATER = f"""{READ}
+import asyncio
+async def later():
+    await asyncio.sleep(0)
+    return open_text("t.txt")
+"""
+PICKLE = "from pickle import dumps, loads"
 
 CODE = {
     "open": python("open_text('t.txt')", READ),
@@ -115,7 +118,7 @@ CODE = {
     "import in a process": python("PLACE", "from own_code import PLACE", run_in="process"),
     "import_module": python("importlib.import_module('own_code').PLACE", "import importlib"),
     "unpickle": python(r"pickle.loads(b'cown_code\nThing\n.').place", "import pickle"),
-    "pickle": python("pickle.loads(pickle.dumps(own_code.Thing())).place", "import pickle, own_code"),
+    "pickle": python("loads(dumps(own_code.Thing())).place", "import own_code\n" + PICKLE),
     "exec": {"type": "exec", "command": "cat t.txt", "addpay": "", "wires": [["out"], [], []]},
     "file in": {"type": "file in", "filename": "t.txt", "filenameType": "str", "format": "utf8"},
 }  # fmt: skip

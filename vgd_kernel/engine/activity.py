@@ -20,7 +20,7 @@ class Activity:
     """
 
     def __init__(
-        self, loop: asyncio.AbstractEventLoop, queue: Scheduler, folder: FolderUse
+        self, loop: asyncio.AbstractEventLoop, queue: Scheduler, folder: FolderUse | None = None
     ) -> None:
         """Watch a queue and what is begun here.
 
@@ -105,7 +105,7 @@ class Activity:
         if self.closed:
             work.close()
             return None
-        task = self._loop.create_task(self._folder.stepping(work))
+        task = self._loop.create_task(work if self._folder is None else self._folder.stepping(work))
         self._tasks[task] = owner
         if not source:
             self.begun += 1

@@ -12,8 +12,8 @@ from vgd_kernel.model import FlowDocument, Message, clone
 from vgd_kernel.model.errors import CallError, UnknownNodeError
 from vgd_kernel.model.events import Event, LogRecord
 from vgd_kernel.model.faults import Fault, failures, summarize
-from vgd_kernel.model.message import GIVEN_KEY
 from vgd_kernel.model.pieces import END, Follower, piece_of
+from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.wiring import returns
 
 CALLER = "vgd-call"
@@ -71,16 +71,14 @@ class Calls:
         id = f"{CALLER}-{self._run.id[:8]}-{next(self._numbers)}"
         sent = clone(msg) if isinstance(msg, dict) else {"payload": msg}
         sent |= {"_msgid": id}
-        if target["type"] == "inject":
-            sent = {"_msgid": id, GIVEN_KEY: sent}
-        elif target["type"] == "link in":
+        if target["type"] == "link in":
             sent["_linkSource"] = [{"id": id, "node": CALLER}]
         answer: asyncio.Future[Message] = asyncio.get_running_loop().create_future()
         self._open[id], unclaimed = answer, self._unclaimed
         forget = self._run.commons.follow(id, follower) if follower else None
         watching = None
         try:
-            self._run.send(target["id"], sent)
+            self._run.inject(target["id"], sent)
             if fault := self._run.obstacle(target["id"], is_end, is_certain=False):
                 watching = asyncio.ensure_future(self._fail_when_idle(answer, fault))
             async with asyncio.timeout(timeout_s):
@@ -159,7 +157,7 @@ class Calls:
     def _input(self, node: str | None) -> Any:
         if node is not None:
             return self.document.find(node)
-        return self._only(("link in", "inject"), "input")
+        return self._only(("link in", "inject", "read table"), "input")
 
     def _output(self, target: Any, node: str | None) -> str | None:
         if node is not None:
@@ -171,7 +169,7 @@ class Calls:
     def _only(self, types: Sequence[str], what: str) -> Any:
         """Return the only node of the first of some types that the flow has."""
         for type_name in types:
-            found = [entry for entry in self.document if entry["type"] == type_name]
+            found = [entry for entry in self.document if has_type(entry, type_name)]
             if len(found) == 1:
                 return found[0]
         raise UnknownNodeError(

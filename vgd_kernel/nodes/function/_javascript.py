@@ -17,7 +17,9 @@ from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import UNDEFINED, Context, Message, Receive, Timer
+from vgd_kernel.model.code_paths import quoted_paths
 from vgd_kernel.model.errors import ExpressionError, NodeMemoryError, NodeTimeoutError
+from vgd_kernel.model.folders import folder_of
 from vgd_kernel.model.moments import MomentLibrary
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.services import JavaScript, JavaScriptFactory
@@ -28,6 +30,7 @@ from vgd_kernel.nodes.function._javascript_code import (
     check,
     definition,
     may_wait,
+    modules_to_load,
 )
 from vgd_kernel.nodes.function._javascript_effects import RUNNING, Effects, carry_out
 from vgd_kernel.nodes.function._javascript_host import Answers, answering
@@ -67,7 +70,7 @@ class JavaScriptFunction(RunsAhead, Effects):
         self._needs = Needs(self._source, ctx)
         self._env = {name: ctx.env(name) for name in self._needs.env}
         self._env_asked = False
-        self._waits = may_wait(config)
+        self._waits = may_wait(config, in_nodejs=self._asks_for_contexts)
         self._at_once = 1 if self._waits and not self._asks_for_contexts else self._most_at_once
         self._needs_along = bool(self._needs.scopes) and not self._asks_for_contexts
         self._handler = handler or self.receive
@@ -106,8 +109,13 @@ class JavaScriptFunction(RunsAhead, Effects):
             self._enter({"init": True})
 
     def _answers(self) -> Answers:
-        process = self._ctx.process_environment
-        return {"date": _date, "env": _environment, "environment": lambda: dict(process)}
+        process, folder = self._ctx.process_environment, folder_of(self._ctx.service)
+        return {
+            "cwd": lambda: str(folder.directory.absolute()),
+            "date": _date,
+            "env": _environment,
+            "environment": lambda: dict(process),
+        }
 
     def _define(self) -> None:
         config, ctx = self._config, self._ctx
@@ -115,6 +123,8 @@ class JavaScriptFunction(RunsAhead, Effects):
         answer = answering(self._border, self._answers())
         if load_prelude(self._isolate, answer, " ".join((self._source, *modules))):
             self._border.told.clear()
+        for module in modules_to_load(config.libs):
+            self._isolate.provide(f"node:{module}")
         has_clock = any(name.endswith("perf_hooks") for name in modules)
         self._clocked = has_clock and not self._isolate.evaluate("'clock' in __host")
         self._around = self._look_around()
@@ -370,6 +380,24 @@ class JavaScriptFunction(RunsAhead, Effects):
         return None
 
 
+class FileFunction(JavaScriptFunction):
+    """A function that uses the isolate's module ``fs``; its paths start at the flow's folder."""
+
+    def __init__(self, config: Function, ctx: Context) -> None:
+        """Load the code."""
+        paths = quoted_paths(config.func + config.initialize)
+        self._folder = folder_of(ctx.service).for_code(paths)
+        super().__init__(config, ctx)
+
+    def _call(self, run: list[JavaScriptFunction], text: bytes, *, settle: bool = False) -> None:
+        with self._folder.entered():
+            super()._call(run, text, settle=settle)
+
+    def _finalize(self) -> None:
+        with self._folder.entered():
+            super()._finalize()
+
+
 def _environment(key: str, name: str) -> Any:
     return RUNNING[key]._ctx.env(name)
 
@@ -378,4 +406,4 @@ def _date(key: str, pattern: str) -> str:
     return MomentLibrary(RUNNING[key]._ctx).now(pattern)
 
 
-__all__ = ("JavaScriptFunction",)
+__all__ = ("FileFunction", "JavaScriptFunction")
