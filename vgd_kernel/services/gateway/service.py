@@ -13,10 +13,11 @@ import itertools
 import logging
 import zlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.network import AsgiApp
 from vgd_kernel.services.cluster.addresses import is_local
 from vgd_kernel.services.cluster.card import HTTP_TUNNEL
@@ -48,6 +49,28 @@ CHECK_S = 1.0
 logger = logging.getLogger(__name__)
 
 
+@dataclass(slots=True)
+class Addresses:
+    """Where a deployment answers.
+
+    Attributes:
+        urls: As in the deployment's JSON.
+        notes: Why a URL has another port or path than usual.
+        faults: The same for callers of the usual URL who do not reach the deployment.
+    """
+
+    urls: list[dict[str, str]] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    faults: list[Fault] = field(default_factory=list)
+
+    def note(self, text: str, *, fix: str = "") -> None:
+        """Add a note, or a fault if somebody has to fix it."""
+        if fix:
+            self.faults.append(Fault("", "", "", "not-started", f"{text} {fix}"))
+        else:
+            self.notes.append(text)
+
+
 class _Worker:
     """A worker that takes tunnels, with the routes of its replicas."""
 
@@ -55,6 +78,7 @@ class _Worker:
         self.link = link
         self.tunnel = Tunnel(link.open_tunnel)
         self.claims: dict[str, list[Claim]] = {}
+        self.address = ("", 0)  # its own http_host and http_port
         self.notice: dict[str, Any] | None = None
 
 
@@ -83,7 +107,7 @@ class Gateway:
         self._pending: dict[str, list[Route]] = {}  # admitted, but not stored yet
         self._workers: dict[str, _Worker] = {}
         self._table = Table()
-        self._shown: dict[str, object] = {}
+        self._shown: dict[str, Addresses] = {}
         self._routes = Routes()
         self._routes.elsewhere = self._find
         self._turns: dict[str, itertools.count[int]] = {}
@@ -188,32 +212,45 @@ class Gateway:
             self._workers[address] = _Worker(link)
         self._update()
 
-    def _on_routes(self, address: str, replicas: Mapping[str, Any]) -> None:
+    def _on_routes(self, address: str, report: Mapping[str, Any]) -> None:
         if (worker := self._workers.get(address)) is not None:
+            replicas, worker.address = report["replicas"], (report["host"], report["port"])
             worker.claims = {id: [Claim(*row) for row in rows] for id, rows in replicas.items()}
             self._update()
 
     def _notify(self, worker: _Worker, ports: Ports) -> None:
         """Tell a worker which ports to leave to this server, and ask for its routes."""
-        card, front = worker.link.card, self._front
-        is_here = card.embedded or is_local(card.host) or card.host in self._own_hosts()
-        port = front.holder.port if front is not None else ports.port
-        reserved = [port, *([ports.settings.http_port] if ports.wants_main else [])]
+        card, is_here = worker.link.card, self._is_here(worker)
+        front_port = self._front.holder.port if self._front is not None else 0
+        port = front_port or ports.port
+        takes_main = ports.wants_main and not self._is_main_ceded(ports)
+        reserved = [port, *([ports.settings.http_port] if takes_main else [])]
         is_plain = not any(self._table.owner_of(row) for row in self._table.rows)
         notice = {
             "embedded": card.embedded,
             "port": port if is_here else 0,
             "ports": list(filter(None, reserved)) if is_here else [],
-            # a worker would keep vgd serve from starting, and knows nothing of precedence
-            "standby": bool(port) and front is None and is_plain,
+            "front_port": front_port if is_here else 0,
+            "standby_port": ports.port if is_plain else 0,  # a worker knows nothing of precedence
         }
         if notice != worker.notice:
             worker.notice = notice
             worker.link.notify("gateway", notice=notice)
 
-    def _own_hosts(self) -> set[str]:
-        """Return this machine's addresses, as far as its links to workers show them."""
-        return {link.local_host for link in self._controller.links.values()}
+    def _is_here(self, worker: _Worker) -> bool:
+        card = worker.link.card
+        return card.embedded or is_local(card.host) or card.host == worker.link.local_host
+
+    def _is_main_ceded(self, ports: Ports) -> bool:
+        """Tell whether a worker of this machine opens ``http_port`` to callers that we do not."""
+        settings = ports.settings
+        return is_local(settings.http_host) and any(
+            worker.address[1] == settings.http_port != 0
+            and not is_local(worker.address[0])
+            and not worker.link.card.embedded
+            and self._is_here(worker)
+            for worker in self._workers.values()
+        )
 
     async def _look_for_front(self, ports: Ports) -> None:
         async with self._looking:
@@ -330,10 +367,15 @@ class Gateway:
         links = self._controller.links.values()
         has_old_worker = any(is_local(e.card.host) and not e.card.can(HTTP_TUNNEL) for e in links)
 
-        def needs_port(name: str) -> bool:  # an older worker on this machine needs it for itself
+        # An older worker on this machine needs the port for itself. At the first start after an
+        # upgrade it may have it already, before it is linked.
+        is_upgrade = ports.state.is_inherited and ports.state.uses_default_port is None
+        waits_for_placement = has_old_worker or (is_upgrade and not ports.is_configured)
+
+        def needs_port(name: str) -> bool:
             if self._old_worker_of(name) is not None:
                 return False
-            return not has_old_worker or any(copy.address for copy in self._copies(name))
+            return not waits_for_placement or any(copy.address for copy in self._copies(name))
 
         names = {row.deployment for row in self._table.rows if row.is_wanted}
         ports.update(
@@ -341,6 +383,7 @@ class Gateway:
             is_needed=any(map(needs_port, names)),
             front=self._front.holder.port if self._front else 0,
             has_old_worker=has_old_worker,
+            is_ceded=self._is_main_ceded(ports),
         )
 
     # what people see
@@ -359,56 +402,53 @@ class Gateway:
             return ""
         return self.origin + qualified_prefix(name)
 
-    def describe(self, name: str) -> dict[str, Any]:
-        """Return a deployment's ``urls``, its ``url_notes``, and ``problems`` that break URLs."""
-        urls: list[dict[str, str]] = []
-        notes: list[str] = []
-        problems: list[dict[str, Any]] = []
+    def describe(self, name: str) -> Addresses:
+        """Return where a deployment answers."""
+        addresses = Addresses()
         rows = [
             r for r in self._table.rows if r.deployment == name and r.is_wanted and r.route.kind
         ]
-        if rows and (old := self._old_worker_of(name)) is not None:
-            notes.append(_too_old(old))
-            rows = []
-        for row in rows if self.origin else ():
-            route, prefix = row.route, ""
-            owner = self._table.owner_of(row)
-            by_front = self._owner_at_front(route.claim)
-            if owner is not None or by_front:
-                prefix = qualified_prefix(name)
-                taker = f'the deployment "{owner.deployment}"' if owner else by_front
-                text = f"{route.claim} belongs to {taker}, so this one answers below {prefix}."
-                notes.append(text)
-                if owner is None or not owner.may_share(row):
-                    problems.append(_problem(route, text, "Change one of the paths."))
-            is_page = route.kind in ("chat", "dashboard")
-            url = self.origin + prefix + route.claim.path + ("/" if is_page else "")
-            url = url.replace("http", "ws", 1) if route.kind == "websocket" else url
-            method = route.claim.method or ("GET" if is_page else "")
-            fields = {"node": route.node, "name": route.name, "kind": route.kind}
-            urls.append({**fields, "method": method, "url": url})
-        if rows and (note := self._port_note()):
-            text, is_error = note
-            notes.append(text)
-            if is_error:
-                action = "Free the port, or set VGD_HTTP_PORT to another one."
-                problems.append(_problem(rows[0].route, text, action))
-        return {"urls": urls, "url_notes": notes, "problems": problems}
+        if not rows:
+            return addresses
+        if (old := self._old_worker_of(name)) is not None:
+            addresses.note(_too_old(old))
+            return addresses
+        origin = self.origin
+        for row in rows if origin else ():
+            claim, owner, base = row.route.claim, self._table.owner_of(row), origin
+            if taker := self._owner_at_front(claim):
+                is_fault = True
+            elif owner is not None:
+                taker = f'the deployment "{owner.deployment}"'
+                is_fault = not owner.may_share(row) and owner.route.claim.covers(claim)
+            if taker:
+                base += (prefix := qualified_prefix(name))
+                text = f"{claim} belongs to {taker}, so this one answers below {prefix}."
+                addresses.note(text, fix="Change one of the paths." if is_fault else "")
+            addresses.urls.append(_url_of(row.route, base))
+        text, is_fault = self._port_note() or ("", False)
+        if text:
+            addresses.note(text, fix="Free the port, or set VGD_HTTP_PORT." if is_fault else "")
+        return addresses
 
     def _port_note(self) -> tuple[str, bool] | None:
-        """Return why the URLs are not on ``http_port``, and whether that is an error."""
+        """Return why the URLs are not on ``http_port``, and whether that is a fault."""
         ports = self._ports
-        if ports is None or not ports.failure or self._front is not None:
+        if ports is None or self._front is not None:
             return None
         port, role = ports.settings.http_port, ports.holder.role if ports.holder else ""
-        if role == "standby":
+        if ports.port and not ports.is_configured and ports.state.uses_default_port is False:
+            taken = f"Another server or program had port {port} first"
+            return f"{taken}, so this server's deployments answer on port {ports.port}.", False
+        if not ports.failure or role == "standby":
             return None
         if not ports.port:
             return f"The server {ports.failure.partition(';')[0]}.", True
         holder = {"run": "a running flow", "server": "another server"}.get(role, "another program")
-        text = f"Port {port} is in use by {holder}, so deployments answer on port {ports.port}."
-        if ports.wants_main:
-            text += f" They also answer on port {port} as soon as it is free."
+        text = (
+            f"Port {port} is in use by {holder}, so deployments answer on port {ports.port}. They "
+            f"also answer on port {port} as soon as it is free."
+        )
         return text, ports.is_configured and not role
 
     # requests
@@ -462,6 +502,18 @@ class Gateway:
         return copies[first:] + copies[:first]
 
 
+def _url_of(route: Route, base: str) -> dict[str, str]:
+    is_page = route.kind in ("chat", "dashboard")
+    url = base + route.claim.path + ("/" if is_page else "")
+    return {
+        "node": route.node,
+        "name": route.name,
+        "kind": route.kind,
+        "method": "GET" if is_page else route.claim.method,
+        "url": url.replace("http", "ws", 1) if route.kind == "websocket" else url,
+    }
+
+
 def _too_old(link: Link) -> str:
     return (
         f"The worker {link.card.name} runs an older release, so its routes answer only on its own "
@@ -469,10 +521,4 @@ def _too_old(link: Link) -> str:
     )
 
 
-def _problem(route: Route, text: str, action: str) -> dict[str, Any]:
-    seen = text.removesuffix(".")
-    problem = Problem("error", route.node, "", "", seen, "a free route", action, name=route.name)
-    return {**problem.to_json(), "text": f"{text} {action}"}
-
-
-__all__ = ("CHECK_S", "WAIT_S", "Gateway")
+__all__ = ("CHECK_S", "WAIT_S", "Addresses", "Gateway")
