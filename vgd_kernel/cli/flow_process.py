@@ -28,6 +28,7 @@ from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.model.wiring import wires_of
 from vgd_kernel.services.heavy.pool import make_sleep_interruptible
 from vgd_kernel.services.interrupts import INTERRUPT, STOP_GRACE_S, interrupt_all
 from vgd_kernel.services.schedule.running.flow_parameters import read_flow, with_values
