@@ -75,7 +75,7 @@ def ahead_of(config: Function, source: str, use: MessageUse | None) -> Ahead | N
 def sees_only_message(config: Function) -> bool:
     """Tell whether code does nothing but to change its message and to hand it on, at once."""
     source = without_comments(config.func)
-    if _ACTS.search(source) or may_wait(config):
+    if _ACTS.search(source) or may_wait(config, in_nodejs=False):
         return False
     return ahead_of(config, source, use_of_msg(config.func)) is not None
 
