@@ -107,7 +107,7 @@ class Deployment(Answering):
     def _log_trouble(self, status: Mapping[str, Any]) -> None:
         if status["state"] in ("degraded", "failed"):
             logger.warning('Deployment "%s": %s. %s', self.name, status["state"], status["reason"])
-        for problem in status["problems"]:
+        for problem in status.get("problems", ()):
             if problem.get("code") == "file":  # only the worker can know these
                 logger.warning('Deployment "%s": %s', self.name, problem["text"])
 
