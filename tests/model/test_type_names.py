@@ -25,6 +25,10 @@ from vgd_kernel.services.cluster.card import CAPABILITIES, WorkerCard
 from vgd_kernel.services.cluster.modules import installed_modules, needed_modules
 from vgd_kernel.services.cluster.type_names import OVERRIDES, named_for
 from vgd_kernel.services.confinement.entries import asked_by, confined
+from vgd_kernel.services.schedule.running.node_types import missing_package, text_for_worker
+from vgd_kernel.services.schedule.running.old_workers import refuse_unsupported
+from vgd_kernel.services.schedule.running.on_worker import Order
+from vgd_kernel.services.schedule.running.parameters import TargetError
 from vgd_kernel.services.starters import starters
 
 NODE = '''
@@ -169,6 +173,18 @@ def test_workers_get_names_that_they_cannot_mistake(install):
     assert {"plant", OVERRIDES} <= needed_modules(flow)
     assert OVERRIDES in installed_modules()
     assert OVERRIDES not in needed_modules(flow[1:])
+
+
+def test_a_job_fails_on_a_worker_that_would_run_the_builtin_type(install, tmp_path, monkeypatch):
+    install("forecast")
+    target = tmp_path / "a.flow.json"
+    target.write_text(json.dumps(FLOW))
+    order = Order("run", str(target), text_for_worker(target), str(tmp_path), {})
+    assert missing_package(target, order.text) == ""
+    with pytest.raises(TargetError, match="older release, which runs built-in node types"):
+        refuse_unsupported(order)
+    monkeypatch.setattr(installed(), "_packages", NodePackages(()))
+    assert "lacks the package plant" in missing_package(target, order.text)
 
 
 @pytest.mark.asyncio

@@ -6,8 +6,8 @@ from pathlib import Path
 
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import installed
+from vgd_kernel.model.type_names import BUILTIN_PREFIX
 from vgd_kernel.services.schedule.running.flow_parameters import read_flow
-from vgd_kernel.services.schedule.running.parameters import TargetError
 from vgd_kernel.services.schedule.running.targets import kind_of
 
 
@@ -18,22 +18,21 @@ def text_for_worker(target: Path) -> bytes:
     return target.read_bytes() if pinned == entries else FlowDocument(pinned).to_json().encode()
 
 
-def require_packages(target: Path, text: bytes) -> None:
-    """Check on a worker that runs the original file that it has what `text_for_worker` names.
+def missing_package(target: Path, text: bytes) -> str:
+    """Return the error for a package that `text_for_worker` names and this worker lacks, if any.
 
-    Raises:
-        TargetError: A package is missing.
+    A worker that sees the original file runs that, in which the names are not qualified.
     """
-    if kind_of(target) != "flow" or text == target.read_bytes():
-        return
-    registry, original = installed(), {entry["type"] for entry in read_flow(target)}
-    for name in {entry["type"] for entry in FlowDocument.from_json(text.decode())} - original:
-        package, _, plain = name.partition(":")
-        if plain in original and registry.get(name) is None:
-            raise TargetError(
+    registry = installed()
+    for entry in FlowDocument.from_json(text.decode()) if kind_of(target) == "flow" else ():
+        package, _, plain = entry["type"].partition(":")
+        is_namesake = package != "vgd" and plain and registry.get(BUILTIN_PREFIX + plain)
+        if is_namesake and registry.get(entry["type"]) is None:
+            return (
                 f'This worker lacks the package {package}, which has the node type "{plain}" of '
                 f"{target.name}. Install it there, or run the job on another worker."
             )
+    return ""
 
 
-__all__ = ("require_packages", "text_for_worker")
+__all__ = ("missing_package", "text_for_worker")

@@ -8,6 +8,7 @@ from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE
 from vgd_kernel.services.schedule.running.cache import reads_due_time
 from vgd_kernel.services.schedule.running.flow_parameters import read_flow
 from vgd_kernel.services.schedule.running.folder import LOG
+from vgd_kernel.services.schedule.running.node_types import text_for_worker
 from vgd_kernel.services.schedule.running.on_worker import Order
 from vgd_kernel.services.schedule.running.parameters import TargetError
 from vgd_kernel.services.schedule.running.targets import kind_of, read_parameters
@@ -36,6 +37,8 @@ def refuse_unsupported(order: Order) -> None:
         )
         if (name and steps) or any(path.is_file() and reads_due_time(path) for path in reused):
             problem = "does not pass the due time on to notebook nodes"
+        if order.text != target.read_bytes() and text_for_worker(target) == order.text:
+            problem = "runs built-in node types in place of a package's types of the same name"
     if problem:
         raise TargetError(
             f"the worker for {target.name} runs an older release, which {problem}. Upgrade the "

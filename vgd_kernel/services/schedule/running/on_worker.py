@@ -16,6 +16,7 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.job import Progress
 from vgd_kernel.services.schedule.running import JobRunner
 from vgd_kernel.services.schedule.running.folder import read_record
+from vgd_kernel.services.schedule.running.node_types import missing_package
 
 CAPABILITY = "job-runs"
 """Of a worker that has typed due times, the grace period, output limits, and fails on left-out
@@ -77,6 +78,8 @@ def topic_of(order: Order) -> str:
 def deliver(order: Order, runner: JobRunner) -> Delivery:
     """Carry an order out in the thread of a Dask task."""
     if read_record(Path(order.folder)).get("run") == order.run:
+        if missing := missing_package(Path(order.target), order.text):
+            return Delivery(error=missing)
         here = _run(order, runner, Path(order.target), Path(order.folder), order.resume)
         results, error = asyncio.run(here)
         return Delivery(results, error)

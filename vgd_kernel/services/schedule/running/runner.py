@@ -29,6 +29,7 @@ from vgd_kernel.services.schedule.running.folder import (
 )
 from vgd_kernel.services.schedule.running.going import Going
 from vgd_kernel.services.schedule.running.kernels import kernel_of
+from vgd_kernel.services.schedule.running.node_types import text_for_worker
 from vgd_kernel.services.schedule.running.on_worker import Order
 from vgd_kernel.services.schedule.running.parameters import TargetError
 from vgd_kernel.services.schedule.running.process import carry_out
@@ -198,7 +199,7 @@ def _order(prepared: _Prepared, resume: str | None, variables: Mapping[str, str]
     """Return what a worker needs to do the same."""
     target, record = Path(prepared.task["target"]), prepared.record
     return Order(
-        record["run"], str(target), target.read_bytes(), str(prepared.folder),
+        record["run"], str(target), text_for_worker(target), str(prepared.folder),
         record["parameters"], resume, prepared.task["kernel"], dict(variables),
         traceparent=prepared.environment.get(TRACE_VARIABLE, ""),
     )  # fmt: skip
