@@ -18,14 +18,14 @@ from ipaddress import IPv6Address, ip_interface
 from pathlib import Path
 from typing import Any
 
+import psutil  # type: ignore[import-untyped]  # it has no types
+
 _GET_ADDRESS, _GET_MASK = 0x8915, 0x891B
 """What Linux's ``ioctl`` is asked for (netdevice(7)); it refuses elsewhere."""
 
 
 def _memory(name: str) -> int:
     with suppress(OSError):  # /proc cannot be read under a sandbox
-        import psutil
-
         memory = psutil.virtual_memory()
         return int(memory.total if name == "totalmem" else memory.available)
     pages = os.sysconf("SC_PHYS_PAGES" if name == "totalmem" else "SC_AVPHYS_PAGES")
@@ -37,8 +37,6 @@ def _uptime() -> float:
 
 
 def _processors() -> list[dict[str, Any]]:
-    import psutil  # type: ignore[import-untyped]  # it has no types
-
     try:
         info = Path("/proc/cpuinfo").read_text()
     except OSError:
