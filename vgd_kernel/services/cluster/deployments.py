@@ -87,6 +87,7 @@ class Deployments(DeploymentChanges):
         self.gateway.on_change = self._post_state
         self.rollouts = Rollouts(store, self._catalogue, self.controller, self._journals, clock)
         self.rollouts.arrange, self.rollouts.show = self._changed, self._post_state
+        self.rollouts.server_faults = lambda name: self.gateway.describe(name).faults
         self.remarks = {
             "rollout": self.rollouts.rollout,
             "verdict": self.rollouts.verdict,

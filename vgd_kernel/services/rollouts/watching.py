@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.events import LogLevel
-from vgd_kernel.model.faults import failures
+from vgd_kernel.model.faults import Fault, failures
 from vgd_kernel.services.cluster.catalogue import Catalogue
 from vgd_kernel.services.cluster.copies import is_canary, partition_of
 from vgd_kernel.services.cluster.journals import JournalBook
@@ -54,7 +54,11 @@ class Followed:
 
 
 class Watching:
-    """The part of `Rollouts` that looks at deployments and changes none."""
+    """The part of `Rollouts` that looks at deployments and changes none.
+
+    Attributes:
+        server_faults: Returns the faults of a deployment that no worker knows of: a taken URL.
+    """
 
     def __init__(
         self,
@@ -72,6 +76,7 @@ class Watching:
         self._clock = clock
         self._history = History(store.outcomes, clock)
         self._followed: dict[str, Followed] = {}
+        self.server_faults: Callable[[str], Sequence[Fault]] = lambda name: ()
 
     def outcome(self, name: str) -> Outcome | None:
         """Return the outcome of a deployment's newest revision; None when there is none."""
@@ -152,6 +157,8 @@ class Watching:
             partition_of(c.id) for c in running if not failures(c.faults)
         }
         is_ready = partitions <= {partition_of(copy.id) for copy in running if not copy.faults}
+        if self.server_faults(name):
+            is_ready = has_no_failure = False
         # while sources are starting, it stays as it was: a new revision is no outage
         is_up = is_ready or (has_no_failure and self._history.is_up(name))
         if not is_running:
