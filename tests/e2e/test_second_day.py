@@ -81,8 +81,8 @@ def draw_limit(editor: Locator) -> None:
 
 
 def leave_when_saved(page: Page, file: Path, text: str) -> None:
-    """Leave the page when the file of its notebook has a text."""
-    wait_for(lambda: text in json.dumps(read_whole(file)), 60, "the notebook")
+    """Leave the page when the saved cells of its notebook have a text."""
+    wait_for(lambda: text in json.dumps(read_whole(file)["cells"]), 60, "the notebook")
     page.goto("about:blank")
 
 

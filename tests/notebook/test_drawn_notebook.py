@@ -15,6 +15,7 @@ def kernel(tmp_path, monkeypatch):
     """A kernel with variables, an environment and a parent process."""
     module._launched_for.cache_clear()
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(module, "_running", {})
     made = SimpleNamespace(user_ns={}, environment={}, words=["jupyter-lab"], parent_header={})
     parent = SimpleNamespace(cmdline=lambda: made.words, cwd=lambda: str(tmp_path))
     monkeypatch.setattr(psutil, "Process", lambda: SimpleNamespace(parent=lambda: parent))
@@ -67,6 +68,8 @@ def test_a_notebook_that_is_renamed_while_its_kernel_runs_is_found_again(kernel,
     moved = (tmp_path / "c.ipynb").rename(tmp_path / "sub" / "d.ipynb")
     request(kernel, {"vgd": {"root": str(tmp_path), "path": "sub/d.ipynb"}})
     assert this_notebook() == Notebook(moved.parent, moved)
+    kernel.parent_header = {}  # between cells
+    assert this_notebook().file == moved
 
 
 def test_an_unattended_kernel_ignores_the_session_of_the_notebook_that_started_it(kernel, tmp_path):

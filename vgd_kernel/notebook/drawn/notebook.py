@@ -182,6 +182,9 @@ def this_notebook() -> Notebook | None:
     if cell is not None and (file := _sent_path(cell.origin)):
         _inodes.pop(file, None)  # the front end knows best
         return Notebook(file.parent, file).current()
+    latest = next(iter(_running.values()), None)  # for a button of the canvas, between cells
+    if cell is None and latest is not None and (file := _sent_path(latest.origin)):
+        return Notebook(file.parent, file).current()
     for file in _named(shell.user_ns, is_unattended=cell is not None and cell.is_unattended):
         if file.suffix == ".ipynb" and file.parent.is_dir():
             return Notebook(file.parent, file).current()
