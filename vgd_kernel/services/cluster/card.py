@@ -20,6 +20,7 @@ CAPABILITIES: tuple[str, ...] = (
     FOLDERS,
     HTTP_TUNNEL,
     "faults",
+    "job-runs",
     "qualified-types",
     "send-to-button",
 )

@@ -16,6 +16,11 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.job import Progress
 from vgd_kernel.services.schedule.running import JobRunner
 from vgd_kernel.services.schedule.running.folder import read_record
+from vgd_kernel.services.schedule.running.node_types import missing_package
+
+CAPABILITY = "job-runs"
+"""Of a worker that has typed due times, the grace period, output limits, and fails on left-out
+nodes."""
 
 LOOK_S = 0.5
 """A cancelled run is ended after so long: Dask does not interrupt what a task does."""
@@ -33,7 +38,7 @@ class Order:
         parameters: Values of its parameters.
         resume: Id of the run that it goes on with, where the worker sees that one's folder.
         kernel: Name of the kernel that runs a notebook; empty: the one that it names.
-        environment: Variables of the run that a worker cannot know: where the server is.
+        environment: Variables of the run that a worker cannot know: the server, the due time.
         traceparent: The trace that it belongs to, if any.
     """
 
@@ -56,16 +61,25 @@ class Delivery:
         results: What was recorded.
         error: Why it failed, empty when it did not.
         files: What it left in its folder, by path in it; empty where the server sees that folder.
+        is_current: True; a worker without `CAPABILITY` sends a delivery that lacks the attribute.
     """
 
     results: dict[str, Any] = field(default_factory=dict)
     error: str = ""
     files: dict[str, bytes] = field(default_factory=dict)
+    is_current: bool = True
+
+
+def topic_of(order: Order) -> str:
+    """Return the topic of Dask's events on which a worker logs ``started`` and ``ended``."""
+    return f"vgd-run-{order.run}"
 
 
 def deliver(order: Order, runner: JobRunner) -> Delivery:
     """Carry an order out in the thread of a Dask task."""
     if read_record(Path(order.folder)).get("run") == order.run:
+        if missing := missing_package(Path(order.target), order.text):
+            return Delivery(error=missing)
         here = _run(order, runner, Path(order.target), Path(order.folder), order.resume)
         results, error = asyncio.run(here)
         return Delivery(results, error)
@@ -91,6 +105,7 @@ async def _run(
     def tell(progress: Progress) -> None:
         worker.log_event(key, [progress.done, progress.of, progress.text])
 
+    worker.log_event(topic_of(order), "started")
     running = asyncio.ensure_future(
         runner.run(
             target,
@@ -108,10 +123,11 @@ async def _run(
         task = worker.state.tasks.get(key)
         if task is None or task.state not in ("executing", "long-running"):
             running.cancel()  # nobody waits for it any more
+    worker.log_event(topic_of(order), "ended")
     try:
         return (await running).results, ""
     except VgdError as error:
         return {}, str(error)
 
 
-__all__ = ("LOOK_S", "Delivery", "Order", "deliver")
+__all__ = ("CAPABILITY", "LOOK_S", "Delivery", "Order", "deliver", "topic_of")

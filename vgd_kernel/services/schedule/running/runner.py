@@ -12,6 +12,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE
 from vgd_kernel.model.services import RESUMED_SINCE
 from vgd_kernel.model.tracing import TRACE_VARIABLE
 from vgd_kernel.services.schedule.config import KERNEL_START_S
@@ -28,6 +29,7 @@ from vgd_kernel.services.schedule.running.folder import (
 )
 from vgd_kernel.services.schedule.running.going import Going
 from vgd_kernel.services.schedule.running.kernels import kernel_of
+from vgd_kernel.services.schedule.running.node_types import text_for_worker
 from vgd_kernel.services.schedule.running.on_worker import Order
 from vgd_kernel.services.schedule.running.parameters import TargetError
 from vgd_kernel.services.schedule.running.process import carry_out
@@ -62,6 +64,7 @@ class Runner:
         """
         self._flow_command = flow_command
         self._processes = Processes(environment)
+        self._environment = environment
         self._cluster = cluster
         self.on_going: Callable[[Going], None] = lambda going: None
         self._kernel_start_s = int(environment.get(KERNEL_START_VARIABLE) or KERNEL_START_S)
@@ -78,11 +81,13 @@ class Runner:
         resume: str | None = None,
         kernel: str = "",
         traceparent: str = "",
+        variables: Mapping[str, str] | None = None,
     ) -> Outcome:
         """See `JobRunner.run`."""
         prepared = await asyncio.to_thread(
             _prepare, target, parameters, run, folder, resume, kernel
         )
+        prepared.environment.update(variables or {})
         if traceparent:
             prepared.environment[TRACE_VARIABLE] = traceparent
         outcome, error = Outcome(), "it was cancelled"
@@ -90,7 +95,7 @@ class Runner:
         self.on_going(going)
         try:
             if self._cluster is not None and placement is not None and placement.names_a_worker:
-                order = await asyncio.to_thread(_order, prepared, resume)
+                order = await asyncio.to_thread(_order, prepared, resume, variables or {})
                 results = await self._cluster.carry_out(order, placement, progress)
             else:
                 results = await self._here(prepared, progress, going)
@@ -108,10 +113,16 @@ class Runner:
         return outcome
 
     async def _here(self, prepared: _Prepared, progress: Tell, going: Going) -> dict[str, Any]:
+        environment = {**self._environment, **prepared.environment}
+        task = {
+            **prepared.task,
+            "kernel_start_s": self._kernel_start_s,
+            "due_parameter": environment.get(DUE_PARAMETER_VARIABLE, ""),
+        }
         return await carry_out(
             self._processes,
             NOTEBOOK_COMMAND if prepared.output else self._flow_command,
-            {**prepared.task, "kernel_start_s": self._kernel_start_s},
+            task,
             folder=prepared.folder,
             environment=prepared.environment,
             progress=progress,
@@ -184,12 +195,12 @@ def _prepare(
     return _Prepared(folder, output, task, environment, record)
 
 
-def _order(prepared: _Prepared, resume: str | None) -> Order:
+def _order(prepared: _Prepared, resume: str | None, variables: Mapping[str, str]) -> Order:
     """Return what a worker needs to do the same."""
     target, record = Path(prepared.task["target"]), prepared.record
     return Order(
-        record["run"], str(target), target.read_bytes(), str(prepared.folder),
-        record["parameters"], resume, prepared.task["kernel"],
+        record["run"], str(target), text_for_worker(target), str(prepared.folder),
+        record["parameters"], resume, prepared.task["kernel"], dict(variables),
         traceparent=prepared.environment.get(TRACE_VARIABLE, ""),
     )  # fmt: skip
 
