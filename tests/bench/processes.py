@@ -30,8 +30,8 @@ LocalPortCache.find_available_port = lambda cache, ip: a_free_port()
 """
 """Code for who starts kernels: the system may give Jupyter's own ports away before they bind."""
 
-_PORTS = iter(random.sample(range(20_000, 30_000), 10_000))
-"""Each is handed out once; the recorded cases of Node-RED take theirs from below, unlocked."""
+_PORTS = iter(random.sample(range(20_000, 28_000), 8_000))
+"""Each is handed out once. Recorded cases of Node-RED use lower ports, gateways higher ones."""
 
 _CLAIMS = os.open(f"{tempfile.gettempdir()}/vgd-ports-{os.getuid()}", os.O_CREAT | os.O_RDWR, 0o600)
 """A process locks a byte of this file for each port that it has handed out, until it ends."""
