@@ -1,11 +1,29 @@
 """Workers of earlier releases, run from the repository's history, meet today's server."""
 
+import json
+import sys
+
 import pytest
 from processes import VGD
 from releases import PREVIOUS, unpack
 from steady import platform, whole_lines
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
+
+
+STORE = """
+import json, pathlib, sys
+from vgd_kernel.model.placement import Placement
+from vgd_kernel.services.store import Store
+
+store = Store(pathlib.Path("state"))
+store.deployments.put(
+    "mixed", flow=json.loads(sys.argv[1]), placement=Placement(), environment={}, owner="mia",
+    now=1.0, strict=False,
+)
+store.close()
+"""
+"""Run by the previous release: its server's store, with one deployment."""
 
 
 def step(id, site, target, code):
@@ -15,7 +33,7 @@ def step(id, site, target, code):
     }  # fmt: skip
 
 
-async def test_a_worker_of_the_previous_release_works_and_an_older_one_logs_its_refusal(
+async def test_store_and_worker_of_the_previous_release_work_and_an_older_worker_logs_its_refusal(
     tmp_path, processes, free_port, eventually
 ):
     scheduler, written = f"tcp://127.0.0.1:{free_port}", tmp_path / "written"
@@ -37,10 +55,10 @@ async def test_a_worker_of_the_previous_release_works_and_an_older_one_logs_its_
             f"with open({str(written)!r}, 'a') as f: print(msg['payload'], file=f)",
         ),
     ]
+    assert processes.start("env", path, sys.executable, "-c", STORE, json.dumps(flow)).wait() == 0
 
     async with platform(tmp_path, scheduler=scheduler) as server:
         service = server.deployments
-        await service.put("mixed", flow)
         await eventually(lambda: service.describe("mixed")["state"] == "running")
         for number in range(3):
             await service.send("mixed", "add", {"payload": number})
@@ -52,5 +70,5 @@ async def test_a_worker_of_the_previous_release_works_and_an_older_one_logs_its_
         refusal = "The server refuses this worker: the worker ancient runs VisualGridDev 0.1.0"
         logs = sorted(tmp_path.glob("process-*.log"))
         await eventually(lambda: refusal in logs[2].read_text())
-        assert [log.read_text().count("refuses") for log in logs[1:]] == [0, 1, 0]
+        assert [log.read_text().count("refuses") for log in logs[1:4]] == [0, 1, 0]
         assert [each["name"] for each in service.workers()["refused"]] == ["ancient"]
