@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, cast
 
 from vgd_kernel.model import FlowDocument, Message
@@ -30,7 +30,8 @@ class FlowPins:
         """Pin a node's output: from the next run on, the node sends it instead of running.
 
         ``flow.pin("read")`` runs the flow up to the node and pins what each of its outputs sends.
-        ``flow.pin("read", table)`` pins a value of your choice.
+        ``flow.pin("read", table)`` pins a value of your choice. Either replaces an earlier pin,
+        also one that was made on the canvas.
 
         The pin holds the whole value with its types and is saved with the flow. The pins of a flow
         are limited to 5 MB compressed. Unattended runs ignore them, and there ``flow.pin("read")``
@@ -68,11 +69,12 @@ class FlowPins:
             messages = output_of_run(flow, id, timeout_s)
         if not any(messages):
             raise FlowError("There is no message to pin. Pass at least one, or call unpin().")
-        pin = write_pin(messages, used_bytes=pinned_bytes(flow, other_than=id))
-        flow.update(id, {"vgd": {**(flow.entry(id).get("vgd") or {}), "pin": pin}})
+        self._set_pin(id, write_pin(messages, used_bytes=pinned_bytes(flow, other_than=id)))
 
     def unpin(self, node: str | None = None) -> None:
         """Remove the pin of a node (id or name), or all pins, from the next run on.
+
+        This includes pins that were made on the canvas.
 
         Raises:
             UnknownNodeError: No such node.
@@ -81,8 +83,34 @@ class FlowPins:
         flow.settle()
         for entry in list(flow) if node is None else [flow.find(node)]:
             if pins_of(entry) is not None:
-                cleared = without_pin(entry)
-                flow.update(entry["id"], cleared, remove=entry.keys() - cleared.keys())
+                self._set_pin(entry["id"], None)
+
+    def _set_pin(self, id: str, pin: dict[str, Any] | None) -> None:
+        """Set or remove a pin as a change of the code, in place of any canvas change to the pin.
+
+        A canvas change would be merged over the code's, so it is undone first. What else the canvas
+        has changed in the same field is put back afterward.
+        """
+        flow = cast("Flow", self)
+        drawn = built = flow.entry(id)
+        if flow._drawn is not None and id in flow._drawn.code:
+            built = flow._drawn.code.entry(id)
+        before, in_code, on_canvas = built.get("vgd"), _with_pin(built, pin), _with_pin(drawn, pin)
+
+        def write(options: dict[str, Any] | None) -> None:
+            flow.update(id, {"vgd": options} if options else {}, remove=() if options else ["vgd"])
+
+        with flow.drawing():
+            write(before)
+        write(in_code)
+        with flow.drawing():
+            write(on_canvas)
+        flow.take_edits()
+
+
+def _with_pin(entry: Mapping[str, Any], pin: dict[str, Any] | None) -> dict[str, Any]:
+    """Return the ``vgd`` field of an entry with another pin, or with none."""
+    return {**(without_pin(entry).get("vgd") or {}), **({"pin": pin} if pin else {})}
 
 
 def _messages(output: Any) -> list[Message]:
