@@ -6,4 +6,7 @@ DUE_TIME_VARIABLE = "VGD_DUE_TIME"
 DUE_PARAMETER_VARIABLE = "VGD_DUE_PARAMETER"
 """The name of the parameter that gets the due time; may be empty."""
 
-__all__ = ("DUE_PARAMETER_VARIABLE", "DUE_TIME_VARIABLE")
+DATE_PLACEHOLDER = "{date}"
+"""In the name of a file that a node writes: the date of the due time, or today outside of jobs."""
+
+__all__ = ("DATE_PLACEHOLDER", "DUE_PARAMETER_VARIABLE", "DUE_TIME_VARIABLE")

@@ -43,13 +43,14 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-def heard(*entries: dict[str, Any]) -> list[dict[str, Any]]:
+def heard(*entries: dict[str, Any], **environment: str) -> list[dict[str, Any]]:
     """Run a flow without pressing anything; return what comes to the node "end"."""
 
     async def run_it() -> list[dict[str, Any]]:
         clock, msgs = VirtualClock(), []
         flow = [{"z": "tab", **entry} for entry in (*entries, {"id": "end", "type": "debug"})]
-        options = RunOptions(clock=clock, services={Publishing: LocalPublishing()})
+        services = {Publishing: LocalPublishing()}
+        options = RunOptions(clock=clock, services=services, environment=environment)
         run = await start(FlowDocument([{"id": "tab", "type": "tab"}, *flow]), installed(), options)
         try:
             run.tap("end", msgs.append)
@@ -74,6 +75,23 @@ def test_a_flow_that_begins_with_read_table_runs_by_itself() -> None:
     assert msg["warnings"] == [
         'in.csv, row 4, column "price": "ask" is not a number; the cell is left empty.'
     ]
+
+
+@pytest.mark.parametrize(("type", "suffix"), [("write table", ".csv"), ("report", ".report.html")])
+def test_in_a_job_the_date_in_a_name_is_the_due_date_in_its_zone(type, suffix, monkeypatch):
+    monkeypatch.setenv("VGD_DUE_TIME", "2026-03-29T00:30:00+14:00")
+    flow = Flow()
+    flow.add("read table", path="in.csv") >> flow.add(type, path="out-{date}" + suffix)
+    with flow.run() as run:
+        assert run.wait(120)
+    assert [file.name for file in Path().glob("out-*")] == [f"out-2026-03-29{suffix}"]
+
+
+def test_a_due_time_that_is_no_time_names_no_file() -> None:
+    writing = {"id": "write", "type": "write table", "path": "out-{date}.csv"}
+    catch = {"id": "catch", "type": "catch", "wires": [["end"]]}
+    [msg] = heard(reading(wires=[["write"]]), writing, catch, VGD_DUE_TIME="soon")
+    assert "VGD_DUE_TIME is 'soon'" in msg["error"]["message"]
 
 
 def test_a_write_table_without_a_name_leaves_the_file_alone_that_was_read() -> None:

@@ -15,6 +15,7 @@ from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.message import SENDER
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.reports import PAGE_SUFFIX, PDF_SUFFIX, REPORT_MIME, Publishing
+from vgd_kernel.nodes.data._file_date import with_date
 from vgd_kernel.nodes.data._table import counted
 from vgd_kernel.nodes.storage._files import located
 
@@ -166,9 +167,8 @@ class Gatherer:
     async def _write(self, suffix: str, data: bytes) -> Path:
         """Write the file where the form says, and in a job's run also among its results."""
         node, folder = self._node, self._publishing.run_folder
-        today = datetime.datetime.fromtimestamp(self._ctx.time(), datetime.UTC).astimezone().date()
         stem = re.sub(r"(?i)(\.report)?\.(html?|pdf)$", "", node.path.strip())
-        stem = stem.replace("{date}", today.isoformat()) or _slug(node.heading)
+        stem = with_date(stem, self._ctx) or _slug(node.heading)
 
         def store() -> Path:
             own = Path(self._place(str(Path(stem + suffix).expanduser()))).absolute()

@@ -23,6 +23,7 @@ class Report(Node):
 
     The page is one HTML file, `TITLE.report.html`, that opens in a JupyterLab tab or any browser
     without a network. In a job it lies among the files of each run, from where it can be mailed.
+    `{date}` in **File** becomes today, or in a job's run the date of its due time.
     **Also as PDF** needs Chromium, Chrome or Edge on the machine.
 
     **Input**: in `payload` a figure of a *plot* node or of Plotly, a table, Markdown, or a number.

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import datetime
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
@@ -16,6 +15,7 @@ from vgd_kernel.model.message import READ_FROM
 from vgd_kernel.model.reports import Publishing
 from vgd_kernel.model.services import limits_of
 from vgd_kernel.model.table_preview import Arrival, Preview
+from vgd_kernel.nodes.data._file_date import with_date
 from vgd_kernel.nodes.data._formats.terms import Format, Options, TableError
 from vgd_kernel.nodes.data._frames import to_frame
 from vgd_kernel.nodes.data._table import TABLE_COLOR, PandasCode, Table, counted
@@ -34,9 +34,10 @@ if TYPE_CHECKING:
 class WriteTable(TableFileNode):
     """Writes a table as CSV, Excel, Parquet, Feather, JSON, JSON Lines or SQLite.
 
-    The end of the **File**'s name tells the format; `{date}` in it becomes today, as `2024-01-31`.
-    It may be `s3://bucket/key` (needs `pip install s3fs`). A file is replaced whole or not at all;
-    of an SQLite file only the one table is replaced.
+    The end of the **File**'s name tells the format; `{date}` in it becomes today, as `2024-01-31`,
+    or in a job's run the date of its due time, so a backfill writes a file for each day.
+    The name may be `s3://bucket/key` (needs `pip install s3fs`). A file is replaced whole or not at
+    all; of an SQLite file only the one table is replaced.
 
     Texts that begin with `=`, `+`, `-` or `@` stay text: in CSV they get an apostrophe in front,
     which *read table* takes away. For Excel to show a CSV file's letters right, choose UTF-8 with
@@ -111,8 +112,7 @@ class WriteTable(TableFileNode):
             return len(frame)
 
         async def work(msg: Message) -> Message:
-            today = datetime.datetime.fromtimestamp(ctx.time(), datetime.UTC).astimezone().date()
-            name = name_of(self.path, msg).replace("{date}", today.isoformat())
+            name = with_date(name_of(self.path, msg), ctx)
             if not self.path and msg.get("filename") == msg.get(READ_FROM):
                 name = ""  # a node that was just dropped must not replace the data
             ctx.status("blue", "ring", "writing")

@@ -26,7 +26,7 @@ from vgd_kernel.model.registry import installed
 from vgd_kernel.model.run_variables import DUE_TIME_VARIABLE
 from vgd_kernel.services.schedule.errors import FieldError
 from vgd_kernel.services.schedule.no_effect import refuse_no_effect
-from vgd_kernel.services.schedule.running.cache import reads_due_time
+from vgd_kernel.services.schedule.running.cache import dates_files, reads_due_time
 from vgd_kernel.services.schedule.running.due_time import due_value
 from vgd_kernel.services.schedule.running.flow_parameters import read_flow
 from vgd_kernel.services.schedule.running.kernels import check_kernel, kernel_of
@@ -217,7 +217,8 @@ class Checks:
             is_read = reads_due_time(path)
         else:  # its steps are not searched
             has_steps = any(entry["type"] in ("notebook", "job") for entry in read_flow(path))
-            is_read = has_steps or DUE_TIME_VARIABLE in path.read_text(encoding="utf-8")
+            has_variable = DUE_TIME_VARIABLE in path.read_text(encoding="utf-8")
+            is_read = has_steps or has_variable or dates_files(path)
         warning = (
             f"The job has no parameter for the due time, and {path.name} does not mention "
             f"{DUE_TIME_VARIABLE}, so every run may compute the same result."

@@ -14,8 +14,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.run_variables import DUE_TIME_VARIABLE
+from vgd_kernel.model.run_variables import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
 from vgd_kernel.services.schedule.running.folder import RUNS
+from vgd_kernel.services.schedule.running.local_code import local_code
 from vgd_kernel.services.schedule.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.services.schedule.running.parameters import TargetError
 
@@ -24,8 +25,8 @@ _FLOW_MIME = "application/vnd.visualgriddev.flow+json"
 MOST_KEPT = 1000
 """Runs that are remembered for the notebooks of a folder, the newest."""
 
-_USES = re.compile(r"^.*(?:\bimport\b|%run\b|\bsource\(|^\s*!).*$", re.MULTILINE)
-_CODE = (".py", ".ipynb", ".R", ".sh")
+_DATING_NODES = re.compile(r"""write table|WriteTable|\breport\\?["']|\bReport\(""")
+"""The node types that fill in `DATE_PLACEHOLDER`; without one, that text is part of an f-string."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,22 +112,31 @@ def key_of(
 
 
 def reads_due_time(notebook: Path) -> bool:
-    """Tell whether the due time's variable is named in a notebook, or in local code that it uses.
+    """Tell whether a notebook or its `local_code` names the due time's variable or dates a file."""
+    text = _all_code(notebook)
+    return DUE_TIME_VARIABLE in text or _dates_files(text)
 
-    Local code is each module, package, script or notebook in its folder whose name it mentions.
-    """
-    texts, seen = code_of(read_notebook(notebook)), {notebook.stem}
-    while texts:
-        text = texts.pop()
-        if DUE_TIME_VARIABLE in text:
-            return True
-        for line in _USES.findall(text):
-            for name in set(re.findall(r"[\w-]+", line)) - seen:
-                seen.add(name)
-                files = [*notebook.parent.glob(f"{name}.*"), *notebook.parent.glob(f"{name}/**/*")]
-                code = (file for file in files if file.suffix in _CODE and file.is_file())
-                texts += [file.read_text(encoding="utf-8", errors="replace") for file in code]
-    return False
+
+def dates_files(target: Path) -> bool:
+    """Tell whether a notebook or flow seems to have a node that puts the date in a file's name."""
+    is_notebook = target.suffix == ".ipynb"
+    return _dates_files(_all_code(target) if is_notebook else target.read_text(encoding="utf-8"))
+
+
+def _dates_files(code: str) -> bool:
+    return DATE_PLACEHOLDER in code and _DATING_NODES.search(code) is not None
+
+
+def _all_code(notebook: Path) -> str:
+    data = read_notebook(notebook)
+    sources = _sources(notebook, data)
+    return "\n".join([*sources, *local_code(notebook, sources).values()])
+
+
+def _sources(notebook: Path, data: Mapping[str, Any]) -> list[str]:
+    """Return the cells of a notebook, and its canvas changes, which may hold code too."""
+    changes = json.dumps(_canvas_changes(notebook, data), indent=0, ensure_ascii=False)
+    return [*code_of(data), changes]
 
 
 def _canvas_changes(notebook: Path, data: Mapping[str, Any]) -> list[Any]:
@@ -142,4 +152,4 @@ def _canvas_changes(notebook: Path, data: Mapping[str, Any]) -> list[Any]:
     return [*changes, notebook.name, *files] if files else changes
 
 
-__all__ = ("Cache", "Found", "key_of", "reads_due_time")
+__all__ = ("Cache", "Found", "dates_files", "key_of", "reads_due_time")

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from datetime import datetime
 from pathlib import Path
 
-from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE
-from vgd_kernel.services.schedule.running.cache import reads_due_time
+from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
+from vgd_kernel.services.schedule.running.cache import dates_files, reads_due_time
 from vgd_kernel.services.schedule.running.flow_parameters import read_flow
 from vgd_kernel.services.schedule.running.folder import LOG
 from vgd_kernel.services.schedule.running.node_types import text_for_worker
@@ -39,11 +40,20 @@ def refuse_unsupported(order: Order) -> None:
             problem = "does not pass the due time on to notebook nodes"
         if order.text != target.read_bytes() and text_for_worker(target) == order.text:
             problem = "runs built-in node types in place of a package's types of the same name"
+    if _is_for_another_day(order) and dates_files(target):
+        problem = "puts today's date in file names instead of the due date"
     if problem:
         raise TargetError(
             f"the worker for {target.name} runs an older release, which {problem}. Upgrade the "
             "worker, or run the job on another one."
         )
+
+
+def _is_for_another_day(order: Order) -> bool:
+    if not (due_time := order.environment.get(DUE_TIME_VARIABLE)):
+        return False
+    due = datetime.fromisoformat(due_time)
+    return due.date() != datetime.now(due.tzinfo).date()
 
 
 def check_finished(order: Order) -> None:
