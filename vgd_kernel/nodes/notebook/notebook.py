@@ -32,8 +32,9 @@ class Notebook(Node):
     `vgd_kernel.result(name, value)`, `run` its executed copy (`output`), its `duration` in seconds
     and whether it was `cached`, `steps` the results of every notebook so far, by node.
 
-    **Earlier runs** are reused if cells, parameters and input files have not changed. A notebook
-    that does not exist, or a cell that fails, is an error that can be caught.
+    **Earlier runs** are reused if cells, parameters, input files and the modules that the notebook
+    imports from its folder have not changed. A notebook that does not exist, or a cell that fails,
+    is an error that can be caught.
     """
 
     spec = NodeSpec(
@@ -56,7 +57,7 @@ class Notebook(Node):
     )  # fmt: skip
     reuse: Literal["resumed", "always", "never"] = Field(
         default="resumed", title="Reuse an earlier run",
-        description="If cells, parameters and input files have not changed.",
+        description="If cells, local modules, parameters and input files have not changed.",
     )  # fmt: skip
     output: Text = text_field(
         "", title="Executed copy", description="Path; empty: in runs/ next to the notebook."

@@ -1,4 +1,4 @@
-"""Runs of notebooks by what went into them: cells, canvas changes, kernel, parameters, files.
+"""Runs of notebooks by what went into them: code, canvas changes, kernel, parameters, files.
 
 What was printed into a notebook, its texts and the time of its file do not count. The list lies in
 ``runs/cache`` beside the notebook, a small file per run; without its executed copy a run is none.
@@ -97,6 +97,8 @@ def key_of(
         whole.update(due_time.encode())
     if changes := _canvas_changes(notebook, data):
         whole.update(json.dumps(changes, sort_keys=True).encode())
+    if code := local_code(notebook, _sources(notebook, data)):
+        whole.update(json.dumps(code, sort_keys=True).encode())
     for pattern in inputs:
         files = sorted(path for path in notebook.parent.glob(pattern) if path.is_file())
         if not files:
