@@ -90,7 +90,7 @@ class Desk:
             label = self._flow.entry(node).get("name") or node
             message = f'Running {_PARTS[part]} "{label}"'
         self._state(running=True, message=message)
-        run.stream(self._post)
+        run.stream(self._post, self.stopped)
 
     def stopped(self) -> None:
         """Show that nothing runs."""

@@ -81,6 +81,7 @@ class LiveRun(Calling, Asking):
         self._kept = kept
         self._running = True
         self._pump: asyncio.Task[None] | None = None
+        self._on_stop: Callable[[], None] | None = None
         self._tapped: dict[str | None, Newest[Message]] = {}
         self._listeners: list[tuple[str | None, Listener]] = []
         self._calls = Calls(document, run)
@@ -318,6 +319,8 @@ class LiveRun(Calling, Asking):
             self._running = False
             engine_loop().wait(self._stop())
             self._end()
+            if self._on_stop is not None:
+                self._on_stop()
 
     async def astop(self) -> None:
         """Stop the flow without blocking the caller's loop; harmless when it is stopped."""
@@ -325,6 +328,8 @@ class LiveRun(Calling, Asking):
             self._running = False
             await engine_loop().join(self._stop())
             self._end()
+            if self._on_stop is not None:
+                await asyncio.to_thread(self._on_stop)
 
     def _end(self) -> None:
         for _, listener in tuple(self._listeners):
@@ -339,8 +344,14 @@ class LiveRun(Calling, Asking):
             with contextlib.suppress(asyncio.CancelledError):
                 await self._pump
 
-    def stream(self, post: PostFrame) -> None:
-        """Post live frames to a canvas until the flow stops; called on the engine's thread."""
+    def stream(self, post: PostFrame, on_stop: Callable[[], None] | None = None) -> None:
+        """Post live frames to a canvas until the flow stops.
+
+        Args:
+            post: Sends a frame; called on the engine's thread.
+            on_stop: Called after the last frame, on another thread, whoever stopped the run.
+        """
+        self._on_stop = on_stop
         engine_loop().call(self._start_pump, post)
 
     def _start_pump(self, post: PostFrame) -> None:
