@@ -2988,6 +2988,7 @@ components:
         when: {type: string, description: "When it runs, in words."}
         problem: {type: string, description: "Why it cannot run, such as a missing file; empty when its file is there."}
         next_run: {type: [number, "null"], description: Seconds since the epoch.}
+        watches: {type: string, description: "After a change, the absolute pattern of a file trigger."}
         warnings: &warnings
           type: array
           items: {type: string}

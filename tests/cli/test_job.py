@@ -117,6 +117,12 @@ def test_a_backfill_shows_its_times_and_how_it_ended(server, capsys, state, code
     assert f"1 {state}" in printed
 
 
+def test_a_job_with_a_file_trigger_says_what_it_watches(server, capsys):
+    server.create_job = lambda *_, **__: {**JOB, "watches": "/srv/in/*.csv"}
+    assert main(["job", "add", "report.ipynb", "--file", "in/*.csv"]) == 0
+    assert "The job watches /srv/in/*.csv" in capsys.readouterr().err
+
+
 def test_parameters_are_json_or_text_and_fields_have_units(server):
     arguments = ["-p", "days=7", "-p", "city=Oslo", "--timeout", "10m", "--notify", "log"]
     arguments += ["--on", "site=x", "--keep", "5"]

@@ -121,6 +121,8 @@ def run(arguments: argparse.Namespace) -> int:
                 return client.create_job(target, **{**fields, "parameters": values})
 
             made = send_parameters(client, target, arguments.parameter, create)
+            if made.get("watches") and not arguments.json:
+                say(f"The job watches {made['watches']}", error=True)
             return _show_jobs(arguments, [made])
         if arguments.verb == "list":
             return _show_jobs(arguments, client.jobs())

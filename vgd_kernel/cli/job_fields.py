@@ -72,7 +72,11 @@ def add_fields(parser: argparse.ArgumentParser) -> None:
     )  # fmt: skip
     when.add_argument("--every", type=duration, metavar="TIME", help="repeatedly: 15m")
     when.add_argument("--at", metavar="MOMENT", help="once: 2026-12-24T06:00")
-    when.add_argument("--file", metavar="PATTERN", help="when files change: 'data/*.csv'")
+    when.add_argument(
+        "--file", metavar="PATTERN",
+        help="when files change: 'data/*.csv', relative to the server's root folder, not to the "
+        "working directory",
+    )  # fmt: skip
     when.add_argument("--topic", help="on each message: plant/+/done")
     when.add_argument("--after", metavar="JOB", help="when that job has ended")
     parser.add_argument(

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli.progress import watch_run
+from vgd_kernel.cli.terminal import say
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.job import trigger_text, utc_text
 from vgd_kernel.model.sharing import Level
@@ -250,7 +251,8 @@ def schedule(
         target: Path of the file, absolute or relative to this process's folder.
         when: Cron text with five fields (``"0 6 * * *"``) or six (seconds first); seconds or a
             `timedelta` from run to run; a moment for a single run; a job that it starts after; or
-            a trigger as `vgd_kernel.model.job` has it.
+            a trigger as `vgd_kernel.model.job` has it. The path of a file trigger,
+            ``{"kind": "file", "path": "data/*.csv"}``, starts at the server's root folder.
         parameters: Values for the parameters of the target (a notebook's cell tagged
             ``parameters``).
         name: Name of the job; the target's name when absent.
@@ -277,6 +279,8 @@ def schedule(
         **fields,
     )
     _warn(created)
+    if created.get("watches"):
+        say(f"The job watches {created['watches']}", error=True)
     return Job(created["id"], space)
 
 

@@ -85,8 +85,7 @@ class JobHandler(VGDHandler):
 
 async def _changed(schedule: Schedule, id: str) -> dict[str, Any]:
     """Return a job after a change, with what may be a slip."""
-    warnings = await schedule.undeclared(id)
-    return {**await schedule.describe(id), **({"warnings": warnings} if warnings else {})}
+    return {**await schedule.describe(id), **await schedule.remarks(id)}
 
 
 class PauseHandler(VGDHandler):

@@ -135,3 +135,26 @@ async def test_a_file_that_a_shell_of_each_run_may_have_written_starts_one_more_
         going.set()
     causes = [run.cause for run in await runs(3)]
     assert causes == ["other.csv changed", "curl.csv changed", "first.csv changed"]
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(
+    ("pattern", "files", "advice"),
+    [
+        ("in/*.csv", ["ct/in/a.txt"], "'ct/in/*.csv'"),
+        ("*.csv", ["ct/a.csv"], "'ct/*.csv'"),
+        ("in/*.csv", ["ct/in/a.csv", "in/a.txt"], ""),
+        ("ct/in/*.csv", ["ct/in/a.csv"], ""),
+        ("in/*.csv", ["ct/a.csv"], ""),
+    ],
+)
+async def test_the_author_of_a_job_learns_what_it_watches(schedule, root, pattern, files, advice):
+    for name in files:
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).touch()
+    (root / "report.ipynb").rename(root / "ct/report.ipynb")
+    trigger = {"kind": "file", "path": pattern}
+    job = await schedule.create({"target": "ct/report.ipynb", "trigger": trigger}, owner="ada")
+    remarks = await schedule.remarks(job.id)
+    assert remarks["watches"] == str(root.resolve() / pattern)
+    assert [advice in text for text in remarks.get("warnings", ())] == [True] * bool(advice)

@@ -246,6 +246,25 @@ class Checks:
         except TargetError:
             return []  # the run says so
 
+    def watched(self, job: Job) -> str:
+        """Return the absolute pattern of the files that start a job; empty for other triggers."""
+        return str(self.root / job.trigger.path) if isinstance(job.trigger, FileTrigger) else ""
+
+    def misplaced_pattern(self, job: Job) -> list[str]:
+        """Return a warning when a file pattern seems to be meant for the folder of the target."""
+        if not isinstance(job.trigger, FileTrigger):
+            return []
+        pattern, beside = Path(job.trigger.path), Path(job.target).parent
+        probe = pattern.parent if pattern.parent.name else pattern  # its folder, if it has one
+        here, there = (any((self.root / base).glob(str(probe))) for base in ("", beside))
+        if here or not there:
+            return []
+        return [
+            f"The pattern {job.trigger.path!r} starts at the server's root folder, {self.root}, "
+            f"which has no {probe}. To watch the files beside {Path(job.target).name}, use "
+            f"{(beside / pattern).as_posix()!r}."
+        ]
+
     def form(self, target: str) -> dict[str, Any]:
         """Return a target's kind and parameters; ``parameters`` is None when it takes any.
 

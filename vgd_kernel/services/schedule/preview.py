@@ -62,7 +62,10 @@ def preview(fields: Mapping[str, Any], checks: Checks, now: float) -> Preview:
         said = {name: value for name, value in fields.items() if name != left_out}
         try:
             checked = checks.check(read_job({**said, **given}), now)
-            warnings = warnings or checks.undeclared(checked, checked.parameters)
+            warnings = warnings or [
+                *checks.undeclared(checked, checked.parameters),
+                *checks.misplaced_pattern(checked),
+            ]
         except FieldError as error:
             problems |= dict(error.problems)
     when, times = "", list[float]()

@@ -408,6 +408,16 @@ class Schedule:
         chosen = job.parameters if names is None else names
         return await asyncio.to_thread(self._checks.undeclared, job, chosen)
 
+    async def remarks(self, id: str) -> dict[str, Any]:
+        """Return what to tell the author of a job: ``warnings`` and ``watches``, unless empty."""
+        job = await self.get(id)
+        misplaced = await asyncio.to_thread(self._checks.misplaced_pattern, job)
+        remarks = {
+            "warnings": [*await self.undeclared(id), *misplaced],
+            "watches": self._checks.watched(job),
+        }
+        return {name: value for name, value in remarks.items() if value}
+
     async def form(self, target: str) -> dict[str, Any]:
         """Return what a job of a target can be given: its ``kind`` and its ``parameters``.
 
