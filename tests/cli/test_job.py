@@ -1,6 +1,7 @@
 """``vgd job``: what it asks of a server, what it prints, and its exit codes."""
 
 import json
+import time
 from unittest.mock import Mock
 
 import pytest
@@ -168,6 +169,7 @@ def test_the_list_says_when_a_job_runs_and_how_its_last_run_ended(server, capsys
     assert lines[0].split() == ["ID", "NAME", "TARGET", "WHEN", "NEXT", "LAST"]
     assert "report.ipynb  every 15 min  1970-01-01" in lines[1]
     assert "failed 1970-01-01" in lines[1]
+    assert lines[1].count(f" {time.localtime(0).tm_zone}") == 2
     assert main(["job", "list", "--json"]) == 0
     assert json.loads(capsys.readouterr().out.splitlines()[0]) == JOB
 

@@ -219,10 +219,10 @@ def _run_rows(runs: list[dict[str, Any]]) -> Iterator[dict[str, Any]]:
 
 
 def _moment(epoch_s: float | None) -> str | None:
-    """Return a time in the zone of this machine."""
+    """Return a time in the zone of this machine, with the name of that zone."""
     if epoch_s is None:
         return None
-    return datetime.fromtimestamp(epoch_s).astimezone().strftime("%Y-%m-%d %H:%M:%S")
+    return datetime.fromtimestamp(epoch_s).astimezone().strftime("%Y-%m-%d %H:%M:%S %Z")
 
 
 def _print_log(client: Client, job: dict[str, Any], arguments: argparse.Namespace) -> int:
