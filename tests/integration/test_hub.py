@@ -100,6 +100,7 @@ def test_a_hub_lives_through_a_month(month: Month) -> None:
     may_do_what_the_role_says(eve, "viewer", "@shared")
     ada_finds_the_guide_and_her_work_outlasts_her_server(month, ada)
     code_in_flows_is_confined(month, ada)
+    the_webhooks_of_a_space_answer_at_one_address(month, ada)
     a_report_is_shared(month, ada, ben, eve, sam)
     ben_loses_his_role(month, ben, ada)
     sam_is_deleted(month, sam, ada, mia)
@@ -179,6 +180,24 @@ def code_in_flows_is_confined(month: Month, ada: Person) -> None:
     job = plant.create_job("curious.flow.json")["id"]
     assert "confined code has only" in run(plant, job)["error"]
     plant.remove_job(job)
+
+
+def the_webhooks_of_a_space_answer_at_one_address(month: Month, ada: Person) -> None:
+    plant, urls = month.space(ada, "@plant"), {}
+    for name in ("one", "two"):
+        plant.deploy(name, [
+            FLOW[0],
+            {"id": "in", "type": "http in", "z": "tab", "url": f"/{name}", "wires": [["text"]]},
+            {"id": "text", "type": "template", "z": "tab", "template": name, "wires": [["out"]]},
+            {"id": "out", "type": "http response", "z": "tab"},
+        ])  # fmt: skip
+        deployment = plant.settle(name, timeout_s=120)
+        assert deployment["condition"] == {"state": "running", "reason": "", "faults": []}
+        urls[name] = deployment["urls"][0]["url"]
+    assert urls["one"].removesuffix("/one") == urls["two"].removesuffix("/two")
+    for name, url in urls.items():
+        assert httpx.get(url, trust_env=False).text == name
+        plant.remove(name)
 
 
 def a_report_is_shared(month: Month, ada: Person, ben: Person, eve: Person, sam: Person) -> None:
