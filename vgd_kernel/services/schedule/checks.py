@@ -261,7 +261,7 @@ class Checks:
             return []
         return [
             f"The pattern {job.trigger.path!r} starts at the server's root folder, {self.root}, "
-            f"which has no {probe}. To watch the files beside {Path(job.target).name}, use "
+            f"where {str(probe)!r} is not found. To watch beside {Path(job.target).name}, use "
             f"{(beside / pattern).as_posix()!r}."
         ]
 
