@@ -49,6 +49,7 @@ class Database:
         url: Of a server, as SQLAlchemy takes it.
         setup: Statements that run when it is opened.
         is_preview: Nothing is changed or created, and rows beyond the limit are left out.
+        is_dry_run: The setup is rolled back, and ends where that would not be possible.
         is_confined: The SQL reaches nothing but this database; `Databases.open` sets it.
         memory_mib: What a confined worker may take; `Databases.open` sets it.
     """
@@ -62,6 +63,7 @@ class Database:
     timeout_s: float = 30.0
     output: Output = "rows"
     is_preview: bool = False
+    is_dry_run: bool = False
     is_confined: bool = False
     memory_mib: int = 0
 

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
 import dis
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 from types import CodeType
 from typing import Any
 
-from vgd_kernel.model import Message
+from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.folders import current
 from vgd_kernel.nodes.function._python_code import Function, compile_code, load
 from vgd_kernel.nodes.function._python_display import Display
@@ -41,9 +42,15 @@ class PythonWork:
 
     def __call__(self, msg: Message) -> Any:
         """Return what the code returns for a message; it is loaded once per process."""
+        return self._function()(msg)
+
+    def load(self, msg: Message) -> None:
+        """Run only the module code, in the thread or process that gets this call."""
+        self._function()
+
+    def _function(self) -> Function:
         with _loading:  # two first messages must not load a model twice
-            function = _loaded(self)
-        return function(msg)
+            return _loaded(self)
 
 
 @lru_cache(64)
@@ -51,6 +58,45 @@ def _loaded(work: PythonWork) -> Function:
     names = {"__name__": f"node_{work.start}"} | current.folder.python_names()
     own = {"display": work.display} if work.display else {}
     return load(work.source, names | own, where=work.where)
+
+
+def loading_first(
+    ctx: Context, load: Callable[[Message], Any], receive: Callable[[Message], Any]
+) -> Receive:
+    """Run the module code now, and return a handler that waits for it.
+
+    If the code raises, the node has a fault until a message succeeds; each one loads it again.
+
+    Args:
+        ctx: The node's context.
+        load: An asynchronous handler whose work is `PythonWork.load`.
+        receive: The asynchronous handler for messages.
+    """
+    is_loaded, has_fault = asyncio.Event(), False
+
+    async def start() -> None:
+        nonlocal has_fault
+        try:
+            await load({})
+        except (Exception, SystemExit) as error:  # noqa: BLE001 - the author's code
+            has_fault = True
+            ctx.report_fault(f"its module code failed: {type(error).__name__}: {error}")
+        else:
+            ctx.report_ready()
+        finally:
+            is_loaded.set()
+
+    async def handle(msg: Message) -> None:
+        nonlocal has_fault
+        await is_loaded.wait()
+        await receive(msg)
+        if has_fault:
+            has_fault = False
+            ctx.report_ready()
+
+    ctx.report_starting("running its module code")
+    ctx.spawn(start())
+    return handle
 
 
 def bound_to_loop(source: str) -> str:
@@ -75,4 +121,4 @@ def _codes(code: CodeType) -> Iterator[CodeType]:
             yield from _codes(inner)
 
 
-__all__ = ("LOOP_NAMES", "PythonWork", "bound_to_loop")
+__all__ = ("LOOP_NAMES", "PythonWork", "bound_to_loop", "loading_first")

@@ -34,7 +34,7 @@ from vgd_kernel.nodes.function._python_code import (
 )
 from vgd_kernel.nodes.function._python_confined import start_confined
 from vgd_kernel.nodes.function._python_display import display_from_threads
-from vgd_kernel.nodes.function._python_work import PythonWork, bound_to_loop
+from vgd_kernel.nodes.function._python_work import PythonWork, bound_to_loop, loading_first
 
 
 class Python(Node):
@@ -138,13 +138,19 @@ class Python(Node):
             folder, mentioned = folder_of(ctx.service), python_paths(self.code)
             folder.track_modules(mentioned.modules)
             with folder.for_code(mentioned.paths).entered():
-                return heavy.handler(
+                receive = heavy.handler(
                     ctx,
                     self.run_in,
                     work,
                     take=lambda msg: msg,
                     send=lambda msg, result: route(msg.get("_msgid"), result),
                 )
+                if is_body(self.code) or self.run_in == "dask":  # a cluster may come up later
+                    return receive
+                load = heavy.handler(
+                    ctx, self.run_in, work.load, take=lambda msg: msg, send=lambda *_: None
+                )
+            return loading_first(ctx, load, receive)
         with field(ctx, "code"):
             function = load_in_folder(self.code, names(ctx), ctx, where=where)
         return receiver(function, ctx)

@@ -7,6 +7,7 @@ import contextlib
 import json
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -15,7 +16,7 @@ from vgd_kernel.model.chat_models import model_client
 from vgd_kernel.model.circuits import Circuits
 from vgd_kernel.model.code_paths import quoted_paths
 from vgd_kernel.model.confinement import SANDBOX_TYPE, TRUSTED, Policy, Sandboxes, policy_of
-from vgd_kernel.model.databases import Connection, Database, Databases, Result, SqlError
+from vgd_kernel.model.databases import AskModel, Connection, Database, Databases, Result, SqlError
 from vgd_kernel.model.documents import EmbeddingChoice
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.folders import absolute_file, folder_of
@@ -23,6 +24,7 @@ from vgd_kernel.model.node import FindService
 from vgd_kernel.model.services import ConfigNodes
 from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.nodes.storage._sql_batches import MOST_MESSAGES, Batches
+from vgd_kernel.nodes.storage._sql_check import find_fault, register_writer
 from vgd_kernel.nodes.storage._sql_models import SqlModels
 
 if TYPE_CHECKING:
@@ -43,18 +45,45 @@ def handler(node: Sql, ctx: Context) -> Receive:
     database = _located(node.database(), ctx.service)
     choice = ctx.shared(node.embeddings) if node.embeddings else EmbeddingChoice()
     models = SqlModels(ctx.service, choice, complete)
-    connection = _open(database, models, policy_of(ctx, node.sandbox), ctx.service)
+    connect = partial(_open, policy=policy_of(ctx, node.sandbox), service=ctx.service)
+    connection = connect(database, models.ask)
     ctx.on_close(connection.close)
     circuits = Circuits(ctx) if database.engine == "server" else None
     has_failed = False
+    is_checked = asyncio.Event()
+    # a connection's thread inherits the directory, for files that a query names
+    folder = folder_of(ctx.service).for_code(quoted_paths(f"{node.setup}\n{node.query}"))
 
-    # the connection's thread begins here, and inherits the directory for files that a query names
-    @folder_of(ctx.service).for_code(quoted_paths(f"{node.setup}\n{node.query}")).wrap
+    @folder.wrap
+    async def check() -> None:
+        nonlocal has_failed
+        try:
+            if cause := await find_fault(database, connect):
+                has_failed = True
+                ctx.status("red", "ring", "cannot open the database")
+                ctx.report_fault(cause)
+            else:
+                ctx.report_ready()
+        finally:
+            is_checked.set()
+
+    if circuits is None:  # a server may come up later
+        register_writer(database, ctx)
+        ctx.report_starting("checking its database")
+        ctx.spawn(check())
+
+    @folder.wrap
     async def transact(msgs: Sequence[Message]) -> list[Result]:
         nonlocal has_failed
         values = [msg["params"] if "params" in msg else msg.get("payload") for msg in msgs]
         if circuits is None:
-            return await connection.run(node.query, values)
+            await is_checked.wait()
+            results = await connection.run(node.query, values)
+            if has_failed:
+                has_failed = False
+                ctx.status()
+                ctx.report_ready()
+            return results
         with circuits.attempt(database.address) as attempt:
             try:
                 results = await connection.run(node.query, values)
@@ -111,7 +140,7 @@ async def shown_in_form(node: Sql, field: str, service: FindService) -> str:
     choice = None if node.embeddings else EmbeddingChoice()
     if node.embeddings in configs and policy.allows_type("embedding model"):
         choice = configs[node.embeddings].choice()
-    connection = _open(database, SqlModels(service, choice, complete), policy, service)
+    connection = _open(database, SqlModels(service, choice, complete).ask, policy, service)
     try:
         if field == "tables":
             return json.dumps({"tables": await connection.tables(), "note": note})
@@ -142,14 +171,10 @@ def _located(database: Database, service: FindService) -> Database:
     return replace(database, file=str(absolute_file(service, database.file)))
 
 
-def _open(
-    database: Database, models: SqlModels, policy: Policy, service: FindService
-) -> Connection:
+def _open(database: Database, ask: AskModel, policy: Policy, service: FindService) -> Connection:
     databases: Databases = service(Databases)
     needs_worker = policy.confined and database.engine != "server"
-    return databases.open(
-        database, models.ask, policy, service(Sandboxes) if needs_worker else None
-    )
+    return databases.open(database, ask, policy, service(Sandboxes) if needs_worker else None)
 
 
 def _sample(text: str) -> Any:

@@ -41,6 +41,9 @@ class Sql(NodeWithCredentials):
     it is written and each of its messages goes to *catch*. More rows or time than the limits allow
     are such failures, with `msg.error.code` `sql-rows` or `sql-time`.
 
+    **At the start** SQLite and DuckDB are checked, with a dry run of the setup. If that fails, a
+    deployment is degraded until a message succeeds. A server is first contacted by a message.
+
     **Read-only** is enforced by SQLite, DuckDB, PostgreSQL, MySQL and Oracle; on other servers use
     an account that may only read. It skips the setup, unless the database is in memory.
 

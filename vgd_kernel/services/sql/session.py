@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Sequence
 from functools import lru_cache
+from itertools import takewhile
 from typing import Any, Protocol, TypeVar
 
 from vgd_kernel.model.databases import Database, SqlError
@@ -21,6 +22,7 @@ Rows = Sequence[Sequence[Any]]
 MOST_TABLES = 500
 
 _OUTSIDE_TRANSACTIONS = frozenset({"attach", "checkpoint", "detach", "pragma", "vacuum"})
+_IRREVERSIBLE = _OUTSIDE_TRANSACTIONS | {"call", "copy", "export", "force", "import", "install"}
 
 script_of = lru_cache(64)(parse_script)
 
@@ -170,7 +172,9 @@ class Session:
             if setup.keys:
                 raise SqlError("the setup has placeholders, which no message fills. Remove them.")
             is_in_memory = not database.file and database.engine != "server"
-            if is_in_memory or not (database.read_only or self._is_set_up):
+            if database.is_dry_run:
+                self._dry_run(setup)
+            elif is_in_memory or not (database.read_only or self._is_set_up):
                 self._set_up(setup)
             if database.read_only:
                 driver.seal()
@@ -178,6 +182,18 @@ class Session:
             driver.close()
             raise
         self._is_open = self._is_set_up = True
+
+    def _dry_run(self, setup: Script) -> None:
+        """Run the setup as far as it can be rolled back, and roll it back."""
+        statements = [each for each in setup.statements if each.verb != "pragma"]
+        if not statements:
+            return
+        self._driver.begin(only_reads=False)
+        try:
+            for statement in takewhile(lambda each: each.verb not in _IRREVERSIBLE, statements):
+                self._driver.execute(statement, (), 1)
+        finally:
+            self._driver.end(commit=False)
 
     def _set_up(self, setup: Script) -> None:
         """Run the setup as one transaction, but for what cannot be part of one."""
