@@ -1489,6 +1489,7 @@ paths:
                       properties:
                         name: {type: string}
                         health: {enum: [failing, degraded, healthy, stopped]}
+                        label: {type: string, description: "For people: the state of the condition; for a running flow healthy, running with warnings, or running with errors."}
                         reason: {type: string, description: A sentence; may be empty.}
                   problems: {type: array, items: {type: string}, description: What keeps metrics from being recorded or exported.}
         "400": {$ref: "#/components/responses/Refused"}

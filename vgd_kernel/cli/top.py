@@ -7,6 +7,7 @@ import json
 import shutil
 import sys
 import time
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from datetime import datetime
 from typing import Any
@@ -94,7 +95,8 @@ def screen(overview: Mapping[str, Any], sort: str, width: int, height: int) -> s
 def lines_of(overview: Mapping[str, Any], sort: str) -> Iterator[tuple[str, str]]:
     """Yield each line with its colour."""
     total, flows = overview["total"], _in_order(overview, sort)
-    counts = ", ".join(f"{count} {health}" for health, count in overview["counts"].items() if count)
+    labels = Counter(map(_label, overview["flows"]))
+    counts = ", ".join(f"{count} {label}" for label, count in labels.items())
     clock = f"{datetime.fromtimestamp(overview['time']).astimezone():%Y-%m-%d %H:%M:%S}"
     if not flows:
         nothing = "Nothing is deployed." if overview["is_live"] else "Nothing was recorded then."
@@ -122,6 +124,10 @@ def _in_order(overview: Mapping[str, Any], sort: str) -> list[dict[str, Any]]:
     return sorted(overview["flows"], key=lambda flow: -(flow.get(_SORTED_BY[sort]) or 0))
 
 
+def _label(flow: Mapping[str, Any]) -> str:
+    return str(flow.get("label", flow["health"]))  # a server of release 0.2.0 has no labels
+
+
 def _cells(flow: Mapping[str, Any]) -> tuple[str, ...]:
     def scaled(key: str, factor: float, form: str) -> str:
         return "-" if flow[key] is None else form.format(flow[key] * factor)
@@ -129,7 +135,7 @@ def _cells(flow: Mapping[str, Any]) -> tuple[str, ...]:
     p99_s = flow["p99_s"] or 0
     return (
         visible(flow["name"]),
-        flow["health"],
+        _label(flow),
         scaled("revision", 1, "{:.0f}"),
         _rate(flow["inputs"]),
         _rate(flow["errors"]),

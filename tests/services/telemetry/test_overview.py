@@ -6,7 +6,7 @@ import subprocess
 import pytest
 import yaml
 
-from vgd_kernel.cli.top import moment, screen
+from vgd_kernel.cli.top import lines_of, moment, screen
 from vgd_kernel.services.telemetry.grafana import dashboard
 from vgd_kernel.services.telemetry.metrics import METRICS
 from vgd_kernel.services.telemetry.series.config import SeriesSettings
@@ -77,6 +77,25 @@ def test_the_worst_flows_come_first_each_with_its_weightiest_reason():
     total = overview["total"]
     assert (total["inputs"], total["errors"], total["memory_bytes"]) == (120, 6, 2**28)
     assert total["p50_s"] == pytest.approx(0.05)
+
+
+def test_people_read_the_state_that_ps_shows_and_programs_the_health():
+    flows = {"bad": {"errors": 30}, "broken": {"errors": 100}, "full": {"queued": 90}}
+    condition = {"state": "degraded", "reason": "No database.", "faults": []}
+    deployments = [deployment("bad"), deployment("broken", condition=condition), deployment("full")]
+    deployments.append(deployment("new", "starting"))
+    overview = overview_now(snapshot(NOON, **flows), deployments, []) | {"problems": []}
+    assert [(row["label"], row["health"]) for row in overview["flows"]] == [
+        ("running with errors", "failing"),
+        ("degraded", "failing"),
+        ("running with warnings", "degraded"),
+        ("starting", "degraded"),
+    ]
+    head, _, *rows = (line for _, line in lines_of(overview, "health"))
+    assert "1 degraded, 1 running with warnings" in head
+    (degraded,) = (row for row in rows if "degraded" in row)
+    assert degraded.startswith("broken")
+    assert degraded.endswith("No database.")
 
 
 @pytest.mark.asyncio

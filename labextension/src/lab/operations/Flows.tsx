@@ -32,7 +32,9 @@ export function Flows(): JSX.Element {
   const [order, setOrder] = useState<Level | null>(null);
   const [turned, setTurned] = useState(0);
   const words = search.trim().toLowerCase();
-  const matches = flows.filter(it => it.name.toLowerCase().includes(words) || it.health === words);
+  const matches = flows.filter(
+    it => it.name.toLowerCase().includes(words) || it.label === words || it.health === words
+  );
   if (order) matches.sort((a, b) => (b[order] ?? -1) - (a[order] ?? -1));
   const first = PAGE * Math.max(Math.min(turned, Math.ceil(matches.length / PAGE) - 1), 0);
   const rows = matches.slice(first, first + PAGE);
@@ -115,12 +117,12 @@ function Squares({ flows }: { readonly flows: readonly FlowRow[] }): JSX.Element
   const { sight } = useOperations();
   return (
     <div className="vgd-ops-squares" aria-hidden="true" data-testid="squares">
-      {flows.map(({ name, health, reason }) => (
+      {flows.map(({ name, health, label, reason }) => (
         <i
           key={name}
           data-health={health}
           data-chosen={name === sight.flow}
-          title={`${name}: ${health}. ${reason}`}
+          title={`${name}: ${label}. ${reason}`}
           onClick={() => {
             store.turn({ flow: name });
           }}
@@ -151,7 +153,7 @@ function Rows({ rows }: { readonly rows: readonly FlowRow[] }): JSX.Element {
               <i className="vgd-side-dot" />
               <b>{row.name}</b>
               <span>
-                {row.health}, revision {row.revision}
+                {row.label}, revision {row.revision}
               </span>
               {row.reason ? <span className="vgd-ops-why">{row.reason}</span> : null}
             </button>

@@ -4,7 +4,6 @@ import type { JSX } from 'react';
 import { spanText } from '../../model/moment.js';
 import {
   countText,
-  HEALTHS,
   latencyText,
   shareText,
   UNKNOWN,
@@ -16,14 +15,16 @@ import { useOperations } from './store.js';
 type Tile = readonly [title: string, value: string, note: string, health?: Health | undefined];
 
 function healthTile(flows: readonly FlowRow[], own: FlowRow | undefined): Tile {
-  if (own) return ['Health', own.health, `revision ${own.revision ?? UNKNOWN}`, own.health];
+  if (own) return ['Health', own.label, `revision ${own.revision ?? UNKNOWN}`, own.health];
   const count = (health: Health): number => flows.filter(it => it.health === health).length;
-  const others = HEALTHS.filter(health => health !== 'healthy' && count(health) > 0);
+  const labels = flows.filter(it => it.health !== 'healthy').map(it => it.label);
+  const others = [...new Set(labels)].map(
+    label => `${labels.filter(it => it === label).length} ${label}`
+  );
   return [
     'Healthy flows',
     `${count('healthy')} of ${flows.length - count('stopped')}`,
-    others.map(health => `${count(health)} ${health}`).join(', ') ||
-      (flows[0] ? 'all is well' : ''),
+    others.join(', ') || (flows[0] ? 'all is well' : ''),
     flows[0]?.health
   ];
 }

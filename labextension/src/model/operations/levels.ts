@@ -24,6 +24,8 @@ export type Levels = Readonly<Record<Level | 'revision', number | null>>;
 export interface FlowRow extends Levels {
   readonly name: string;
   readonly health: Health;
+  /** What people read; it agrees with the state in the side bar. `health` gives the color. */
+  readonly label: string;
   readonly reason: string;
 }
 
@@ -68,6 +70,7 @@ export function parseOverview(data: unknown): Overview {
       ...parseLevels(flow),
       name: textOf(flow['name']),
       health: HEALTHS.find(health => health === flow['health']) ?? 'stopped',
+      label: textOf(flow['label'] ?? flow['health']),
       reason: textOf(flow['reason'])
     })),
     problems: textsOf(problems)

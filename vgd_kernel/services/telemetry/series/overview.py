@@ -2,6 +2,9 @@
 
 A flow is *failing* when it does not run or a twentieth of its messages fail, and *degraded* when
 anything else speaks against it. Its ``reason`` is the weightiest sentence that is known.
+
+That ``health`` is for programs, sorting and colors. People read the ``label``: the state of the
+deployment's condition, as in ``vgd ps``, to which the health only adds how a running flow does.
 """
 
 from __future__ import annotations
@@ -19,6 +22,8 @@ Json = dict[str, Any]
 
 HEALTHS = ("failing", "degraded", "healthy", "stopped")
 """In the order in which flows are listed."""
+
+_RUNNING = {"failing": "running with errors", "degraded": "running with warnings"}
 
 FAILING_SHARE, DEGRADED_SHARE = 0.05, 0.01
 """Errors for each message that enters."""
@@ -48,9 +53,7 @@ def overview_now(
             *_by_services(deployment),
             *(("degraded", alert["summary"]) for alert in firing[name]),
         ]
-        if shown(deployment)["state"] == "degraded":
-            verdicts = verdicts[:1]  # the cause, not the errors that follow from it
-        rows.append(_row(name, levels, verdicts))
+        rows.append(_row(name, levels, verdicts, shown(deployment)["state"]))
     return _overview(snapshot.time_s, rows, flow_levels(snapshot, ALL_FLOWS), is_live=True)
 
 
@@ -70,14 +73,16 @@ def overview_at(store: SeriesStore, time_s: float, *, within_s: float) -> Json:
     total = flows.pop(ALL_FLOWS, {})
     rows = []
     for name, levels in flows.items():
-        verdicts = _by_errors(levels, "")
+        verdicts, state = _by_errors(levels, ""), "running"
         if "up" not in levels:
-            verdicts = [("stopped", "")]
+            verdicts, state = [("stopped", "")], "stopped"
         elif levels["up"] < 1:
             verdicts.insert(0, ("failing", "It did not run."))
+            state = "not running"
         elif levels.get("faults"):
             verdicts.insert(0, ("degraded", "Some of its nodes did not work."))
-        rows.append(_row(name, levels, verdicts))
+            state = "degraded"
+        rows.append(_row(name, levels, verdicts, state))
     return _overview(time_s, rows, total, is_live=False)
 
 
@@ -147,11 +152,14 @@ def _by_services(deployment: Mapping[str, Any]) -> list[Verdict]:
     return verdicts
 
 
-def _row(name: str, levels: Mapping[str, float], verdicts: Sequence[Verdict]) -> Json:
+def _row(name: str, levels: Mapping[str, float], verdicts: Sequence[Verdict], state: str) -> Json:
     if verdicts and verdicts[0][0] == "stopped":
         verdicts = verdicts[:1]
     health, reason = min(verdicts, key=lambda it: HEALTHS.index(it[0]), default=("healthy", ""))
-    return {"name": name, "health": health, "reason": reason, **_figures(levels)}
+    if state == "degraded":
+        reason = verdicts[0][1]  # the cause, not the errors that follow from it
+    label = _RUNNING.get(health, health) if state == "running" else state
+    return {"name": name, "health": health, "label": label, "reason": reason, **_figures(levels)}
 
 
 def _figures(levels: Mapping[str, float]) -> Json:
