@@ -91,6 +91,16 @@ def print_deployment(deployment: dict[str, Any], columns: Sequence[str], *, as_j
         say(f"vgd: {note}", error=True)
 
 
+def explain_timeout(deployment: dict[str, Any], wait_s: float) -> None:
+    """Say so if the wait ended before the deployment had started."""
+    if (state := shown(deployment)["state"]) in ("starting", "waiting"):
+        say(
+            f'vgd: The wait ran out while "{deployment["name"]}" was still {state} (--wait '
+            f"{wait_s:g}). The server keeps trying. Check it with vgd ps, or use a longer --wait.",
+            error=True,
+        )
+
+
 def report(client: Client, deployment: dict[str, Any], arguments: argparse.Namespace) -> int:
     """Follow and print a deployment that has a new revision; 1 unless that works, or is to run."""
     name, number, rollout = deployment["name"], deployment["revision"], deployment["rollout"]
@@ -100,6 +110,7 @@ def report(client: Client, deployment: dict[str, Any], arguments: argparse.Names
         follow(client, name)
     now = client.settle(name, timeout_s=arguments.wait)
     print_deployment(now, ("name", "revision", "state", "worker", "reason"), as_json=arguments.json)
+    explain_timeout(now, arguments.wait)
     if arguments.rollout != "at-once":
         outcome = client.history(name)["revisions"][number - 1]
         say(now["rollout"]["text"] if now["rollout"] else outcome["text"], error=arguments.json)
@@ -163,6 +174,7 @@ __all__ = (
     "PERMISSION",
     "add_arguments",
     "add_plan",
+    "explain_timeout",
     "plan_of",
     "print_deployment",
     "report",

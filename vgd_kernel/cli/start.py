@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 
 from vgd_kernel.cli.remote import server
-from vgd_kernel.cli.rollout import print_deployment
+from vgd_kernel.cli.rollout import explain_timeout, print_deployment
 from vgd_kernel.model.faults import shown
 
 NAME = "start"
@@ -28,6 +28,8 @@ def run(arguments: argparse.Namespace) -> int:
         client.start(arguments.name)
         deployment = client.settle(arguments.name, timeout_s=arguments.wait)
     print_deployment(deployment, ("name", "revision", "state", "reason"), as_json=arguments.json)
+    if arguments.wait > 0:
+        explain_timeout(deployment, arguments.wait)
     return int(shown(deployment)["state"] in ("degraded", "failed"))
 
 
