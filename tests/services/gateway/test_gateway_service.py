@@ -22,6 +22,7 @@ from vgd_kernel.services.gateway import service as gateway
 from vgd_kernel.services.gateway.ports import Ports
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
+from vgd_kernel.services.network.front import Front
 from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.services.store import Store
 from vgd_kernel.testing.nodered.fixtures import free_port
@@ -306,6 +307,28 @@ async def test_a_second_server_keeps_a_port_of_its_own_and_never_takes_the_first
         await until(lambda: two.describe("hook")["urls"])
         assert two.describe("hook")["urls"][0]["url"] == url
         assert machine.holders.of(machine.port) is None
+
+
+@pytest.mark.parametrize("is_set", [False, True])
+async def test_behind_vgd_serve_the_default_port_is_named_or_left_free(machine, is_set):
+    settings = NetworkSettings(http_port=free_port())
+    services = network_services(settings, machine.holders)
+    run = await start(FlowDocument(hook("/own")), installed(), RunOptions(services=services))
+    machine.stack.push_async_callback(run.stop)
+    card = await machine.worker("a", embedded=True)
+    async with (
+        Front(services[HttpServer], ()).open(machine.folder / "server"),
+        machine.server(card, settings=settings if is_set else None) as service,
+    ):
+        url = await deploy(service, "hook", hook("/hook", "1"))
+        assert url == machine.url("/hook", settings.http_port)
+        notes = service.describe("hook")["url_notes"]
+        if is_set:
+            assert (notes, machine.holders.of(machine.port)) == ([], None)
+        else:
+            assert machine.url("") in notes[0]
+            assert f"VGD_HTTP_PORT={settings.http_port}" in notes[0]
+            assert await machine.get("/hook") == "1"
 
 
 async def test_each_space_of_a_hub_has_a_port_of_its_own(machine):

@@ -108,6 +108,11 @@ class Ports:
         listener = self._main or self._own
         return listener.port if listener is not None else 0
 
+    @property
+    def has_main(self) -> bool:
+        """Whether the gateway listens on ``http_port``."""
+        return self._main is not None
+
     async def find_front(self) -> Holder | None:
         """Return the ``vgd serve`` that is to forward requests, unless they have their own port."""
         holder = await asyncio.to_thread(self._holders.front_of, self._root)

@@ -434,8 +434,15 @@ class Gateway:
     def _port_note(self) -> tuple[str, bool] | None:
         """Return why the URLs are not on ``http_port``, and whether that is a fault."""
         ports = self._ports
-        if ports is None or self._front is not None:
+        if ports is None:
             return None
+        if self._front is not None:
+            text = (
+                f"Deployments also answer at {origin_of(ports.settings.http_host, ports.port)}, "
+                "the default address. To leave that port free, start vgd serve with "
+                f"VGD_HTTP_PORT={self._front.holder.port}."
+            )
+            return (text, False) if ports.has_main else None
         port, role = ports.settings.http_port, ports.holder.role if ports.holder else ""
         if ports.port and not ports.is_configured and ports.state.uses_default_port is False:
             taken = f"Another server or program had port {port} first"
