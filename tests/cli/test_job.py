@@ -93,7 +93,6 @@ def test_a_job_is_added_with_its_trigger(server, arguments, trigger):
     "arguments",
     [
         ["--into", "day"],
-        ["--paused"],
         ["--when-busy", "wait"],
         ["--timezone", "UTC", "--file", "*.csv"],
         ["--when", "success", "--every", "1h"],
@@ -104,6 +103,12 @@ def test_an_option_without_effect_is_refused(server, capsys, arguments):
     assert main(["job", "add", "report.ipynb", *arguments]) == 2
     assert f"{arguments[0]} has no effect" in capsys.readouterr().err
     assert server.asked == []
+
+
+def test_a_job_without_a_trigger_can_be_added_paused(server):
+    assert main(["job", "add", "report.ipynb", "--paused"]) == 0
+    ((_, _, fields),) = server.asked
+    assert fields["paused"] is True
 
 
 @pytest.mark.parametrize(("state", "code"), [("succeeded", 0), ("failed", 1)])

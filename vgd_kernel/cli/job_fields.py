@@ -32,7 +32,6 @@ _TRIGGERS_OF = {
     "when": ("job",),
     "into": tuple(_FLAGS),
     "when_busy": tuple(_FLAGS),
-    "paused": tuple(_FLAGS),
 }
 """The kinds of triggers with which each option has an effect."""
 

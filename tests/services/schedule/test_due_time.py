@@ -206,7 +206,6 @@ NO_EFFECT = [
     ("catch_up", {"catch_up": "skip", "trigger": {"kind": "topic", "topic": "a"}}),
     ("catch_up", {"catch_up": "all", "trigger": {"kind": "file", "path": "*.csv"}}),
     ("when_busy", {"when_busy": "skip"}),
-    ("paused", {"paused": True}),
     ("retries.delay_s", {"retries": {"delay_s": 5}}),
     ("placement.replicas", {"placement": {"replicas": 2}}),
 ]

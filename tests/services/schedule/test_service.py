@@ -98,6 +98,11 @@ async def test_a_due_job_is_run_once_for_each_due_time(schedule, runner, clock, 
     assert len(await schedule.runs(job.id)) == 1
 
 
+async def test_a_job_that_is_added_paused_stays_so_when_it_gets_a_trigger(schedule):
+    job = await schedule.create({**REPORT, "paused": True})
+    assert (await schedule.change(job.id, {"trigger": EVERY_MINUTE})).paused
+
+
 async def test_a_paused_job_is_not_due_but_can_be_run(schedule, runner, clock, finished):
     runner.ends.set()
     job = await schedule.create({**REPORT, "trigger": EVERY_MINUTE, "paused": True})

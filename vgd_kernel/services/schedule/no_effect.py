@@ -41,8 +41,6 @@ def _ignored(job: Job) -> Iterator[tuple[str, str]]:
     if isinstance(trigger, NoTrigger):
         if job.when_busy != "wait":
             yield "when_busy", "runs on demand always wait. Add a trigger, or remove the option."
-        if job.paused:
-            yield "paused", "the job has no trigger to pause. Add one, or remove the option."
     if isinstance(trigger, TimeTrigger) and trigger.parameter in job.parameters:
         yield f"parameters.{trigger.parameter}", "the due time replaces it. Remove the value."
     if not job.retries.times:

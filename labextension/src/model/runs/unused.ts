@@ -24,10 +24,7 @@ export function withoutUnused(plan: JsonObject): JsonObject {
   const used = { ...plan };
   if ('catch_up' in plan && !catchUpChoices(plan).some(([value]) => value === plan['catch_up']))
     used['catch_up'] = 'once';
-  if (!hasTrigger(plan)) {
-    if ('when_busy' in plan) used['when_busy'] = 'wait';
-    if ('paused' in plan) used['paused'] = false;
-  }
+  if (!hasTrigger(plan) && 'when_busy' in plan) used['when_busy'] = 'wait';
   if (fieldAt(plan, 'retries.times') === 0) used['retries'] = { times: 0 };
   const placement = plan['placement'];
   if (isObject(placement)) {
