@@ -38,9 +38,8 @@ def _ignored(job: Job) -> Iterator[tuple[str, str]]:
             yield "catch_up", "files that changed meanwhile start one run. Use once or skip."
     elif job.catch_up != "once" and not isinstance(trigger, TimeTrigger):
         yield "catch_up", "the job has no schedule, so it misses no runs. Remove the option."
-    if isinstance(trigger, NoTrigger):
-        if job.when_busy != "wait":
-            yield "when_busy", "runs on demand always wait. Add a trigger, or remove the option."
+    if isinstance(trigger, NoTrigger) and job.when_busy != "wait":
+        yield "when_busy", "runs on demand always wait. Add a trigger, or remove the option."
     if isinstance(trigger, TimeTrigger) and trigger.parameter in job.parameters:
         yield f"parameters.{trigger.parameter}", "the due time replaces it. Remove the value."
     if not job.retries.times:
