@@ -1,11 +1,13 @@
 """A flow in a subfolder uses the same files however it is started."""
 
+import asyncio
 import json
 import subprocess
 import sys
 from functools import partial
 
 import pytest
+from processes import until
 from served_folder import always_up
 from steady import PATIENCE_S
 
@@ -23,6 +25,7 @@ return {"payload": [msg["payload"]["place"][0], pd.read_csv("t.csv")["place"][0]
 """
 FLOW = [
     {"id": "tab", "type": "tab"},
+    {"id": "go", "type": "inject", "z": "tab", "wires": [["read"]]},
     {"id": "read", "type": "read table", "z": "tab", "path": "t.csv", "atStart": False,
      "wires": [["code"]]},
     {"id": "code", "type": "python", "z": "tab", "code": CODE, "wires": [["out"]]},
@@ -89,8 +92,20 @@ def test_deployments_on_one_worker_keep_their_folders_through_moves_and_restarts
         client._call("PATCH", "../../api/contents/sales", json={"path": "stock/sales"})
         assert client.deployment("sales")["folder"] == "stock/sales"
         assert ask("sales") == ["sales", "sales", "changed"]
+        assert client.deployment("sales")["problems"] == []
         client.rollback("sales", 1)
         assert ask("sales") == ["sales", "sales", "changed"]
+        (problem,) = client.deployment("sales")["problems"]
+        assert "own_code.py was modified after" in problem["text"]
+
+        assert ask("stock") == ["stock"] * 3
+        (project / "stock" / "own_code.py").write_text("PLACE = 'canary'")
+        for _ in range(2):  # the second abort restores a revision that is a rollback itself
+            client.deploy("stock", FLOW, rollout={"strategy": "canary"})
+            client.end_rollout("stock", keep=False)
+            asyncio.run(until(lambda: client.deployment("stock")["rollout"] is None))
+            assert ask("stock") == ["stock"] * 3
+            assert client.deployment("stock")["problems"] == []
     moved = project.rename(project.with_name("moved"))
     with always_up(moved) as (_, api), Client(api.removesuffix("vgd/api"), "t") as client:
         assert answer(client, "sales") == ["sales", "sales", "changed"]

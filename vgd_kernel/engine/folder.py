@@ -35,6 +35,7 @@ from typing import Any, Self, TypeVar, cast
 
 from vgd_kernel.engine import thread_directory
 from vgd_kernel.engine.folder_modules import FolderModules, refresh_shared
+from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.folders import NO_FOLDER, Access, CallableT, current
 
 ResultT = TypeVar("ResultT")
@@ -57,6 +58,7 @@ class RunFolder:
         former: Folders where its paths started before, each with the access that continues there.
         checks_inputs: Report the files that nodes need and that are missing, before they start.
         modules: What the run has imported from the folder; None before its first Python code.
+        deployed_s: When the flow was deployed, to report modules that changed since; else 0.
         on_warning: Writes a warning to the run's log; called from any thread.
     """
 
@@ -84,6 +86,7 @@ class RunFolder:
         self.former = {place: access for place, access in (former or {}).items() if place != path}
         self.checks_inputs = checks_inputs
         self.modules: FolderModules | None = None
+        self.deployed_s = 0.0
         self.on_warning: Callable[[str], None] | None = None
         self._prints_warnings = shares_modules
         self._on_workers = on_workers
@@ -287,8 +290,21 @@ class RunFolder:
             return {}
         if self.modules is None:
             self.prepare_code()
-            self.modules = FolderModules([self.path, *self.former], self.warn)
+            self.modules = FolderModules([self.path, *self.former], self.warn, self.check_age)
         return {"__builtins__": self.modules.builtins}
+
+    def check_age(self, file: Path, modified_s: float) -> Problem | None:
+        """Log and return a warning if a module is newer than the deployment of the flow."""
+        if not 0 < self.deployed_s < modified_s:
+            return None
+        problem = file_problem(
+            f"{file} was modified after this revision's flow was deployed",
+            "the module as it was then",
+            "The current file is used, because a revision does not store modules. Restore the "
+            "file if needed, and deploy again.",
+        )
+        self.warn(str(problem))
+        return problem
 
     def track_modules(self, names: Iterable[str]) -> None:
         """See `FlowFolder`."""
@@ -384,6 +400,11 @@ def _folder_of_run(
     folder = RunFolder(Path(path), earlier, shares_modules=is_shared and not is_remote)
     folder._directory = folder._home = directory
     return folder
+
+
+def file_problem(seen: str, expected: str, action: str) -> Problem:
+    """Return a warning about a file of the flow; deploying prints these."""
+    return Problem("warning", "", "", "", seen, expected, action, "file")
 
 
 def exists(folder: Path, name: str) -> bool:

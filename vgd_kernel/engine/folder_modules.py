@@ -42,8 +42,20 @@ _refreshed_s: dict[Path, float] = {}
 class FolderModules:
     """The modules that one run has imported from its folder."""
 
-    def __init__(self, folders: Sequence[Path], warn: Callable[[str], None]) -> None:
-        """Take the flow's folder followed by its former ones, and a function that logs warnings."""
+    def __init__(
+        self,
+        folders: Sequence[Path],
+        warn: Callable[[str], None],
+        on_import: Callable[[Path, float], object],
+    ) -> None:
+        """Import nothing yet.
+
+        Args:
+            folders: The flow's folder followed by its former ones.
+            warn: Logs a warning.
+            on_import: Gets each source file that is imported, and its modification time.
+        """
+        self._on_import = on_import
         self._folders = folders
         self._warn = warn
         self._lock = threading.RLock()
@@ -153,6 +165,7 @@ class FolderModules:
             if isinstance(spec.loader, machinery.SourceFileLoader):
                 file = Path(spec.loader.path)
                 self._stamp((file,))
+                self._on_import(file, file.stat().st_mtime)
                 vars(module)["__builtins__"] = self.builtins
                 # not from cached bytecode, which misses an edit within the same second
                 code = compile(file.read_bytes(), file, "exec", dont_inherit=True)
@@ -189,6 +202,16 @@ class FolderModules:
     def has_changed(self) -> bool:
         """Tell whether the file of an imported module was changed, added or deleted since."""
         return any(_stamp_of(file) != stamp for file, stamp in tuple(self._stamps.items()))
+
+    def versions(self, name: str) -> dict[Path, float]:
+        """Return the known files of a top-level module, with the modification times first seen."""
+        if not self.has(name) or (home := self._homes[name]) is None:
+            return {}
+        return {
+            file: stamp[0] / 1e9
+            for file, stamp in tuple(self._stamps.items())
+            if stamp and (file == home / f"{name}.py" or file.is_relative_to(home / name))
+        }
 
     def move(self, places: Mapping[Path, Path]) -> None:
         """Look for further modules in the new locations of folders."""

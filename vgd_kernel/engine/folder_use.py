@@ -10,6 +10,7 @@ import threading
 from collections.abc import Callable, Coroutine, Iterator
 from functools import partial
 from importlib.util import find_spec
+from itertools import starmap
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -72,6 +73,13 @@ class FolderUse:
                 )
         if folder.checks_inputs or folder.former:
             self.problems = tuple(self._check_inputs(folder, plan))
+        else:
+            self.problems = ()
+        if folder.deployed_s and folder.modules is not None:
+            needs = (needed for config in configs.values() for needed in config.input_files())
+            for name in dict.fromkeys(needed.name for needed in needs if needed.is_module):
+                ages = starmap(folder.check_age, folder.modules.versions(name).items())
+                self.problems += tuple(filter(None, ages))
 
     def _check_inputs(self, folder: RunFolder, plan: Plan) -> Iterator[Problem]:
         for id, node in plan.nodes.items():

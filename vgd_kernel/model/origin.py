@@ -26,12 +26,19 @@ class Origin:
         former: Folders where the deployment ran before, newest first. It keeps using files that
             exist only there.
         renamed_from: Earlier names of ``folder``, which a remote worker's copy may still have.
+        deployed_s: When the flow was deployed, in seconds since the epoch. It is stored only for a
+            rollback, which has the time of the revision that it restores; orders always have it.
     """
 
     source: str = ""
     folder: str = ""
     former: tuple[str, ...] = ()
     renamed_from: tuple[str, ...] = ()
+    deployed_s: float = 0.0
+
+    def dated(self, created_s: float) -> Self:
+        """Return the origin with `deployed_s`, given when its revision was created."""
+        return replace(self, deployed_s=self.deployed_s or created_s)
 
     def after(self, previous: Origin) -> Self:
         """Return this origin for a revision that replaces one with another origin."""
@@ -59,7 +66,8 @@ class Origin:
             renamed_from = (self.folder, *renamed_from)
         elif source != self.source and folder == _parent(self.source):
             folder, former = _parent(source), (folder, *former)
-        return type(self)(source, folder, _others(former, folder), _others(renamed_from, folder))
+        former, renamed_from = _others(former, folder), _others(renamed_from, folder)
+        return replace(self, source=source, folder=folder, former=former, renamed_from=renamed_from)
 
     def runs_like(self, other: Origin) -> bool:
         """Tell whether relative paths mean the same with both origins."""
@@ -78,6 +86,7 @@ class Origin:
             data.get("folder", ""),
             tuple(data.get("former", ())),
             tuple(data.get("renamed_from", ())),
+            data.get("deployed_s", 0.0),
         )
 
 

@@ -6,6 +6,7 @@ import asyncio
 import os
 import re
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -88,7 +89,7 @@ class DeploymentChanges(DeploymentViews):
                 origin = last.origin if origin is None else origin.after(last.origin)
             draft = Revision(
                 name, 0, entries, placement or Placement(), environment or {}, owner, 0.0, strict,
-                origin or Origin(),
+                replace(origin or Origin(), deployed_s=0.0),
             )  # fmt: skip
             self.admit(name, await self._check_placing(draft), True)
             await admit_routes(draft)

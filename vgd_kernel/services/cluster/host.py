@@ -193,8 +193,9 @@ class FlowHost:
                 )
             origin = Origin.from_json(order.origin)
             if self._services.get(Policy, TRUSTED).confined and Path(origin.folder).is_absolute():
-                origin = Origin()  # a confined flow may not choose a folder outside the root
+                origin = Origin(deployed_s=origin.deployed_s)  # it may not leave the root folder
             folder = folder_on_worker(origin, Path.cwd(), is_local=order.is_local)
+            folder.deployed_s = origin.deployed_s
             if running is not None and await self._taken(running, order, kind, folder):
                 await self._save(running)
                 return running
@@ -266,15 +267,20 @@ class FlowHost:
         assert present is not None, "every run of a host has a folder"
         if not running.can_take(order) or not present.can_continue_as(folder):
             return False
-        # the stable side of a canary is ordered again under its own revision, and keeps its code
-        is_new = order.revision != running.order.revision
+        # The stable side of a canary keeps its modules. It is ordered again under its own revision,
+        # and after an abort under a new one that restores it.
+        is_restored = bool(folder.deployed_s) and folder.deployed_s == present.deployed_s
+        is_new = order.revision != running.order.revision and not is_restored
         if is_new and present.modules is not None and present.modules.has_changed():
             return False
+        before_s, present.deployed_s = present.deployed_s, folder.deployed_s
         try:
             await running.take(order, kind)
         except Exception:  # the boundary of the engine: it is reported, and all begun anew
             logger.exception("%s cannot be changed while it runs; it is started anew", order.name)
             return False
+        if running.refused:
+            present.deployed_s = before_s
         logger.info("%s is revision %d now", order.name, running.order.revision)
         return True
 

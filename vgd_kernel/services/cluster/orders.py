@@ -152,7 +152,7 @@ class Orders:
                 wiring=self._wirer.at_start(order.name, crossings),
                 environment=dict(revision.environment),
                 strict=revision.strict,
-                origin=revision.origin.to_json(),
+                origin=revision.origin.dated(revision.created).to_json(),
                 is_local=link.card.embedded,
                 kind=order.kind,
                 when_alone=order.when_alone,

@@ -327,7 +327,8 @@ class Rollouts(Watching):
 
     async def _restore(self, old: Revision, owner: str) -> None:
         text = f"A rollback to revision {old.number}."
-        await self.add(replace(old, owner=owner), RolloutPlan(), restores=old.number, text=text)
+        draft = replace(old, owner=owner, origin=old.origin.dated(old.created))
+        await self.add(draft, RolloutPlan(), restores=old.number, text=text)
 
     def _divide(self, outcome: Outcome) -> None:
         """Tell the catalogue whether a deployment has a canary."""
