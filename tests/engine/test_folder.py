@@ -264,6 +264,30 @@ async def test_code_in_a_deleted_folder_writes_nowhere_else(launch, root):
     assert not (root / "made").exists()
 
 
+@pytest.mark.parametrize(
+    "node",
+    [
+        {"type": "file", "filename": "out/t.txt", "filenameType": "str", "createDir": True},
+        {"type": "file in", "filename": "t.txt", "filenameType": "str", "format": "utf8"},
+        python("own_code.PLACE", "import own_code"),
+        python("open('t.txt').read()"),
+    ],
+)
+async def test_a_missing_folder_is_a_fault_and_is_neither_replaced_nor_recreated(
+    launch, root, node
+):
+    flow = await launch("gone", node)
+    assert "gone does not exist anymore. Deploy the flow again" in str(flow.run.faults()[0])
+    await flow.ask(payload="x")
+    assert flow.values == []
+    assert not (root / "gone").exists()
+
+
+async def test_a_flow_without_files_or_code_does_not_need_its_folder(launch):
+    flow = await launch("gone", {"type": "change", "rules": []})
+    assert flow.run.faults() == ()
+
+
 async def test_without_directories_for_threads_code_finds_its_file_or_says_why_not(
     launch, monkeypatch
 ):

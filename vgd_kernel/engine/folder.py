@@ -35,7 +35,7 @@ from typing import Any, Self, TypeVar, cast
 
 from vgd_kernel.engine import thread_directory
 from vgd_kernel.engine.folder_modules import FolderModules, refresh_shared
-from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.folders import NO_FOLDER, Access, CallableT, current
 
 ResultT = TypeVar("ResultT")
@@ -59,6 +59,7 @@ class RunFolder:
         checks_inputs: Report the files that nodes need and that are missing, before they start.
         modules: What the run has imported from the folder; None before its first Python code.
         deployed_s: When the flow was deployed, to report modules that changed since; else 0.
+        is_used: A node has asked for a relative path.
         on_warning: Writes a warning to the run's log; called from any thread.
     """
 
@@ -87,6 +88,8 @@ class RunFolder:
         self.checks_inputs = checks_inputs
         self.modules: FolderModules | None = None
         self.deployed_s = 0.0
+        self.is_used = False
+        self._was_missing = False
         self.on_warning: Callable[[str], None] | None = None
         self._prints_warnings = shares_modules
         self._on_workers = on_workers
@@ -111,7 +114,17 @@ class RunFolder:
 
     def can_continue_as(self, other: RunFolder) -> bool:
         """Tell whether relative paths mean the same in another folder."""
-        return (self.path, self.former) == (other.path, other.former)
+        return not self._was_missing and (self.path, self.former) == (other.path, other.former)
+
+    def absence(self) -> str:
+        """Return the cause and the cure if the folder does not exist; empty if it does."""
+        if os.path.isdir(self.path) or self._follow_move():
+            return ""
+        self._was_missing = True  # nodes may have failed to start, so a deploy restarts all
+        return (
+            f"The flow's folder {self.path} does not exist anymore. Deploy the flow again from "
+            "its new location, or restore the folder and deploy again."
+        )
 
     def hold(self) -> None:
         """Keep track of the folders until `close`, so that a run survives ``mv`` in a shell."""
@@ -136,7 +149,10 @@ class RunFolder:
         self._directory = self._home = str(now.get(Path(self._home), self._home))
         if self.modules is not None:
             self.modules.move(now)
-        self.warn(f"The flow's folder has moved from {before} to {self.path}; the run follows it.")
+        self.warn(
+            f"The flow's folder has moved from {before} to {self.path}. The run follows it, but a "
+            "deployment will not find it after a restart: deploy it again from there."
+        )
         return True
 
     # paths
@@ -145,7 +161,9 @@ class RunFolder:
         """See `FlowFolder`."""
         if not name or os.path.isabs(name):
             return name
-        self._follow_move()
+        self.is_used = True
+        if absence := self.absence():  # neither use another folder's file nor recreate the folder
+            raise FlowError(absence)
         place = self._place_of(name, access, self.former) if self.former else self.path
         if place != self.path:
             self.warn(
@@ -176,10 +194,10 @@ class RunFolder:
 
     def for_code(self, paths: Iterable[tuple[str, Access]], *, former: str = "") -> RunFolder:
         """See `FlowFolder`."""
-        self._follow_move()
         earlier = {Path(former): ANY_ACCESS} if former else self.former
         relative = [each for each in paths if each[0] and not os.path.isabs(each[0])]
-        if not earlier or any(exists(self.path, name) for name, _ in relative):
+        self.is_used |= bool(relative)
+        if self.absence() or not earlier or any(exists(self.path, name) for name, _ in relative):
             return self
         for name, access in relative:
             if (place := self._place_of(name, access, earlier)) != self.path:

@@ -97,6 +97,8 @@ class FolderModules:
                     f"{name}. Rename it."
                 )
             return None
+        if not own.is_dir():
+            return own  # the import fails, instead of taking another flow's module
         if home != own:
             self._warn(
                 f"The module {name} is not in the flow's folder {own}, so it is imported from "

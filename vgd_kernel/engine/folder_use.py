@@ -17,6 +17,7 @@ from typing import Any, TypeVar
 from vgd_kernel.engine.compile import Plan
 from vgd_kernel.engine.folder import RunFolder, exists, outside
 from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.folders import Input
 
@@ -58,11 +59,10 @@ class FolderUse:
         if self._entered is None and any(config.uses_folder() for config in configs.values()):
             self._entered = folder
             folder.begin(self._loop)
-        if not folder.path.is_dir():
-            folder.warn(
-                f"The flow's folder {folder.path} does not exist anymore. Deploy the flow again "
-                "from its new location."
-            )
+        self.problems = ()
+        if absence := folder.absence():
+            folder.warn(absence)
+            return
         if not folder.is_enterable:
             for id in (id for id, config in configs.items() if config.runs_file_code()):
                 folder.warn(
@@ -73,13 +73,18 @@ class FolderUse:
                 )
         if folder.checks_inputs or folder.former:
             self.problems = tuple(self._check_inputs(folder, plan))
-        else:
-            self.problems = ()
         if folder.deployed_s and folder.modules is not None:
             needs = (needed for config in configs.values() for needed in config.input_files())
             for name in dict.fromkeys(needed.name for needed in needs if needed.is_module):
                 ages = starmap(folder.check_age, folder.modules.versions(name).items())
                 self.problems += tuple(filter(None, ages))
+
+    def faults(self) -> tuple[Fault, ...]:
+        """Return a fault of the whole flow if it uses files or code and its folder is gone."""
+        folder = self._folder
+        if folder is None or not (self._entered or folder.is_used):
+            return ()
+        return (Fault("", "", "", "interrupted", absence),) if (absence := folder.absence()) else ()
 
     def _check_inputs(self, folder: RunFolder, plan: Plan) -> Iterator[Problem]:
         for id, node in plan.nodes.items():

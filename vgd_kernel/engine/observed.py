@@ -59,7 +59,7 @@ class Observed:
 
     def faults(self) -> tuple[Fault, ...]:
         """Return the nodes that do not work now: left out, failed, or still starting."""
-        return diagnosis.faults(self._world)
+        return (*self._folder.faults(), *diagnosis.faults(self._world))
 
     def start_failures(self) -> list[Fault]:
         """Return the nodes that were left out or could not start; ask before the run stops.

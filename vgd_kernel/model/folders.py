@@ -48,6 +48,9 @@ class FlowFolder(Protocol):
         """Return the path to open for a name. Safe from any thread.
 
         A file that exists only where the flow's paths started before is used there, with a warning.
+
+        Raises:
+            FlowError: The name is relative, and the folder does not exist anymore.
         """
 
     def for_code(self, paths: Iterable[tuple[str, Access]], *, former: str = "") -> FlowFolder:
