@@ -214,8 +214,7 @@ async def test_what_exists_only_in_the_old_place_is_used_with_one_warning(launch
     flow = await launch("a", node, former=READING)
     assert [await flow.ask(name="old.txt") for _ in range(2)] == ["old", "old"]
     assert ["is not in the flow's folder" in line for line in flow.logs] == [True]
-    is_declared = node in (OLD_PLACE["file in"], OLD_PLACE["import"])
-    assert [problem.code for problem in flow.run.problems] == ["file"] * is_declared
+    assert [problem.code for problem in flow.run.problems] == ["file"]
 
 
 @pytest.mark.parametrize(
@@ -243,8 +242,40 @@ async def test_a_database_in_the_old_place_is_not_replaced_by_an_empty_one(launc
     with closing(sqlite3.connect(root / "d.db")) as database:
         database.execute("CREATE TABLE t AS SELECT 7 AS n")
     flow = await launch("a", {"type": "sql", "file": "d.db", "query": "SELECT n FROM t"})
+    assert ["d.db is not in the flow's folder" in p.seen for p in flow.run.problems] == [True]
     assert await flow.ask() == [{"n": 7}]
     assert not (root / "a" / "d.db").exists()
+
+
+SETUP = "create table if not exists t(x)"
+
+
+@pytest.mark.parametrize(("former", "place"), [(READING, "a"), (ANY_ACCESS, ".")])
+@pytest.mark.parametrize(
+    "node",
+    [
+        {"type": "sql", "file": "d.db", "setup": SETUP},
+        python(f"sqlite3.connect('d.db').execute({SETUP!r}).connection.close()", "import sqlite3"),
+        {"type": "vector store", "file": "d.db"},
+        {"type": "cache", "file": "d.db"},
+    ],
+    ids=lambda node: node["type"],
+)
+async def test_only_a_flow_that_ran_in_the_old_place_writes_the_database_there(
+    launch, root, node, former, place
+):
+    (root / "d.db").touch()
+    flow = await launch("a", node, former=former)
+    (problem,) = flow.run.problems
+    assert str(root / "d.db") in problem.seen
+    assert ("is not used" in problem.seen) == (place == "a")
+    if node["type"] in ("sql", "python"):
+        await flow.ask()
+        assert [file for file in root.rglob("d.db") if file.stat().st_size] == [
+            root / place / "d.db"
+        ]
+    if node["type"] != "cache":  # nodes that only query it get the same file
+        assert flow.run.options.folder.locate("./d.db") == f"{root / place}/./d.db"
 
 
 @per_thread

@@ -59,6 +59,9 @@ class RunFolder:
         checks_inputs: Report the files that nodes need and that are missing, before they start.
         modules: What the run has imported from the folder; None before its first Python code.
         deployed_s: When the flow was deployed, to report modules that changed since; else 0.
+        created: Normalized names of the files that the flow creates and adds to. Nodes that only
+            read one of them look for it in the same place as the node that writes it.
+        notices: By name, the paths that were resolved and involve a former folder.
         is_used: A node has asked for a relative path.
         on_warning: Writes a warning to the run's log; called from any thread.
     """
@@ -88,6 +91,8 @@ class RunFolder:
         self.checks_inputs = checks_inputs
         self.modules: FolderModules | None = None
         self.deployed_s = 0.0
+        self.created: frozenset[str] = frozenset()
+        self.notices: dict[str, Problem] = {}
         self.is_used = False
         self._was_missing = False
         self.on_warning: Callable[[str], None] | None = None
@@ -166,15 +171,16 @@ class RunFolder:
             raise FlowError(absence)
         place = self._place_of(name, access, self.former) if self.former else self.path
         if place != self.path:
-            self.warn(
-                f"{name} is not in the flow's folder {self.path}, so {place / name} is used. "
-                "Relative paths start at the flow's folder; move the file or change the path."
+            self._notice(
+                name, f"{name} is not in the flow's folder {self.path}, so {place / name} is used"
             )
         return os.path.join(place, name)
 
     def _place_of(self, name: str, access: Access, former: Mapping[Path, Iterable[Access]]) -> Path:
         if exists(self.path, name):
             return self.path
+        if access == "read" and os.path.normpath(name) in self.created:
+            access = "append"
         parent = os.path.dirname(name)
         for place, allowed in former.items():
             # such as sales/t.csv in a flow in sales/
@@ -182,10 +188,12 @@ class RunFolder:
             if exists(place, name):
                 if is_ours or access in allowed:
                     return place
-                if "append" in allowed and exists(self.path, parent):
-                    self.warn(
-                        f"{name} is written to the flow's folder {self.path}. {place / name} is "
-                        "not updated; use an absolute path if you meant that file."
+                if "append" not in allowed or exists(self.path, parent):
+                    self._notice(
+                        name,
+                        f"{name} is written to the flow's folder {self.path}, and the existing "
+                        f"{place / name} is not used",
+                        "If you meant that file, use its absolute path.",
                     )
             is_only_parent = not exists(self.path, parent) and exists(place, parent)
             if parent and is_only_parent and (is_ours or "append" in allowed):
@@ -201,10 +209,10 @@ class RunFolder:
             return self
         for name, access in relative:
             if (place := self._place_of(name, access, earlier)) != self.path:
-                self.warn(
+                self._notice(
+                    name,
                     f"{name} is not in the flow's folder {self.path}, so the code that uses it "
-                    f"runs in {place}. Relative paths start at the flow's folder; move the file "
-                    "or change the path."
+                    f"runs in {place}",
                 )
                 self.python_names()  # both have the same modules
                 moved = copy.copy(self)
@@ -212,6 +220,14 @@ class RunFolder:
                 moved._directory = moved._home = str(place)
                 return moved
         return self
+
+    def _notice(
+        self, name: str, seen: str, action: str = "Move the file or change the path."
+    ) -> None:
+        problem = file_problem(seen, "it next to the flow", action)
+        if len(self.notices) < MOST_WARNINGS:
+            self.notices.setdefault(name, problem)
+        self.warn(f"{seen}. Relative paths start at the flow's folder. {action}")
 
     def warn(self, text: str) -> None:
         """Log a warning once."""

@@ -25,15 +25,12 @@ ResultT = TypeVar("ResultT")
 
 
 class FolderUse:
-    """Enters a run's folder around its work, once it has a node that may open files by itself.
-
-    Attributes:
-        problems: A warning for each input of a node that is not in the folder.
-    """
+    """Enters a run's folder around its work, once it has a node that may open files by itself."""
 
     def __init__(self, folder: RunFolder | None, warn: Callable[[str], None]) -> None:
         """Take the folder, if the run has one, and a function that logs on the run's loop."""
-        self.problems: tuple[Problem, ...] = ()
+        self._problems: tuple[Problem, ...] = ()
+        self._reported: set[str] = set()
         self._folder = folder
         self._entered: RunFolder | None = None
         self._warn = warn
@@ -42,6 +39,12 @@ class FolderUse:
         if folder is not None:
             folder.on_warning = self._warn_from_any_thread
             folder.hold()
+
+    @property
+    def problems(self) -> tuple[Problem, ...]:
+        """Warnings about files that are missing, changed, or used outside the folder."""
+        notices = {} if self._folder is None else self._folder.notices.copy()
+        return (*self._problems, *(notices[n] for n in notices if n not in self._reported))
 
     def _warn_from_any_thread(self, text: str) -> None:
         if threading.current_thread() is self._thread:
@@ -59,7 +62,7 @@ class FolderUse:
         if self._entered is None and any(config.uses_folder() for config in configs.values()):
             self._entered = folder
             folder.begin(self._loop)
-        self.problems = ()
+        self._problems, self._reported = (), set()
         if absence := folder.absence():
             folder.warn(absence)
             return
@@ -71,13 +74,15 @@ class FolderUse:
                     "the flow's files, but os.path, subprocesses and native libraries start at "
                     f"{Path.cwd()}. Use absolute paths there, or run the node in a process."
                 )
+        if folder.former:
+            _locate_outputs(folder, plan)
         if folder.checks_inputs or folder.former:
-            self.problems = tuple(self._check_inputs(folder, plan))
+            self._problems = tuple(self._check_inputs(folder, plan))
         if folder.deployed_s and folder.modules is not None:
             needs = (needed for config in configs.values() for needed in config.input_files())
             for name in dict.fromkeys(needed.name for needed in needs if needed.is_module):
                 ages = starmap(folder.check_age, folder.modules.versions(name).items())
-                self.problems += tuple(filter(None, ages))
+                self._problems += tuple(filter(None, ages))
 
     def faults(self) -> tuple[Fault, ...]:
         """Return a fault of the whole flow if it uses files or code and its folder is gone."""
@@ -89,12 +94,15 @@ class FolderUse:
     def _check_inputs(self, folder: RunFolder, plan: Plan) -> Iterator[Problem]:
         for id, node in plan.nodes.items():
             for needed in dict.fromkeys(node.config.input_files()) if node.config else ():
+                if needed.access != "read" or os.path.normpath(needed.name) in folder.created:
+                    continue
                 place = next((p for p in (folder.path, *folder.former) if _has(p, needed)), None)
                 if place == folder.path or (needed.is_module and _is_installed(needed.name)):
                     continue
                 what = f"the module {needed.name}" if needed.is_module else needed.name
                 problem = partial(Problem, "warning", id, str(node.entry["type"]), "", code="file")
                 if place is not None:  # the log gets a warning when it is used
+                    self._reported.add(needed.name)
                     yield problem(
                         f"{what} is not in the flow's folder {folder.path}, but in {place}",
                         "it next to the flow",
@@ -128,6 +136,19 @@ class FolderUse:
         """Release what the run has imported."""
         if self._folder is not None:
             self._folder.close()
+
+
+def _locate_outputs(folder: RunFolder, plan: Plan) -> None:
+    """Resolve the files that nodes write, and drop the notices that no longer apply."""
+    configs = (node.config for node in plan.nodes.values() if node.config is not None)
+    outputs = [each for config in configs for each in config.input_files() if each.access != "read"]
+    folder.created = frozenset(os.path.normpath(o.name) for o in outputs if o.access == "append")
+    for name in tuple(folder.notices):
+        texts = (text for node in plan.nodes.values() for text in _settings(node.entry))
+        if exists(folder.path, name) or not any(isinstance(t, str) and name in t for t in texts):
+            del folder.notices[name]
+    for output in outputs:
+        folder.locate(output.name, output.access)
 
 
 def _has(place: Path, needed: Input) -> bool:

@@ -15,6 +15,7 @@ _WORD = re.compile(r"""(>+\s*)?(?:"([^"]*)"|'([^']*)'|([^\s"'<>|;&()=]+))""")
 _STRING = re.compile(r"""(["'`])([^"'`\n]+)\1""")
 _USES_OPEN = re.compile(r"open|(read|to)_(csv|excel|json|pickle|feather|fwf)")
 _READS = re.compile(r"read_\w+|load|loadtxt|genfromtxt")
+_CREATES = re.compile(r"\bcreate\s+(or\s+replace\s+)?(virtual\s+)?table\b", re.IGNORECASE)
 _LOOKS = re.compile(r"connect|exists|isfile|isdir|listdir|scandir|walk|i?glob|Path")
 
 
@@ -60,11 +61,19 @@ def python_paths(source: str) -> PythonPaths:
                     paths[name] = "append" if called == "Path" else "read"
                 is_read = _opens_to_read(node) if called == "open" else _READS.fullmatch(called)
                 needs = [Input(name)] if is_read and _PATH.fullmatch(name) else []
+                if called == "connect" and name.endswith((".db", ".sqlite", ".sqlite3", ".duckdb")):
+                    paths[name] = database_access(source)
+                    needs = [Input(name, access=paths[name])]
             case ast.Constant(value=str(name)) if node not in opened and _PATH.fullmatch(name):
                 paths.setdefault(name, "append")
         modules += [need.name for need in needs if need.is_module]
         inputs += [] if node in guarded else needs
     return PythonPaths(tuple(paths.items()), tuple(inputs), tuple(modules))
+
+
+def database_access(sql: str) -> Access:
+    """Return how SQL uses its database: it is the flow's own if the SQL creates a table."""
+    return "append" if _CREATES.search(sql) else "read"
 
 
 def _opens_to_read(call: ast.Call) -> bool:
@@ -84,4 +93,4 @@ def quoted_paths(code: str) -> Iterator[tuple[str, Access]]:
     return ((text, "read") for _, text in _STRING.findall(code) if _PATH.fullmatch(text))
 
 
-__all__ = ("PythonPaths", "command_paths", "python_paths", "quoted_paths")
+__all__ = ("PythonPaths", "command_paths", "database_access", "python_paths", "quoted_paths")

@@ -22,15 +22,19 @@ from vgd_kernel.model.services import limits_of
 CallableT = TypeVar("CallableT", bound=Callable[..., Any])
 
 Access = Literal["read", "append", "write"]
-"""How a path is used; databases count as ``read``, and deleting counts as ``write``."""
+"""How a path is used. Deleting is ``write``; a database is ``append`` if the flow creates it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Input:
-    """A file, folder or pattern that a node needs, or with ``is_module`` a module it imports."""
+    """A file, folder or pattern that a node uses, or with ``is_module`` a module it imports.
+
+    With an ``access`` other than ``read``, the node creates the file if it is missing.
+    """
 
     name: str
     is_module: bool = False
+    access: Access = "read"
 
 
 class FlowFolder(Protocol):
@@ -145,9 +149,10 @@ def absolute_file(service: Callable[[Any], Any], name: str, access: Access = "re
     return Path(file_locator(service, access)(expanded or os.curdir)).absolute()
 
 
-def inputs_named(*names: str) -> list[Input]:
+def inputs_named(*names: str, access: Access = "read") -> list[Input]:
     """Return the inputs for the values of path fields, without empty ones and URLs."""
-    return [Input(name.strip()) for name in names if name.strip() and "://" not in name]
+    paths = (name.strip() for name in names if "://" not in name)
+    return [Input(path, access=access) for path in paths if path]
 
 
 __all__ = (

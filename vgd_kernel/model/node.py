@@ -264,7 +264,7 @@ class Node(BaseModel):
         return "start" if self.spec.inputs and self.is_source() else "input"
 
     def input_files(self) -> Iterable[Input]:
-        """Return the files that it reads, so that a worker can report missing ones at the start."""
+        """Return the files that it names, so that a worker can check them at the start."""
         return ()
 
     def uses_folder(self) -> bool:

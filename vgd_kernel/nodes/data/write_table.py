@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import datetime
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 from pydantic import Field
@@ -12,6 +12,7 @@ from pydantic import Field
 from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text, has_environment
+from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.model.message import READ_FROM
 from vgd_kernel.model.reports import Publishing
 from vgd_kernel.model.services import limits_of
@@ -94,6 +95,10 @@ class WriteTable(TableFileNode):
         lines = pandas_lines(tables[0].name, tables[0].frame, self.path, self._style())
         imports = ("import sqlite3", "from contextlib import closing")
         return PandasCode(lines, imports=imports * lines[0].startswith("with "), hands_on=True)
+
+    def input_files(self) -> Iterable[Input]:
+        """Return the file that it writes, if its name is fixed."""
+        return () if "{" in self.path else inputs_named(self.path, access="write")
 
     def start(self, ctx: Context) -> Receive:
         """Write one table at a time, beside the flow."""

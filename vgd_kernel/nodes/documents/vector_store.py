@@ -10,6 +10,7 @@ from pydantic import Field
 
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.documents import Document, Store, documents_of
+from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.model.node import FindService
 from vgd_kernel.nodes.documents import _forms
 from vgd_kernel.nodes.documents._library import Library, collections_in
@@ -60,6 +61,10 @@ class VectorStore(Node):
     async def choices(self, field: str, service: FindService) -> Iterable[str]:
         """Return the collections in the file."""
         return await collections_in(service, self.file)
+
+    def input_files(self) -> Iterable[Input]:
+        """Return the store that it writes."""
+        return inputs_named(self.file or _forms.DEFAULT_FILE, access="append")
 
     def start(self, ctx: Context) -> Receive:
         """Return the handler; the counts of a folder add up until its last message."""

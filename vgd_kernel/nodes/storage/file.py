@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, ClassVar, Literal
 
@@ -21,6 +21,7 @@ from vgd_kernel.model import (
     typed_field,
 )
 from vgd_kernel.model.fields import Flag, Text
+from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.model.javascript_values import to_json_text, to_text, type_name
 from vgd_kernel.nodes.storage._file_writer import NOT_APPENDED, FileQueue, Task, write
 from vgd_kernel.nodes.storage._files import (
@@ -86,6 +87,11 @@ class File(Node):
     def _check(self) -> File:
         check_filename(self.filename, self.filenameType)
         return self
+
+    def input_files(self) -> Iterable[Input]:
+        """Return the file that it writes, if its name is fixed."""
+        name = self.filename if self.filenameType == "str" else ""
+        return inputs_named(name, access="append" if self.overwriteFile == "false" else "write")
 
     def start(self, ctx: Context) -> Receive:
         """Set up the queue of what is to be written."""

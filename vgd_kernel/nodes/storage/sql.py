@@ -8,7 +8,7 @@ from typing import ClassVar, Literal, Self
 from pydantic import Field
 
 from vgd_kernel.model import Context, NodeSpec, Receive, code_field, config_field, text_field
-from vgd_kernel.model.code_paths import quoted_paths
+from vgd_kernel.model.code_paths import database_access, quoted_paths
 from vgd_kernel.model.confinement import Policy, sandbox_field
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.databases import Database, Engine, Output
@@ -121,8 +121,9 @@ class Sql(NodeWithCredentials):
         return [await shown_in_form(self, field, service)]
 
     def input_files(self) -> Iterable[Input]:
-        """Return its database if it only reads; otherwise a missing one is created."""
-        return inputs_named(self.database().file) if self.read_only else ()
+        """Return its database file."""
+        access = "read" if self.read_only else database_access(f"{self.setup}\n{self.query}")
+        return inputs_named(self.database().file, access=access)
 
     def runs_file_code(self) -> bool:
         """Tell whether the query names a file."""
