@@ -247,6 +247,17 @@ async def test_a_database_in_the_old_place_is_not_replaced_by_an_empty_one(launc
     assert not (root / "a" / "d.db").exists()
 
 
+@pytest.mark.parametrize("former", [READING, ANY_ACCESS])
+@pytest.mark.parametrize("kind", ["open", "file in", "import"])
+async def test_a_file_in_both_places_is_named_if_the_flow_ran_in_the_old_one(
+    launch, root, kind, former
+):
+    flow = await launch("a", CODE[kind], former=former)
+    assert [await flow.ask() for _ in range(2)] == ["a", "a"]
+    used = root / "a" / ("own_code.py" if kind == "import" else "t.txt")
+    assert [f"{used} is used" in line for line in flow.logs] == [True] * (former == ANY_ACCESS)
+
+
 SETUP = "create table if not exists t(x)"
 
 

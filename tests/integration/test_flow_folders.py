@@ -48,7 +48,7 @@ def vgd(folder, *arguments):
     command = (sys.executable, "-P", "-m", "vgd_kernel.cli.main", *arguments)
     done = subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=PATIENCE_S)
     assert done.returncode == 0, done.stderr
-    return done.stdout
+    return done
 
 
 def answer(client, name):
@@ -60,7 +60,7 @@ def answer(client, name):
 
 def test_runs_from_another_folder_use_the_files_of_the_flow(project, monkeypatch):
     out = vgd(project, "run", "sales/sales.flow.json", "--inject", "read", "--until-idle", "--json")
-    assert json.loads(out)["msg"]["payload"] == ["sales"] * 3
+    assert json.loads(out.stdout)["msg"]["payload"] == ["sales"] * 3
     monkeypatch.chdir(project)
     flow = Flow.load("stock/stock.flow.json")
     monkeypatch.chdir(project / "sales")
@@ -82,6 +82,9 @@ def test_deployments_on_one_worker_keep_their_folders_through_moves_and_restarts
         shown = client.deployment("sales")
         assert (shown["source"], shown["folder"]) == ("sales/sales.flow.json", "sales")
         assert client.deployment("plain")["folder"] is None
+        redeploy = partial(vgd, project, "deploy", "sales/sales.flow.json", "--name", "plain")
+        notes = [redeploy("--wait", str(PATIENCE_S)).stderr for _ in range(2)]
+        assert [note.count("folder has changed from") for note in notes] == [1, 0]
         with pytest.raises(ServerError, match="does not exist on the server"):
             client.deploy("stock", FLOW, folder="typo")
 

@@ -94,6 +94,8 @@ def print_deployment(deployment: dict[str, Any], columns: Sequence[str], *, as_j
 def report(client: Client, deployment: dict[str, Any], arguments: argparse.Namespace) -> int:
     """Follow and print a deployment that has a new revision; 1 unless that works, or is to run."""
     name, number, rollout = deployment["name"], deployment["revision"], deployment["rollout"]
+    if note := deployment.get("folder_note"):
+        say(f"vgd: warning: {note}", error=True)
     if rollout is not None and rollout["note"]:
         say(f"vgd: {rollout['note']}", error=True)
     if rollout is not None and not arguments.detach:

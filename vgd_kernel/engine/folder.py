@@ -12,7 +12,7 @@ Earlier releases started paths at the process's working directory. That is a *fo
 run: a path that exists only there is still used, with a warning.
 """
 
-# ruff: noqa: PTH112, PTH117, PTH118, PTH120, PTH121, PTH207 - names stay as typed
+# ruff: noqa: PTH112, PTH113, PTH117, PTH118, PTH120, PTH121, PTH207 - names stay as typed
 
 from __future__ import annotations
 
@@ -178,6 +178,7 @@ class RunFolder:
 
     def _place_of(self, name: str, access: Access, former: Mapping[Path, Iterable[Access]]) -> Path:
         if exists(self.path, name):
+            self.warn_if_in_both(name)
             return self.path
         if access == "read" and os.path.normpath(name) in self.created:
             access = "append"
@@ -205,6 +206,8 @@ class RunFolder:
         earlier = {Path(former): ANY_ACCESS} if former else self.former
         relative = [each for each in paths if each[0] and not os.path.isabs(each[0])]
         self.is_used |= bool(relative)
+        for name, _ in relative:
+            self.warn_if_in_both(name)
         if self.absence() or not earlier or any(exists(self.path, name) for name, _ in relative):
             return self
         for name, access in relative:
@@ -220,6 +223,18 @@ class RunFolder:
                 moved._directory = moved._home = str(place)
                 return moved
         return self
+
+    def warn_if_in_both(self, name: str) -> None:
+        """Warn if a file of the folder hides one in a folder where the deployment ran before."""
+        for place, allowed in self.former.items():
+            old, own = os.path.join(place, name), os.path.join(self.path, name)
+            is_in_both = allowed == ANY_ACCESS and os.path.isfile(old) and os.path.isfile(own)
+            if is_in_both and not os.path.samefile(old, own):
+                self.warn(
+                    f"{name} exists both in the flow's folder and in {place}, where the "
+                    f"deployment ran before. {own} is used; to use the other file, give its "
+                    "absolute path."
+                )
 
     def _notice(
         self, name: str, seen: str, action: str = "Move the file or change the path."

@@ -94,6 +94,7 @@ class FolderUse:
     def _check_inputs(self, folder: RunFolder, plan: Plan) -> Iterator[Problem]:
         for id, node in plan.nodes.items():
             for needed in dict.fromkeys(node.config.input_files()) if node.config else ():
+                folder.warn_if_in_both(f"{needed.name}.py" if needed.is_module else needed.name)
                 if needed.access != "read" or os.path.normpath(needed.name) in folder.created:
                     continue
                 place = next((p for p in (folder.path, *folder.former) if _has(p, needed)), None)

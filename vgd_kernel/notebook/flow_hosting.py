@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -175,10 +176,12 @@ class FlowHosting(Drawable):
         refuse(self.check(), strict=strict)
         name = name or self.name
         entries = portable(self, self.registry, strict=strict)
-        connect(space=space).deploy(
+        deployed = connect(space=space).deploy(
             name, entries, placement, environment, strict=strict, kind=kind, rollout=rollout,
             **({} if space else self._origin()),
         )  # fmt: skip
+        if note := deployed.get("folder_note"):
+            logging.getLogger(__name__).warning('Deployment "%s": %s', name, note)
         if self._desk is not None:
             self._desk.hosting.deployed(name, space)
         return name

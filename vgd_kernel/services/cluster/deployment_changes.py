@@ -70,6 +70,9 @@ class DeploymentChanges(DeploymentViews):
             facts: What the history is to say of it: fields of its ``Outcome``.
             origin: Its source file and folder, from `origin_of`; as before when absent.
 
+        Returns:
+            The deployment as JSON, with ``folder_note`` if this revision changes its folder.
+
         Raises:
             DeploymentStateError: A rollout is in progress.
             FlowError: The name, the flow or a placement in it cannot be used.
@@ -82,11 +85,13 @@ class DeploymentChanges(DeploymentViews):
         entries = FlowDocument(flow).entries()
         async with self.rollouts.changing(name), self.gateway.admitting(name) as admit_routes:
             self.rollouts.refuse_during(name)
+            note = ""
             if name in self._catalogue:
                 last = await self.revision(name, self._catalogue.get(name).row.revision)
                 placement = last.placement if placement is None else placement
                 environment = last.environment if environment is None else environment
                 origin = last.origin if origin is None else origin.after(last.origin)
+                note = _folder_note(self.root, last.origin, origin)
             draft = Revision(
                 name, 0, entries, placement or Placement(), environment or {}, owner, 0.0, strict,
                 replace(origin or Origin(), deployed_s=0.0),
@@ -95,7 +100,11 @@ class DeploymentChanges(DeploymentViews):
             await admit_routes(draft)
             await self.rollouts.add(draft, rollout or RolloutPlan(), **(facts or {}))
             # beside a canary, the old revision only gets the nodes that divide the messages
-            return await self._changed(name, "nodes" if name in self._catalogue.splits else kind)
+            changed = await self._changed(name, "nodes" if name in self._catalogue.splits else kind)
+            if note:
+                self.journal(name).note(note, level="warn")
+                return {**changed, "folder_note": note}
+            return changed
 
     async def origin_of(self, source: str | None, folder: str | None) -> Origin | None:
         """Return the origin for `put` of the paths in a request; None when it has neither.
@@ -277,6 +286,17 @@ class DeploymentChanges(DeploymentViews):
         await handled.wait()
         self.rollouts.notice(name)
         return self.describe(name)
+
+
+def _folder_note(root: Path, before: Origin, after: Origin) -> str:
+    """Return what to tell the user if a revision changes the folder; empty otherwise."""
+    old, new = root / before.folder, root / after.folder
+    if old == new:
+        return ""
+    note = f"The deployment's folder has changed from {old} to {new}; relative paths start there."
+    if old in (root / name for name in after.former):
+        return f"{note} Files that exist only in the old folder are still used."
+    return note
 
 
 def _find_origin(root: Path, source: str, folder: str) -> Origin:
