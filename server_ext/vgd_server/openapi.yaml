@@ -2516,6 +2516,7 @@ components:
         updated: {type: number}
         source: {type: [string, "null"], description: "Its flow file or notebook, relative to the server's root folder if it is inside it."}
         folder: {type: [string, "null"], description: "Where its relative paths start; null for the worker's working directory."}
+        folder_note: {type: string, description: Only in the answer to a PUT that changes the folder; says from where to where.}
         healing:
           type: object
           properties:
