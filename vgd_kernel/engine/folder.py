@@ -193,7 +193,7 @@ class RunFolder:
                     self._notice(
                         name,
                         f"{name} is written to the flow's folder {self.path}, and the existing "
-                        f"{place / name} is not used",
+                        f"{place / name} is not {'updated' if access == 'write' else 'used'}",
                         "If you meant that file, use its absolute path.",
                     )
             is_only_parent = not exists(self.path, parent) and exists(place, parent)
