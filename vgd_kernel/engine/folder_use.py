@@ -10,12 +10,14 @@ import threading
 from collections.abc import Callable, Coroutine, Iterator
 from functools import partial
 from importlib.util import find_spec
+from itertools import starmap
 from pathlib import Path
 from typing import Any, TypeVar
 
 from vgd_kernel.engine.compile import Plan
 from vgd_kernel.engine.folder import RunFolder, exists, outside
 from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.folders import Input
 
@@ -23,15 +25,12 @@ ResultT = TypeVar("ResultT")
 
 
 class FolderUse:
-    """Enters a run's folder around its work, once it has a node that may open files by itself.
-
-    Attributes:
-        problems: A warning for each input of a node that is not in the folder.
-    """
+    """Enters a run's folder around its work, once it has a node that may open files by itself."""
 
     def __init__(self, folder: RunFolder | None, warn: Callable[[str], None]) -> None:
         """Take the folder, if the run has one, and a function that logs on the run's loop."""
-        self.problems: tuple[Problem, ...] = ()
+        self._problems: tuple[Problem, ...] = ()
+        self._reported: set[str] = set()
         self._folder = folder
         self._entered: RunFolder | None = None
         self._warn = warn
@@ -40,6 +39,12 @@ class FolderUse:
         if folder is not None:
             folder.on_warning = self._warn_from_any_thread
             folder.hold()
+
+    @property
+    def problems(self) -> tuple[Problem, ...]:
+        """Warnings about files that are missing, changed, or used outside the folder."""
+        notices = {} if self._folder is None else self._folder.notices.copy()
+        return (*self._problems, *(notices[n] for n in notices if n not in self._reported))
 
     def _warn_from_any_thread(self, text: str) -> None:
         if threading.current_thread() is self._thread:
@@ -57,11 +62,10 @@ class FolderUse:
         if self._entered is None and any(config.uses_folder() for config in configs.values()):
             self._entered = folder
             folder.begin(self._loop)
-        if not folder.path.is_dir():
-            folder.warn(
-                f"The flow's folder {folder.path} does not exist anymore. Deploy the flow again "
-                "from its new location."
-            )
+        self._problems, self._reported = (), set()
+        if absence := folder.absence():
+            folder.warn(absence)
+            return
         if not folder.is_enterable:
             for id in (id for id, config in configs.items() if config.runs_file_code()):
                 folder.warn(
@@ -70,18 +74,36 @@ class FolderUse:
                     "the flow's files, but os.path, subprocesses and native libraries start at "
                     f"{Path.cwd()}. Use absolute paths there, or run the node in a process."
                 )
+        if folder.former:
+            _locate_outputs(folder, plan)
         if folder.checks_inputs or folder.former:
-            self.problems = tuple(self._check_inputs(folder, plan))
+            self._problems = tuple(self._check_inputs(folder, plan))
+        if folder.deployed_s and folder.modules is not None:
+            needs = (needed for config in configs.values() for needed in config.input_files())
+            for name in dict.fromkeys(needed.name for needed in needs if needed.is_module):
+                ages = starmap(folder.check_age, folder.modules.versions(name).items())
+                self._problems += tuple(filter(None, ages))
+
+    def faults(self) -> tuple[Fault, ...]:
+        """Return a fault of the whole flow if it uses files or code and its folder is gone."""
+        folder = self._folder
+        if folder is None or not (self._entered or folder.is_used):
+            return ()
+        return (Fault("", "", "", "interrupted", absence),) if (absence := folder.absence()) else ()
 
     def _check_inputs(self, folder: RunFolder, plan: Plan) -> Iterator[Problem]:
         for id, node in plan.nodes.items():
             for needed in dict.fromkeys(node.config.input_files()) if node.config else ():
+                folder.warn_if_in_both(f"{needed.name}.py" if needed.is_module else needed.name)
+                if needed.access != "read" or os.path.normpath(needed.name) in folder.created:
+                    continue
                 place = next((p for p in (folder.path, *folder.former) if _has(p, needed)), None)
                 if place == folder.path or (needed.is_module and _is_installed(needed.name)):
                     continue
                 what = f"the module {needed.name}" if needed.is_module else needed.name
                 problem = partial(Problem, "warning", id, str(node.entry["type"]), "", code="file")
                 if place is not None:  # the log gets a warning when it is used
+                    self._reported.add(needed.name)
                     yield problem(
                         f"{what} is not in the flow's folder {folder.path}, but in {place}",
                         "it next to the flow",
@@ -115,6 +137,19 @@ class FolderUse:
         """Release what the run has imported."""
         if self._folder is not None:
             self._folder.close()
+
+
+def _locate_outputs(folder: RunFolder, plan: Plan) -> None:
+    """Resolve the files that nodes write, and drop the notices that no longer apply."""
+    configs = (node.config for node in plan.nodes.values() if node.config is not None)
+    outputs = [each for config in configs for each in config.input_files() if each.access != "read"]
+    folder.created = frozenset(os.path.normpath(o.name) for o in outputs if o.access == "append")
+    for name in tuple(folder.notices):
+        texts = (text for node in plan.nodes.values() for text in _settings(node.entry))
+        if exists(folder.path, name) or not any(isinstance(t, str) and name in t for t in texts):
+            del folder.notices[name]
+    for output in outputs:
+        folder.locate(output.name, output.access)
 
 
 def _has(place: Path, needed: Input) -> bool:
