@@ -150,6 +150,7 @@ class Pod:
                 value = self._local(_expanded(row.get("value", ""), variables))
             variables[row["name"]] = value
         variables["PATH"] = f"{Path(sys.executable).parent}{os.pathsep}{os.defpath}"
+        variables.setdefault("VGD_HTTP_HOST", self.address)  # a real pod has its own loopback
         if self._pod["spec"].get("automountServiceAccountToken", True):
             variables["KUBECONFIG"] = str(self._service_account())
         return variables

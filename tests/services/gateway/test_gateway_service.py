@@ -374,6 +374,14 @@ async def test_a_worker_that_is_open_to_the_network_keeps_the_port_beside_its_se
         assert machine.holders.of(machine.port).host == "0.0.0.0"
 
 
+async def test_a_worker_on_another_address_of_the_machine_keeps_the_same_port(machine):
+    settings = NetworkSettings(http_host="127.0.0.2", http_port=machine.port)
+    async with machine.server(await machine.worker("a", settings=settings)) as service:
+        url = await deploy(service, "hook", hook("/hook", "1"))
+        own_url = f"http://127.0.0.2:{machine.port}/hook"
+        assert [await machine.get(each) for each in (url, own_url)] == ["1", "1"]
+
+
 async def test_an_older_worker_keeps_the_port_and_the_deployment_says_so(machine, monkeypatch):
     monkeypatch.setattr("vgd_kernel.services.cluster.worker.CAPABILITIES", ())
     async with machine.server(await machine.worker("old")) as service:

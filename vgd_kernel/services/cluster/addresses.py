@@ -24,6 +24,15 @@ def is_local(host: str) -> bool:
         return False
 
 
+def overlap(first: str, second: str) -> bool:
+    """Tell whether listeners on two hosts may compete for a port."""
+    try:
+        one, other = ipaddress.ip_address(first), ipaddress.ip_address(second)
+    except ValueError:
+        return True
+    return one == other or one.is_unspecified or other.is_unspecified
+
+
 def host_of(address: str) -> str:
     """Return the host in an address like ``tls://host:port``."""
     return address.rpartition("://")[2].rpartition(":")[0].strip("[]")
@@ -51,4 +60,4 @@ def choose_identity(address: str, identity: Identity | None) -> Identity | None:
     return identity
 
 
-__all__ = ("LOOPBACK", "choose_identity", "host_of", "is_local")
+__all__ = ("LOOPBACK", "choose_identity", "host_of", "is_local", "overlap")

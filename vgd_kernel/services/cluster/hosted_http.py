@@ -16,6 +16,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.network import AsgiApp, HttpRoute, MessageSocket
+from vgd_kernel.services.cluster.addresses import overlap
 from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.http_server import (
     LOOPBACK,
@@ -101,7 +102,8 @@ class WorkerHttp:
             self.notice = GatewayNotice(notice["port"], True, notice["standby_port"])
         else:  # vgd serve cannot start while a worker has its port
             standby_port = 0 if own == notice["front_port"] else own
-            self.notice = GatewayNotice(notice["port"], own in notice["ports"], standby_port)
+            collides = own in notice["ports"] and overlap(self.settings.http_host, notice["host"])
+            self.notice = GatewayNotice(notice["port"], collides, standby_port)
         self._settle()
         push(self._table())
 

@@ -228,6 +228,7 @@ class Gateway:
         is_plain = not any(self._table.owner_of(row) for row in self._table.rows)
         notice = {
             "embedded": card.embedded,
+            "host": self._front.holder.host if self._front else ports.settings.http_host,
             "port": port if is_here else 0,
             "ports": list(filter(None, reserved)) if is_here else [],
             "front_port": front_port if is_here else 0,
