@@ -30,7 +30,8 @@ def left_out(world: World) -> dict[str, tuple[Problem, ...]]:
 
 def faults(world: World) -> tuple[Fault, ...]:
     """Return one fault for each node that does not work, or is still starting."""
-    by_node = {id: _left_out_fault(world, id, each) for id, each in left_out(world).items() if each}
+    missing = left_out(world)
+    by_node = {id: _left_out_fault(world, id, missing) for id, each in missing.items() if each}
     for id, problems in world.plan.findings.items():
         # It runs without the wrong field, as in Node-RED; for a source that may be its schedule.
         node = world.nodes.get(id)
@@ -47,10 +48,15 @@ def faults(world: World) -> tuple[Fault, ...]:
     return tuple(by_node.values())
 
 
-def _left_out_fault(world: World, id: str, problems: tuple[Problem, ...]) -> Fault:
-    fault = Fault.of_problem(problems[0])
-    name = world.plan.flow.nodes.get(id, {}).get("name") or fault.name
-    return Fault(id, fault.type, str(name), fault.kind, fault.cause)
+def _left_out_fault(world: World, id: str, missing: Mapping[str, tuple[Problem, ...]]) -> Fault:
+    """Return why a node was left out, followed by the reason of a config node that it lacks."""
+    fault, entry = Fault.of_problem(missing[id][0]), world.plan.flow.nodes.get(id, {})
+    texts = (value for key, value in entry.items() if isinstance(value, str) and key != "name")
+    used = (value for value in texts if value != id)
+    cause = fault.cause
+    if config := next(filter(missing.get, used), None):
+        cause = f"{cause.rstrip('.')}. {Fault.of_problem(missing[config][0])}"
+    return Fault(id, fault.type, str(entry.get("name") or fault.name), fault.kind, cause)
 
 
 def obstacle(world: World, start: str, is_end: IsEnd, *, is_certain: bool = True) -> Fault | None:
@@ -68,7 +74,7 @@ def obstacle(world: World, start: str, is_end: IsEnd, *, is_certain: bool = True
     if not missing:
         return None
     if missing.get(start):
-        return _left_out_fault(world, start, missing[start])
+        return _left_out_fault(world, start, missing)
     if is_certain:
         # Complete nodes and wires to other workers are ways, too. Catch nodes are not: a node that
         # was left out drops its messages without an error.
@@ -79,7 +85,7 @@ def obstacle(world: World, start: str, is_end: IsEnd, *, is_certain: bool = True
                 return None
     for id in _reached(entries, [start], missing):
         if missing.get(id) and any(is_end(entries[end]) for end in _reached(entries, [id], ())):
-            return _left_out_fault(world, id, missing[id])
+            return _left_out_fault(world, id, missing)
     return None
 
 
