@@ -195,6 +195,7 @@ class RunFolder:
                         f"{name} is written to the flow's folder {self.path}, and the existing "
                         f"{place / name} is not {'updated' if access == 'write' else 'used'}",
                         "If you meant that file, use its absolute path.",
+                        "only one file of that name",
                     )
             is_only_parent = not exists(self.path, parent) and exists(place, parent)
             if parent and is_only_parent and (is_ours or "append" in allowed):
@@ -237,9 +238,13 @@ class RunFolder:
                 )
 
     def _notice(
-        self, name: str, seen: str, action: str = "Move the file or change the path."
+        self,
+        name: str,
+        seen: str,
+        action: str = "Move the file or change the path.",
+        expected: str = "it next to the flow",
     ) -> None:
-        problem = file_problem(seen, "it next to the flow", action)
+        problem = file_problem(seen, expected, action)
         if len(self.notices) < MOST_WARNINGS:
             self.notices.setdefault(name, problem)
         self.warn(f"{seen}. Relative paths start at the flow's folder. {action}")
