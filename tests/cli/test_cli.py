@@ -207,34 +207,16 @@ def test_a_node_that_never_returns_is_interrupted_and_named(
     assert 'node "py"' in captured.err
 
 
-def test_a_message_that_cannot_be_serialised_is_a_strict_error_that_names_node_and_path(
+def test_a_message_that_cannot_be_serialised_is_an_error_that_names_node_and_path(
     flow: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     source = "import threading\nmsg['payload'] = threading.Lock()\nreturn msg\n"
     entries = [*FLOW, {"id": "py", "type": "python", "z": "t", "wires": [["out"]], "code": source}]
     flow.write_text(json.dumps(entries), "utf-8")
-    assert main(["run", str(flow), "--inject", "py=0", "--until-idle", "--json", "--strict"]) == 1
+    assert main(["run", str(flow), "--inject", "py=0", "--until-idle", "--json"]) == 1
     captured = capsys.readouterr()
     assert "msg.payload is a _thread.lock; expected text, number" in captured.err
     assert lines(captured.out)[0]["msg"]["payload"]["type"] == "lock"
-
-
-@pytest.mark.parametrize(
-    ("value", "printed", "warns"),
-    [
-        ("decimal.Decimal('1.5')", {"type": "Decimal", "repr": "Decimal('1.5')"}, True),
-        ("range(2)", {"type": "range", "repr": "range(0, 2)"}, True),
-        ("[datetime.date(2026, 1, 2), {1}, numpy.int8(2)]", ["2026-01-02", [1], 2], False),
-    ],
-)
-def test_no_value_at_a_debug_node_fails_a_run(flow, capsys, value, printed, warns):
-    source = f"import datetime, decimal, numpy\nreturn {{'payload': {value}}}"
-    entries = [*FLOW, {"id": "py", "type": "python", "z": "t", "wires": [["out"]], "code": source}]
-    flow.write_text(json.dumps(entries), "utf-8")
-    assert main(["run", str(flow), "--inject", "py=0", "--until-idle", "--json"]) == 0
-    captured = capsys.readouterr()
-    assert lines(captured.out)[0]["msg"]["payload"] == printed
-    assert ('vgd: warn: node "out" msg.payload is a' in captured.err) == warns
 
 
 def test_check_finds_nothing_wrong_with_a_clean_flow(

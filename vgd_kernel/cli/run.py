@@ -58,8 +58,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--strict",
         action="store_true",
         help="start nothing if there is any error; by default, nodes with errors are left out "
-        "and the rest runs, and the exit code is 1. Also exit with 1, instead of a warning, if a "
-        "debug node gets a value that has no JSON form",
+        "and the rest runs, and the exit code is 1",
     )
     parser.add_argument(
         "--node-timeout", type=float, default=30.0, metavar="S",
@@ -71,8 +70,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Run the flow; 0, or 1 when a node failed: no catch node took its error.
 
-    So does a node that was left out, a source that could not start, and with ``--strict`` a debug
-    value that has no JSON form. The rest of the flow runs in any case.
+    So does a node that was left out, a source that could not start, and a message that cannot be
+    written as JSON. The rest of the flow runs in any case.
     """
     document = read_flow(arguments.file)
     problems = check_flow(document, installed())
@@ -80,9 +79,7 @@ def run(arguments: argparse.Namespace) -> int:
     injections = [parse_injection(text, document) for text in arguments.inject]
     for problem in problems:
         say(f"vgd: {problem.severity}: {problem}", error=True)
-    printer = Printer(
-        as_json=arguments.json, numbers=number_format(arguments), strict=arguments.strict
-    )
+    printer = Printer(as_json=arguments.json, numbers=number_format(arguments))
     asyncio.run(_run(document, injections, printer, arguments))
     return 1 if printer.failed else 0
 
@@ -112,15 +109,15 @@ class Printer:
     """Prints the events of a run: debug messages to standard output, logs to standard error.
 
     Attributes:
-        failed: A node did not start, or a message made a node fail or was taken by none.
+        failed: A node did not start, or a message made a node fail, was taken by none, or could
+            not be written without loss.
     """
 
-    def __init__(self, *, as_json: bool, numbers: Numbers = "null", strict: bool = False) -> None:
-        """Print JSON lines, or text for people; ``strict`` fails on values without a JSON form."""
+    def __init__(self, *, as_json: bool, numbers: Numbers = "null") -> None:
+        """Print JSON lines, or text for people."""
         self.failed = False
         self._as_json = as_json
         self._numbers = numbers
-        self._strict = strict
 
     def __call__(self, event: Event) -> None:
         """Print one event."""
@@ -148,9 +145,8 @@ class Printer:
         try:
             msg = to_jsonable(event.msg, strict=True, numbers=self._numbers)
         except MessageError as error:
-            self.failed = self.failed or self._strict
-            level = "error" if self._strict else "warn"
-            say(f'vgd: {level}: node "{event.node}" {error}', error=True)
+            self.failed = True
+            say(f'vgd: error: node "{event.node}" {error}', error=True)
             msg = to_jsonable(event.msg, numbers=self._numbers)
         if self._as_json:
             line = json.dumps({"node": event.node, "msg": msg}, ensure_ascii=False)
