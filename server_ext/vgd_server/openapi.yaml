@@ -1489,6 +1489,7 @@ paths:
                       properties:
                         name: {type: string}
                         health: {enum: [failing, degraded, healthy, stopped]}
+                        label: {type: string, description: "For people: the state of the condition; for a running flow healthy, running with warnings, or running with errors."}
                         reason: {type: string, description: A sentence; may be empty.}
                   problems: {type: array, items: {type: string}, description: What keeps metrics from being recorded or exported.}
         "400": {$ref: "#/components/responses/Refused"}
@@ -2516,6 +2517,7 @@ components:
         updated: {type: number}
         source: {type: [string, "null"], description: "Its flow file or notebook, relative to the server's root folder if it is inside it."}
         folder: {type: [string, "null"], description: "Where its relative paths start; null for the worker's working directory."}
+        folder_note: {type: string, description: Only in the answer to a PUT that changes the folder; says from where to where.}
         healing:
           type: object
           properties:

@@ -1,11 +1,13 @@
 """A flow in a subfolder uses the same files however it is started."""
 
+import asyncio
 import json
 import subprocess
 import sys
 from functools import partial
 
 import pytest
+from processes import until
 from served_folder import always_up
 from steady import PATIENCE_S
 
@@ -23,6 +25,7 @@ return {"payload": [msg["payload"]["place"][0], pd.read_csv("t.csv")["place"][0]
 """
 FLOW = [
     {"id": "tab", "type": "tab"},
+    {"id": "go", "type": "inject", "z": "tab", "wires": [["read"]]},
     {"id": "read", "type": "read table", "z": "tab", "path": "t.csv", "atStart": False,
      "wires": [["code"]]},
     {"id": "code", "type": "python", "z": "tab", "code": CODE, "wires": [["out"]]},
@@ -45,7 +48,7 @@ def vgd(folder, *arguments):
     command = (sys.executable, "-P", "-m", "vgd_kernel.cli.main", *arguments)
     done = subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=PATIENCE_S)
     assert done.returncode == 0, done.stderr
-    return done.stdout
+    return done
 
 
 def answer(client, name):
@@ -57,7 +60,7 @@ def answer(client, name):
 
 def test_runs_from_another_folder_use_the_files_of_the_flow(project, monkeypatch):
     out = vgd(project, "run", "sales/sales.flow.json", "--inject", "read", "--until-idle", "--json")
-    assert json.loads(out)["msg"]["payload"] == ["sales"] * 3
+    assert json.loads(out.stdout)["msg"]["payload"] == ["sales"] * 3
     monkeypatch.chdir(project)
     flow = Flow.load("stock/stock.flow.json")
     monkeypatch.chdir(project / "sales")
@@ -79,6 +82,9 @@ def test_deployments_on_one_worker_keep_their_folders_through_moves_and_restarts
         shown = client.deployment("sales")
         assert (shown["source"], shown["folder"]) == ("sales/sales.flow.json", "sales")
         assert client.deployment("plain")["folder"] is None
+        redeploy = partial(vgd, project, "deploy", "sales/sales.flow.json", "--name", "plain")
+        notes = [redeploy("--wait", str(PATIENCE_S)).stderr for _ in range(2)]
+        assert [note.count("folder has changed from") for note in notes] == [1, 0]
         with pytest.raises(ServerError, match="does not exist on the server"):
             client.deploy("stock", FLOW, folder="typo")
 
@@ -89,8 +95,20 @@ def test_deployments_on_one_worker_keep_their_folders_through_moves_and_restarts
         client._call("PATCH", "../../api/contents/sales", json={"path": "stock/sales"})
         assert client.deployment("sales")["folder"] == "stock/sales"
         assert ask("sales") == ["sales", "sales", "changed"]
+        assert client.deployment("sales")["problems"] == []
         client.rollback("sales", 1)
         assert ask("sales") == ["sales", "sales", "changed"]
+        (problem,) = client.deployment("sales")["problems"]
+        assert "own_code.py was modified after" in problem["text"]
+
+        assert ask("stock") == ["stock"] * 3
+        (project / "stock" / "own_code.py").write_text("PLACE = 'canary'")
+        for _ in range(2):  # the second abort restores a revision that is a rollback itself
+            client.deploy("stock", FLOW, rollout={"strategy": "canary"})
+            client.end_rollout("stock", keep=False)
+            asyncio.run(until(lambda: client.deployment("stock")["rollout"] is None))
+            assert ask("stock") == ["stock"] * 3
+            assert client.deployment("stock")["problems"] == []
     moved = project.rename(project.with_name("moved"))
     with always_up(moved) as (_, api), Client(api.removesuffix("vgd/api"), "t") as client:
         assert answer(client, "sales") == ["sales", "sales", "changed"]

@@ -12,7 +12,7 @@ Earlier releases started paths at the process's working directory. That is a *fo
 run: a path that exists only there is still used, with a warning.
 """
 
-# ruff: noqa: PTH112, PTH117, PTH118, PTH120, PTH121, PTH207 - names stay as typed
+# ruff: noqa: PTH112, PTH113, PTH117, PTH118, PTH120, PTH121, PTH207 - names stay as typed
 
 from __future__ import annotations
 
@@ -35,6 +35,7 @@ from typing import Any, Self, TypeVar, cast
 
 from vgd_kernel.engine import thread_directory
 from vgd_kernel.engine.folder_modules import FolderModules, refresh_shared
+from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.folders import NO_FOLDER, Access, CallableT, current
 
 ResultT = TypeVar("ResultT")
@@ -57,6 +58,11 @@ class RunFolder:
         former: Folders where its paths started before, each with the access that continues there.
         checks_inputs: Report the files that nodes need and that are missing, before they start.
         modules: What the run has imported from the folder; None before its first Python code.
+        deployed_s: When the flow was deployed, to report modules that changed since; else 0.
+        created: Normalized names of the files that the flow creates and adds to. Nodes that only
+            read one of them look for it in the same place as the node that writes it.
+        notices: By name, the paths that were resolved and involve a former folder.
+        is_used: A node has asked for a relative path.
         on_warning: Writes a warning to the run's log; called from any thread.
     """
 
@@ -84,6 +90,11 @@ class RunFolder:
         self.former = {place: access for place, access in (former or {}).items() if place != path}
         self.checks_inputs = checks_inputs
         self.modules: FolderModules | None = None
+        self.deployed_s = 0.0
+        self.created: frozenset[str] = frozenset()
+        self.notices: dict[str, Problem] = {}
+        self.is_used = False
+        self._was_missing = False
         self.on_warning: Callable[[str], None] | None = None
         self._prints_warnings = shares_modules
         self._on_workers = on_workers
@@ -108,7 +119,17 @@ class RunFolder:
 
     def can_continue_as(self, other: RunFolder) -> bool:
         """Tell whether relative paths mean the same in another folder."""
-        return (self.path, self.former) == (other.path, other.former)
+        return not self._was_missing and (self.path, self.former) == (other.path, other.former)
+
+    def absence(self) -> str:
+        """Return the cause and the cure if the folder does not exist; empty if it does."""
+        if os.path.isdir(self.path) or self._follow_move():
+            return ""
+        self._was_missing = True  # nodes may have failed to start, so a deploy restarts all
+        return (
+            f"The flow's folder {self.path} does not exist anymore. Deploy the flow again from "
+            "its new location, or restore the folder and deploy again."
+        )
 
     def hold(self) -> None:
         """Keep track of the folders until `close`, so that a run survives ``mv`` in a shell."""
@@ -133,7 +154,10 @@ class RunFolder:
         self._directory = self._home = str(now.get(Path(self._home), self._home))
         if self.modules is not None:
             self.modules.move(now)
-        self.warn(f"The flow's folder has moved from {before} to {self.path}; the run follows it.")
+        self.warn(
+            f"The flow's folder has moved from {before} to {self.path}. The run follows it, but a "
+            "deployment will not find it after a restart: deploy it again from there."
+        )
         return True
 
     # paths
@@ -142,18 +166,22 @@ class RunFolder:
         """See `FlowFolder`."""
         if not name or os.path.isabs(name):
             return name
-        self._follow_move()
+        self.is_used = True
+        if absence := self.absence():  # neither use another folder's file nor recreate the folder
+            raise FlowError(absence)
         place = self._place_of(name, access, self.former) if self.former else self.path
         if place != self.path:
-            self.warn(
-                f"{name} is not in the flow's folder {self.path}, so {place / name} is used. "
-                "Relative paths start at the flow's folder; move the file or change the path."
+            self._notice(
+                name, f"{name} is not in the flow's folder {self.path}, so {place / name} is used"
             )
         return os.path.join(place, name)
 
     def _place_of(self, name: str, access: Access, former: Mapping[Path, Iterable[Access]]) -> Path:
         if exists(self.path, name):
+            self.warn_if_in_both(name)
             return self.path
+        if access == "read" and os.path.normpath(name) in self.created:
+            access = "append"
         parent = os.path.dirname(name)
         for place, allowed in former.items():
             # such as sales/t.csv in a flow in sales/
@@ -161,10 +189,13 @@ class RunFolder:
             if exists(place, name):
                 if is_ours or access in allowed:
                     return place
-                if "append" in allowed and exists(self.path, parent):
-                    self.warn(
-                        f"{name} is written to the flow's folder {self.path}. {place / name} is "
-                        "not updated; use an absolute path if you meant that file."
+                if "append" not in allowed or exists(self.path, parent):
+                    self._notice(
+                        name,
+                        f"{name} is written to the flow's folder {self.path}, and the existing "
+                        f"{place / name} is not {'updated' if access == 'write' else 'used'}",
+                        "If you meant that file, use its absolute path.",
+                        "only one file of that name",
                     )
             is_only_parent = not exists(self.path, parent) and exists(place, parent)
             if parent and is_only_parent and (is_ours or "append" in allowed):
@@ -173,17 +204,19 @@ class RunFolder:
 
     def for_code(self, paths: Iterable[tuple[str, Access]], *, former: str = "") -> RunFolder:
         """See `FlowFolder`."""
-        self._follow_move()
         earlier = {Path(former): ANY_ACCESS} if former else self.former
         relative = [each for each in paths if each[0] and not os.path.isabs(each[0])]
-        if not earlier or any(exists(self.path, name) for name, _ in relative):
+        self.is_used |= bool(relative)
+        for name, _ in relative:
+            self.warn_if_in_both(name)
+        if self.absence() or not earlier or any(exists(self.path, name) for name, _ in relative):
             return self
         for name, access in relative:
             if (place := self._place_of(name, access, earlier)) != self.path:
-                self.warn(
+                self._notice(
+                    name,
                     f"{name} is not in the flow's folder {self.path}, so the code that uses it "
-                    f"runs in {place}. Relative paths start at the flow's folder; move the file "
-                    "or change the path."
+                    f"runs in {place}",
                 )
                 self.python_names()  # both have the same modules
                 moved = copy.copy(self)
@@ -191,6 +224,30 @@ class RunFolder:
                 moved._directory = moved._home = str(place)
                 return moved
         return self
+
+    def warn_if_in_both(self, name: str) -> None:
+        """Warn if a file of the folder hides one in a folder where the deployment ran before."""
+        for place, allowed in self.former.items():
+            old, own = os.path.join(place, name), os.path.join(self.path, name)
+            is_in_both = allowed == ANY_ACCESS and os.path.isfile(old) and os.path.isfile(own)
+            if is_in_both and not os.path.samefile(old, own):
+                self.warn(
+                    f"{name} exists both in the flow's folder and in {place}, where the "
+                    f"deployment ran before. {own} is used; to use the other file, give its "
+                    "absolute path."
+                )
+
+    def _notice(
+        self,
+        name: str,
+        seen: str,
+        action: str = "Move the file or change the path.",
+        expected: str = "it next to the flow",
+    ) -> None:
+        problem = file_problem(seen, expected, action)
+        if len(self.notices) < MOST_WARNINGS:
+            self.notices.setdefault(name, problem)
+        self.warn(f"{seen}. Relative paths start at the flow's folder. {action}")
 
     def warn(self, text: str) -> None:
         """Log a warning once."""
@@ -287,8 +344,21 @@ class RunFolder:
             return {}
         if self.modules is None:
             self.prepare_code()
-            self.modules = FolderModules([self.path, *self.former], self.warn)
+            self.modules = FolderModules([self.path, *self.former], self.warn, self.check_age)
         return {"__builtins__": self.modules.builtins}
+
+    def check_age(self, file: Path, modified_s: float) -> Problem | None:
+        """Log and return a warning if a module is newer than the deployment of the flow."""
+        if not 0 < self.deployed_s < modified_s:
+            return None
+        problem = file_problem(
+            f"{file} was modified after this revision's flow was deployed",
+            "the module as it was then",
+            "The current file is used, because a revision does not store modules. Restore the "
+            "file if needed, and deploy again.",
+        )
+        self.warn(str(problem))
+        return problem
 
     def track_modules(self, names: Iterable[str]) -> None:
         """See `FlowFolder`."""
@@ -384,6 +454,11 @@ def _folder_of_run(
     folder = RunFolder(Path(path), earlier, shares_modules=is_shared and not is_remote)
     folder._directory = folder._home = directory
     return folder
+
+
+def file_problem(seen: str, expected: str, action: str) -> Problem:
+    """Return a warning about a file of the flow; deploying prints these."""
+    return Problem("warning", "", "", "", seen, expected, action, "file")
 
 
 def exists(folder: Path, name: str) -> bool:
