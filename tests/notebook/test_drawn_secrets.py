@@ -45,7 +45,7 @@ def test_a_flow_file_for_a_cell_or_a_job_names_its_secrets_and_finds_them_here(k
     flow = kernel.cell(request(), "a", source)
     Hand(flow).set("one", name="drawn")
     files = [Hand(flow).ask("kept.write")["file"], flow.save_for_jobs().name]
-    assert files == ["first.flow.json", "first.scheduled.flow.json"]
+    assert files == ["first.flow.json", "first-2.scheduled.flow.json"]
     for name in files:
         text = (kernel.folder / name).read_text()
         assert "hunter2" not in text

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from datetime import datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.app import secret_store
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.model.errors import FlowError, Problem
-from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.replicated import REPLICATED, is_declared
@@ -18,6 +18,7 @@ from vgd_kernel.model.rollouts import Rollout
 from vgd_kernel.model.secretless import secrets_of
 from vgd_kernel.notebook.drawn import Drawable
 from vgd_kernel.notebook.drawn.notebook import this_notebook
+from vgd_kernel.notebook.generated_files import GeneratedFiles, scheduled_file
 from vgd_kernel.notebook.portable import portable
 from vgd_kernel.notebook.whole_files import write_whole
 from vgd_kernel.services.finding import path_on_server
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.desk import Desk
     from vgd_kernel.notebook.job import Job
     from vgd_kernel.notebook.sharing import Shares
+    from vgd_kernel.services.client import Client
 
 
 class FlowHosting(Drawable):
@@ -37,13 +39,14 @@ class FlowHosting(Drawable):
     path: Path | None
     registry: Registry
     _desk: Desk | None
+    _generated: Path | None = None  # `path`, if it was chosen here and not by the user
 
     if TYPE_CHECKING:  # what a Flow has
 
         def check(self) -> tuple[Problem, ...]:
             """Return what is wrong."""
 
-        def save(self) -> Path:
+        def save(self, path: str | Path | None = None) -> Path:
             """Write the file."""
 
         def source_file(self) -> Path | None:
@@ -227,6 +230,10 @@ class FlowHosting(Drawable):
     ) -> Job:
         """Save the flow as it is drawn, and run its file on a schedule, also without this kernel.
 
+        A flow that was not loaded or saved gets ``NAME.flow.json``, or a free name such as
+        ``NAME-2.flow.json`` if that file is another flow's or another job runs it. Scheduling it
+        again under the same job name updates its file.
+
         Args:
             when: ``"0 6 * * *"``, seconds, a moment or a job before; see `vgd_kernel.schedule`.
             parameters: Values for the environment of its tabs; ``payload`` is what its inject nodes
@@ -241,9 +248,11 @@ class FlowHosting(Drawable):
             ServerError: A wrong cron text or parameter (status 400), or no server.
         """
         from vgd_kernel.notebook.job import schedule
+        from vgd_kernel.notebook.server import connect
 
-        return schedule(
-            self.save_for_jobs(),
+        file, switching = self._save_for_job(name or self.name, is_named=bool(name), space=space)
+        job = schedule(
+            file,
             when,
             parameters=parameters,
             name=name or self.name,
@@ -251,6 +260,10 @@ class FlowHosting(Drawable):
             space=space,
             **fields,
         )
+        for each in switching:
+            if each["space"] == space:
+                connect(space=space).change_job(each["id"], target=job.status()["target"])
+        return job
 
     def share(self, to: str, may: Level = "look") -> Shares:
         """Save the flow, and share its file with a user or an ``@GROUP`` of the hub.
@@ -264,15 +277,22 @@ class FlowHosting(Drawable):
         from vgd_kernel.notebook.sharing import Shares
 
         self.settle()
-        path = path_on_server(self.save().resolve(), connect().url)
+        if self._has_own_file:
+            file = self.save()
+        else:
+            files = self._generated_files()
+            file, _ = files.choose(_jobs_by_file({"": connect()}))
+            self._generated = self.save(file)
+            files.note(file)
+        path = path_on_server(file.resolve(), connect().url)
         return Shares([connect().share("flow", path, to, may)])
 
     def unshare(self, to: str = "") -> None:
         """Withdraw the share of its file from a user or group, or from all."""
         from vgd_kernel.notebook.server import connect
 
-        file = (self.path or Path(f"{self.name}.flow.json")).resolve()
-        connect().withdraw(["flow"], path_on_server(file, connect().url), to)
+        file = self.path or self._generated_files().own() or Path(f"{self.name}.flow.json")
+        connect().withdraw(["flow"], path_on_server(file.resolve(), connect().url), to)
 
     def save_for_jobs(self) -> Path:
         """Save the flow as it is drawn, and return the path of a file that other processes can run.
@@ -280,20 +300,62 @@ class FlowHosting(Drawable):
         That is another file beside it when the flow has node types of this notebook alone, or
         secrets that code wrote into it: these go to the secrets of the user, not into a file.
         A node that is not finished keeps no flow from being scheduled: the rest of it runs, and the
-        log of each run names the node.
+        log of each run names the node. A flow that was not loaded or saved gets a file that is its
+        own, and no job's result changes.
         """
+        return self._save_for_job()[0]
+
+    @property
+    def _has_own_file(self) -> bool:
+        return self.path is not None and self.path != self._generated
+
+    def _generated_files(self) -> GeneratedFiles:
+        return GeneratedFiles(Path(), self.name, self.canonical())
+
+    def _save_for_job(
+        self, job: str = "", *, is_named: bool = False, space: str = ""
+    ) -> tuple[Path, list[Mapping[str, Any]]]:
+        """Return the saved file and the jobs that must switch to it; see `GeneratedFiles`."""
+        from vgd_kernel.notebook.server import connect, known_server
+
         self.settle()
         entries = portable(self, self.registry)
-        if any(secrets_of(entry) for entry in entries):
-            file = self.path or Path(f"{self.name}.flow.json")
-        else:
-            file = self.save()
-        other = file.with_name(f"{file.name.removesuffix('.flow.json')}.scheduled.flow.json")
+        if self.path is not None and self._has_own_file:
+            return self._write_for_jobs(self.path, entries), []
+        servers = {space: connect(space=space)} if job else {}
+        if "" not in servers and (own := known_server()) is not None:
+            servers[""] = own
+        files = self._generated_files()
+        file, switching = files.choose(_jobs_by_file(servers), job, is_named=is_named)
+        target = self._write_for_jobs(file, entries)
+        self._generated = self.path
+        files.note(file)
+        return target, switching
+
+    def _write_for_jobs(self, file: Path, entries: list[Entry]) -> Path:
+        if not any(secrets_of(entry) for entry in entries):
+            self.save(file)
+        other = scheduled_file(file)
         entries = secret_store(self.registry).take_out(entries, other)
         if entries == self.canonical():
             return file
         write_whole(other, FlowDocument(entries).to_json().encode())
         return other
+
+
+def _jobs_by_file(servers: Mapping[str, Client]) -> Callable[[Path], list[Mapping[str, Any]]]:
+    """Return a function that lists the jobs that run a file, given the servers by their space."""
+    jobs = [{**job, "space": space} for space, server in servers.items() for job in server.jobs()]
+
+    def runs(job: Mapping[str, Any], file: Path) -> bool:
+        target = Path(job["target"])
+        if job["space"].startswith("@"):  # a group's space has a copy
+            return target.name == file.name
+        path = Path(path_on_server(file.resolve(), servers[job["space"]].url))
+        # the path stays absolute if the server's root folder is unknown
+        return path.parts[-len(target.parts) :] == target.parts if path.root else path == target
+
+    return lambda file: [job for job in jobs if runs(job, file)]
 
 
 __all__ = ("FlowHosting",)

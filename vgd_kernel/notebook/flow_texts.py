@@ -16,6 +16,7 @@ from vgd_kernel.model.python_script import python_script, run_script
 from vgd_kernel.model.snippet import from_snippet, to_snippet
 from vgd_kernel.model.to_notebook import notebook_of
 from vgd_kernel.notebook.drawn import Drawable
+from vgd_kernel.notebook.drawn.notebook import this_notebook
 from vgd_kernel.notebook.node_ref import NodeRef
 from vgd_kernel.notebook.shareable import shareable
 from vgd_kernel.services.schedule.running.notebook_parameters import read_notebook
@@ -78,9 +79,14 @@ class FlowTexts(Drawable):
 
         Args:
             path: Where to; ``NAME.ipynb`` in the working directory when absent.
+
+        Raises:
+            FlowError: Without a path, it would replace the notebook that is running.
         """
         self.settle()
-        file = Path(path or f"{self.name}.ipynb")
+        file, running = Path(path or f"{self.name}.ipynb"), this_notebook()
+        if not path and running and running.file and running.file.resolve() == file.resolve():
+            raise FlowError(f"{file} is the notebook that is running. Give to_notebook() a path.")
         notebook = notebook_of(self._shareable(), self.name)
         file.write_text(json.dumps(notebook, indent=1, ensure_ascii=False) + "\n", "utf-8")
         return file

@@ -1,0 +1,148 @@
+"""Chooses the file for a flow that has none, when it is scheduled or shared.
+
+That is ``NAME.flow.json``, or ``NAME-2.flow.json`` and so on if the name belongs to another flow or
+another job runs that file. A receipt in the user's state folder says which notebook or script wrote
+a file, so that running it again updates the file instead of adding one.
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from itertools import count
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.notebook.drawn.notebook import this_notebook
+from vgd_kernel.notebook.drawn.record import digest
+from vgd_kernel.notebook.whole_files import write_whole
+from vgd_kernel.settings import read_settings, secrets_folder
+
+Json = Mapping[str, Any]
+
+_SUFFIX = ".flow.json"
+
+
+def scheduled_file(file: Path) -> Path:
+    """Return the file that jobs run when they cannot run the flow file itself."""
+    return file.with_name(f"{file.name.removesuffix(_SUFFIX)}.scheduled{_SUFFIX}")
+
+
+class GeneratedFiles:
+    """The files that a flow may be written to; each includes its `scheduled_file`."""
+
+    def __init__(self, folder: Path, name: str, entries: Sequence[Json]) -> None:
+        """Take the folder, the name and the entries of the flow."""
+        self._stem = folder / name
+        self._name = name
+        self._tabs = _tabs(entries)
+        self._version = digest(json.dumps(entries, sort_keys=True, default=repr))
+        self._source = _source()
+
+    def choose(
+        self, jobs_of: Callable[[Path], Sequence[Json]], job: str = "", *, is_named: bool = False
+    ) -> tuple[Path, list[Json]]:
+        """Return the file to write, and the jobs that must switch to it.
+
+        These are the flow's own jobs whose present file another job also runs.
+
+        Args:
+            jobs_of: Returns the jobs that run a file.
+            job: Name of the job that is scheduled. Without one, no job's file is changed.
+            is_named: The user gave that name, so it is the same job in any notebook or script.
+        """
+        switching: list[Json] = []
+        usable: list[Path] = []
+        for file in self._candidates():
+            jobs = [*jobs_of(file), *jobs_of(scheduled_file(file))]
+            receipt = _receipt(file)
+            own = [each for each in jobs if each["name"] == job]
+            if own and not self._may_update(file, receipt, is_named=is_named):
+                own = []
+            is_ours = self._wrote(file, receipt)
+            is_current = is_ours and receipt.get("version") == self._version
+            if own and (len(own) == len(jobs) or is_current):
+                return file, switching
+            switching += own
+            if is_current or (not jobs and (is_ours or not _contents(file))):
+                usable.append(file)
+            if usable and not jobs and not receipt and not _contents(file):
+                break
+        return usable[0], switching
+
+    def own(self) -> Path | None:
+        """Return the first file that this notebook or script wrote for the flow, if any."""
+        for file in self._candidates():
+            receipt = _receipt(file)
+            if (receipt.get("source"), receipt.get("flow")) == (self._source, self._name):
+                return file
+            if not receipt and not _contents(file):
+                break
+        return None
+
+    def note(self, file: Path) -> None:
+        """Record that the flow was written to a file."""
+        receipt = {"source": self._source, "flow": self._name, "version": self._version}
+        with suppress(OSError):  # without a receipt, the job's name still identifies the file
+            place = _receipt_file(file)
+            place.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+            write_whole(place, json.dumps(receipt | {"contents": _contents(file)}).encode())
+
+    def _candidates(self) -> Iterator[Path]:
+        yield Path(f"{self._stem}{_SUFFIX}")
+        yield from (Path(f"{self._stem}-{number}{_SUFFIX}") for number in count(2))
+
+    def _wrote(self, file: Path, receipt: Json) -> bool:
+        """Tell whether this notebook or script wrote a file, and nobody has changed it since."""
+        expected = {"source": self._source, "flow": self._name, "contents": _contents(file)}
+        return all(receipt.get(key) == value for key, value in expected.items())
+
+    def _may_update(self, file: Path, receipt: Json, *, is_named: bool) -> bool:
+        """Tell whether the file of a job with this flow's job name is this flow's."""
+        if receipt:
+            source = str(receipt.get("source", ""))
+            return is_named or source == self._source or not Path(source).is_file()
+        for each in (file, scheduled_file(file)):  # of an earlier release, or moved with its folder
+            with suppress(OSError, ValueError, TypeError, AttributeError):
+                if self._tabs & _tabs(json.loads(each.read_bytes())):
+                    return True
+        return not _contents(file)
+
+
+def _tabs(entries: Sequence[Json]) -> set[str]:
+    return {str(entry.get("id")) for entry in entries if entry.get("type") == "tab"}
+
+
+def _source() -> str:
+    """Return the notebook or script that this process runs; empty when it is unknown."""
+    notebook = this_notebook()
+    file = notebook.file if notebook else getattr(sys.modules.get("__main__"), "__file__", None)
+    return str(Path(file).resolve()) if file else ""
+
+
+def _contents(file: Path) -> dict[str, str]:
+    """Return the digests of a file and its scheduled file, as far as they exist."""
+    contents = {}
+    for each in (file, scheduled_file(file)):
+        try:
+            contents[each.name] = digest(each.read_text("utf-8", "replace"))
+        except OSError:
+            if each.is_symlink() or each.exists():
+                contents[each.name] = ""
+    return contents
+
+
+def _receipt_file(file: Path) -> Path:
+    state = secrets_folder(read_settings(Path.cwd())).parent
+    return state / "generated-flows" / f"{digest(str(file.resolve()))}.json"
+
+
+def _receipt(file: Path) -> Json:
+    with suppress(OSError, ValueError, TypeError):
+        return dict(json.loads(_receipt_file(file).read_bytes()))
+    return {}
+
+
+__all__ = ("GeneratedFiles", "scheduled_file")
