@@ -27,7 +27,7 @@ class NotebookEngine(NBClientEngine):  # type: ignore[misc]  # papermill has no 
     @classmethod
     def execute_notebook(cls, nb: Any, kernel_name: str, *args: Any, **options: Any) -> Any:
         """Execute a notebook. Its outputs are read here, before papermill clears them."""
-        origin = {"path": _absolute(options.get("input_path")), "notebook": _excerpt(nb)}
+        origin = {**_location(options.get("input_path")), "notebook": _excerpt(nb)}
         config = Config(options.get("config") or {})  # a copy: callers may share theirs
         session = dict(config.get("Session", {}))
         session["metadata"] = {**session.get("metadata", {}), "vgd": origin}
@@ -35,12 +35,12 @@ class NotebookEngine(NBClientEngine):  # type: ignore[misc]  # papermill has no 
         return super().execute_notebook(nb, kernel_name, *args, **{**options, "config": config})
 
 
-def _absolute(path: object) -> str:
+def _location(path: object) -> dict[str, Any]:
     if not isinstance(path, str) or "://" in path:
-        return ""
+        return {"path": ""}
     # papermill has already changed to the `cwd` option; its file handler remembers where it was
     start = getattr(papermill_io.get_handler(path), "_cwd", None) or Path.cwd()
-    return str(Path(start, path))
+    return {"path": str(Path(start, path)), "keepsDirectory": Path(start) != Path.cwd()}
 
 
 def _excerpt(notebook: Mapping[str, Any]) -> dict[str, Any]:

@@ -5,7 +5,10 @@ from uuid import uuid4
 
 import psutil
 import pytest
+from drawing import end_kernel
 
+from vgd_kernel import Flow
+from vgd_kernel.notebook import server
 from vgd_kernel.notebook.drawn import notebook as module
 from vgd_kernel.notebook.drawn.notebook import Notebook, running_cell, this_notebook
 
@@ -17,6 +20,7 @@ def kernel(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(module, "_running", {})
     made = SimpleNamespace(user_ns={}, environment={}, words=["jupyter-lab"], parent_header={})
+    made.starting_dir = str(tmp_path)
     parent = SimpleNamespace(cmdline=lambda: made.words, cwd=lambda: str(tmp_path))
     monkeypatch.setattr(psutil, "Process", lambda: SimpleNamespace(parent=lambda: parent))
     monkeypatch.setattr(module, "notebook_shell", lambda: made)
@@ -24,6 +28,7 @@ def kernel(tmp_path, monkeypatch):
     for name in ("a.ipynb", "b.ipynb"):
         (tmp_path / name).touch()
     yield made
+    end_kernel()
     module._launched_for.cache_clear()
 
 
@@ -89,3 +94,44 @@ def test_only_a_cell_that_is_executed_is_a_running_cell(kernel):
     assert (cell.id, cell.source, cell.execution) == ("c", "flow", "1")
     kernel.parent_header["header"]["msg_type"] = "comm_msg"
     assert running_cell() is None
+
+
+READ = """
+import flow_helpers
+
+def handle(msg):
+    return {"payload": [open("t.csv").read(), flow_helpers.PLACE, open("old.csv").read()]}
+"""
+
+
+def test_a_flow_takes_paths_and_imports_from_the_folder_of_its_notebook(
+    kernel, tmp_path, monkeypatch
+):
+    monkeypatch.setenv("VGD_STATE_DIR", str(tmp_path / "state"))
+    monkeypatch.setattr(server, "known_server", lambda: None)
+    sub = tmp_path / "sub"
+    sub.mkdir()
+    for folder, place in ((tmp_path, "parent"), (sub, "sub")):
+        (folder / "t.csv").write_text(place)
+        (folder / "flow_helpers.py").write_text(f"PLACE = {place!r}")
+    (tmp_path / "old.csv").write_text("old")
+    request(kernel, {"vgd": {"root": str(tmp_path), "path": "a.ipynb"}})
+    flow = Flow("tab")
+    flow.add("python", id="read", code=READ) >> flow.add("debug", id="out")
+    assert flow.save_for_jobs().resolve() == tmp_path / "tab.flow.json"
+
+    kernel.parent_header = {}  # the notebook is moved, and no cell runs before the canvas does
+    moved = (tmp_path / "a.ipynb").rename(sub / "a.ipynb")
+    with flow.run() as run:
+        run.send("read", 1)
+        run.wait(60)
+        assert run.values("out") == [["sub", "sub", "old"]]
+    assert flow._origin() == {"source": moved, "folder": sub}
+    assert flow.save_for_jobs() == sub / "tab.flow.json"
+
+    request(kernel, {"vgd": {"path": str(moved), "keepsDirectory": True}})
+    assert flow.anchor_file() is None
+    request(kernel, {"vgd": {"path": str(moved)}})
+    assert flow.anchor_file() == moved
+    monkeypatch.chdir(tmp_path / "state")
+    assert flow.anchor_file() is None

@@ -178,7 +178,7 @@ class Desk:
 
     def _services(self) -> Mapping[type, Any]:
         """Return the services that a run would have, with the flow's folder."""
-        folder = RunFolder.of_file(self._flow.source_file())
+        folder = RunFolder.of_file(self._flow.anchor_file())
         folder.on_warning = lambda text: None  # a run reports them
         return {**runtime_services(), FlowFolder: folder}
 
@@ -191,7 +191,7 @@ class Desk:
         for case in cases_of(document):
             if names is None or case.name in names:
                 result = await run_case(
-                    document, case, self._flow.registry, file=self._flow.source_file()
+                    document, case, self._flow.registry, file=self._flow.anchor_file()
                 )
                 arrived = {node: preview(msgs) for node, msgs in result.arrived.items()}
                 results.append({**result.to_json(), "arrived": arrived})

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.job import JobPlan
 from vgd_kernel.notebook.drawn import Drawable
+from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.job import Job
@@ -84,7 +85,7 @@ class FlowEngines(Drawable):
         plan = {"name": self.name} | {k: job[k] for k in JobPlan.model_fields if k in job}
         if when is not None:
             plan["trigger"] = trigger_of(when, timezone)
-        folder = self.path.parent if self.path else Path()
+        folder = self.path.parent if self.path else (notebook_elsewhere() or Path()).parent
         return read_workflow(self, folder, read_plan({**plan, **fields}))
 
 

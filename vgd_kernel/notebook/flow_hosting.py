@@ -17,7 +17,7 @@ from vgd_kernel.model.replicated import REPLICATED, is_declared
 from vgd_kernel.model.rollouts import Rollout
 from vgd_kernel.model.secretless import secrets_of
 from vgd_kernel.notebook.drawn import Drawable
-from vgd_kernel.notebook.drawn.notebook import this_notebook
+from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, this_notebook
 from vgd_kernel.notebook.generated_files import GeneratedFiles, scheduled_file
 from vgd_kernel.notebook.portable import portable
 from vgd_kernel.notebook.whole_files import write_whole
@@ -190,6 +190,8 @@ class FlowHosting(Drawable):
         """Return the ``source`` and ``folder`` of a deployment, with the folder that a run has."""
         if (file := self.source_file()) is not None:
             return {"source": file}
+        if (file := notebook_elsewhere()) is not None:
+            return {"source": file, "folder": file.parent}
         notebook = this_notebook()
         return {"source": notebook.file if notebook else None, "folder": Path.cwd()}
 
@@ -310,7 +312,8 @@ class FlowHosting(Drawable):
         return self.path is not None and self.path != self._generated
 
     def _generated_files(self) -> GeneratedFiles:
-        return GeneratedFiles(Path(), self.name, self.canonical())
+        folder = (notebook_elsewhere() or Path()).parent
+        return GeneratedFiles(folder, self.name, self.canonical())
 
     def _save_for_job(
         self, job: str = "", *, is_named: bool = False, space: str = ""

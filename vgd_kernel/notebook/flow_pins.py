@@ -122,7 +122,7 @@ def output_of_run(flow: Flow, node: str, timeout_s: float | None) -> list[list[M
         name=flow.name,
         inspection=inspection,
         part=("to", node),
-        file=flow.source_file(),
+        file=flow.anchor_file(),
     ) as run:
         run.press_starts(node)
         if not run.wait(timeout_s):

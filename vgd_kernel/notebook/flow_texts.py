@@ -35,8 +35,8 @@ class FlowTexts(Drawable):
 
     if TYPE_CHECKING:  # what a Flow has
 
-        def source_file(self) -> Path | None:
-            """Return the absolute path of its file."""
+        def anchor_file(self) -> Path | None:
+            """Return the file in whose folder relative paths start."""
 
     def to_python(self, style: Style = "auto", *, example: Any = None) -> str:
         """Return the flow as a Python script.
@@ -61,7 +61,7 @@ class FlowTexts(Drawable):
         document = self._shareable()
         if style == "pandas" or (style == "auto" and is_of_tables(document, self.registry)):
             try:
-                write = RunFolder.of_file(self.source_file()).wrap(pandas_script)
+                write = RunFolder.of_file(self.anchor_file()).wrap(pandas_script)
                 with ThreadPoolExecutor(1) as thread:  # this one keeps the process's directory
                     return thread.submit(
                         write, document, self.registry, self.name, example

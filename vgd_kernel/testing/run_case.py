@@ -88,7 +88,7 @@ async def run_case(
         timeout_s: Longest real time.
         file: The flow's file, whose folder relative paths start at; else the working directory.
     """
-    file = file or getattr(document, "source_file", lambda: None)()  # a `Flow` knows its file
+    file = file or getattr(document, "anchor_file", lambda: None)()  # a `Flow` knows its file
     types = (registry or installed()).copy()
     types.add(Stub, replace=True)
     playing = _Playing(case, VirtualClock(EPOCH_S if case.epoch_s is None else case.epoch_s))

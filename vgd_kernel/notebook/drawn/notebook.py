@@ -5,6 +5,7 @@ add an *origin* to the metadata of each execute request, under ``vgd``:
 
 - ``notebook``: an excerpt of the notebook as the front end has it, saved or not.
 - ``path``: its current path; from a page, relative to ``root``.
+- ``keepsDirectory``: true if the user chose the kernel's working directory (``papermill --cwd``).
 - ``session``, ``page``, ``received``: only from a page; see `page`.
 
 With other front ends, the kernel finds the file through its environment or its parent process.
@@ -183,7 +184,7 @@ def this_notebook() -> Notebook | None:
         _inodes.pop(file, None)  # the front end knows best
         return Notebook(file.parent, file).current()
     latest = next(iter(_running.values()), None)  # for a button of the canvas, between cells
-    if cell is None and latest is not None and (file := _sent_path(latest.origin)):
+    if cell is None and latest is not None and (file := _path_now(latest.origin)):
         return Notebook(file.parent, file).current()
     for file in _named(shell.user_ns, is_unattended=cell is not None and cell.is_unattended):
         if file.suffix == ".ipynb" and file.parent.is_dir():
@@ -191,12 +192,43 @@ def this_notebook() -> Notebook | None:
     return Notebook(Path.cwd())  # where notebook servers, VS Code and nbconvert start a kernel
 
 
+def notebook_elsewhere() -> Path | None:
+    """Return the notebook's file if its folder replaces the working directory for flows.
+
+    It does when the front end named a notebook in another folder, as after a move or under
+    ``papermill sub/a.ipynb``, and the user has not chosen a working directory.
+    """
+    shell = notebook_shell()
+    cell = running_cell() or next(iter(_running.values()), None)
+    if shell is None or cell is None or cell.origin.get("keepsDirectory"):
+        return None
+    here, file = Path.cwd(), _path_now(cell.origin)
+    if file is None or here != Path(shell.starting_dir) or file.parent.resolve() == here:
+        return None
+    return file.parent.resolve() / file.name
+
+
+def _path_now(origin: Mapping[str, Any]) -> Path | None:
+    """Return the notebook of an earlier request; it may have moved to another folder since."""
+    if file := _sent_path(origin):
+        return file
+    inodes = {_inodes[file] for file in _sent_paths(origin) if file in _inodes}
+    if not (inodes and origin.get("root")):
+        return None
+    files = _notebooks_below(Path(str(origin["root"])).expanduser())
+    return next((file for file in files if _inode(file) in inodes), None)
+
+
 def _sent_path(origin: Mapping[str, Any]) -> Path | None:
+    return next((file for file in _sent_paths(origin) if file.is_file()), None)
+
+
+def _sent_paths(origin: Mapping[str, Any]) -> list[Path]:
     path = str(origin.get("path") or "")
     session = Path(whole_environment().get("JPY_SESSION_NAME", ""))
     roots = [Path(str(origin["root"])).expanduser()] if origin.get("root") else session.parents
     files = [Path(path)] if Path(path).is_absolute() else [root / path for root in roots]
-    return next((file for file in files if path and file.is_file()), None)
+    return files if path else []
 
 
 def _named(names: Mapping[str, Any], *, is_unattended: bool) -> Iterator[Path]:
@@ -218,6 +250,10 @@ def possible_notebooks(folder: Path) -> list[Path]:
     if launched := _launched_for():
         here = [file for file in launched if file.parent.resolve() == folder.resolve()]
         return here or list(launched)
+    return _notebooks_below(folder)
+
+
+def _notebooks_below(folder: Path) -> list[Path]:
     files = []
     for parent, folders, names in islice(os.walk(folder), _MOST_FOLDERS):
         folders[:] = sorted(name for name in folders if name[0] != "." and name != "node_modules")
@@ -253,6 +289,7 @@ __all__ = (
     "Notebook",
     "injected_values",
     "kernel_id",
+    "notebook_elsewhere",
     "notebook_shell",
     "possible_notebooks",
     "running_cell",
