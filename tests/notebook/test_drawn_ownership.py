@@ -329,3 +329,56 @@ def test_a_file_that_cannot_be_read_is_named_until_it_is_fixed(released, monkeyp
     file.write_text(good)
     assert (limit(flow), flow.entry("out")["name"]) == (4, "drawn")
     assert file.read_text() == good
+
+
+# Renaming the flow in its cell
+
+CALC = """from vgd_kernel import Flow
+flow = Flow("calc")
+flow.add("debug", id="out", name="code")
+"""
+
+
+@pytest.fixture
+def calc(folder, monkeypatch):
+    kernel = Kernel(monkeypatch, folder)
+    flow = kernel.cell(lambda: build(CALC), "c", CALC)
+    hand = Hand(flow)
+    hand.set("out", name="drawn")
+    hand.add("more", "debug", z="tab", wires=[])
+    flow.take_edits()
+    return kernel
+
+
+def drawn_in(flow):
+    flow.settle()
+    return flow.entry("out")["name"] == "drawn" and flow.entry("more")["z"] == "tab"
+
+
+def test_a_renamed_flow_keeps_its_changes(calc, monkeypatch):
+    for name in ("calc2", "other", "calc"):
+        source = CALC.replace("calc", name)
+        assert drawn_in(calc.cell(lambda source=source: build(source), "c", source))
+        assert [each["flow"] for each in calc.document["metadata"]["vgd"]["canvases"].values()] == [
+            name
+        ]
+    calc.document["cells"][0]["source"] = source = CALC.replace("calc", "unattended")
+    calc.save()
+    assert drawn_in(unattended(monkeypatch, Notebook(calc.folder, calc.file), {}, source)[0])
+
+
+def test_a_flow_that_is_renamed_along_with_other_code_is_asked_about(calc):
+    source = CALC.replace("calc", "calc2") + "more = 1"
+    flow = calc.cell(lambda: build(source), "c", source)
+    with pytest.raises(FlowError, match='used to create "calc"'):
+        flow.settle()
+    flow.edits.use("calc")
+    assert drawn_in(flow)
+    calc.restart()
+    assert drawn_in(calc.cell(lambda: build(source), "c", source))
+
+
+def test_another_flow_takes_no_changes_of_one_that_is_still_there(calc):
+    source = CALC.replace("calc", "calc2")
+    assert not drawn_in(calc.cell(lambda: build(source), "d", source))
+    assert drawn_in(calc.cell(lambda: build(CALC), "c", CALC))

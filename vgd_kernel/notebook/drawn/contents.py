@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.notebook.drawn.notebook import Cell
 from vgd_kernel.notebook.drawn.record import Record
@@ -96,6 +98,14 @@ class Contents:
             if record.key not in newest or record.revision > newest[record.key].revision:
                 newest[record.key] = record
         return list(newest.values())
+
+    def all_records(self) -> list[Record]:
+        """Return all versions of the records of all flows, without those that cannot be read."""
+        records = []
+        for data in (*self.canvases, *(each.changes for each in self.outputs if each.changes)):
+            with suppress(FlowError):
+                records.append(Record.from_json(data))
+        return records
 
     def canvas_files(self) -> set[str]:
         """Return the ``*.canvas.json`` files that the notebook names as its own."""

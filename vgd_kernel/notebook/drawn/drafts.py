@@ -59,8 +59,8 @@ def write_draft(notebook: Notebook, draft: Draft) -> None:
     del _unwritten[file]
 
 
-def read_drafts(notebook: Notebook, contents: Contents, flow: str) -> list[Draft]:
-    """Return the drafts that still hold for a notebook's flows of this name."""
+def read_drafts(notebook: Notebook, contents: Contents, flow: str | None = None) -> list[Draft]:
+    """Return the drafts that still hold for a notebook's flows of this name, or for all."""
     owner, stamp = _identity(notebook)
     pattern, drafts = f"{owner}.*.json", []
     files = {*_folder(notebook).glob(pattern)}
@@ -71,7 +71,7 @@ def read_drafts(notebook: Notebook, contents: Contents, flow: str) -> list[Draft
             is_untouched, is_same_path = data["stamp"] == stamp, data["path"] == str(notebook.file)
         except (OSError, ValueError, KeyError, TypeError, FlowError):
             continue  # of another version, or deleted just now
-        if draft.record.sheet.flow == flow and (
+        if flow in (None, draft.record.sheet.flow) and (
             is_untouched or (is_same_path and _was_saved_without(draft, contents))
         ):
             drafts.append(draft)

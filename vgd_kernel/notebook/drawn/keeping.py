@@ -107,7 +107,7 @@ class Keeping:
         self._take_over()
         _shown.add(self._drawn)
         _watch_cells()
-        flow = self._claimant()
+        flow = replace(self._claimant(), unsaved=self._unsaved_records())
         contents, ownership = self._look_up(flow)
         draft = None if ownership.error else self._unsaved(flow, contents, ownership.record)
         if draft is not None:
@@ -117,6 +117,9 @@ class Keeping:
         self.record = replace(ownership.record, anchor=flow.anchor(contents))
         if self.record != ownership.record and self.record.sheet.edits:
             self.record = replace(self.record, revision=self.record.revision + 1)
+        for other in list(_shown):  # the same flow under its former name
+            if other is not self._drawn and other.keeping.record.key == self.record.key:
+                other.keeping.hand_over()
         if ownership.warning:
             _warn(ownership.warning)
         if not self.problem and self._needs_storing(contents):
@@ -152,6 +155,13 @@ class Keeping:
         return Claimant(
             flow.name, flow._cell, self._index, code, self._drawn.marks(), taken, injected_values()
         )
+
+    def _unsaved_records(self) -> list[Record]:
+        if self._is_unattended:
+            return []
+        saved = Contents.read(self._notebook.file) if self._notebook.file else None
+        drafts = read_drafts(self._notebook, saved or Contents())
+        return [*(draft.record for draft in drafts), *records_in_transit(self._origin)]
 
     def _look_up(self, flow: Claimant) -> tuple[Contents, Ownership]:
         """Return the contents of the notebook, and the edits that it has for the flow."""

@@ -2,7 +2,7 @@
 
 They come from the flow's own notebook, never from a similar one. In order:
 
-1. A record in the notebook's metadata or outputs.
+1. A record in the notebook's metadata or outputs, also under the flow's former name.
 2. An output of version 0.2.0: the ``*.canvas.json`` whose edits it shows, else the difference
    between the flow in the output and the code.
 3. With no output either, the ``*.canvas.json`` that has the notebook's name in it.
@@ -13,6 +13,7 @@ Where the evidence conflicts, or a file has lost its notebook, the result is a q
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -46,6 +47,7 @@ class Claimant:
         marks: What these nodes are known by.
         taken: Keys of the records that other flows of the kernel use.
         parameters: The values that papermill injected, as text.
+        unsaved: Records of the notebook's flows that its contents may not have yet.
     """
 
     name: str
@@ -55,6 +57,7 @@ class Claimant:
     marks: Sequence[Mark]
     taken: frozenset[str] = frozenset()
     parameters: Sequence[str] = ()
+    unsaved: Sequence[Record] = ()
 
     def anchor(self, contents: Contents) -> Anchor:
         """Return where the flow is created in a notebook."""
@@ -100,6 +103,8 @@ def in_notebook(flow: Claimant, contents: Contents, folder: Path, name: str) -> 
             return Ownership(record)
     except FlowError as error:
         return Ownership(empty, error=str(error))
+    if renamed := _under_former_name(flow, contents, empty):
+        return renamed
     files = [] if contents.is_new else canvas_files(folder, flow.name)
     saved = _own_output(flow, contents)
     others = {each.file for each in contents.outputs} - {saved.file if saved else ""}
@@ -181,6 +186,52 @@ def own_record(flow: Claimant, contents: Contents, records: Sequence[Record]) ->
     if own:
         return max(own, key=lambda record: record.revision)
     return max(moved, key=lambda each: (_likeness(each.sheet, flow), each.revision), default=None)
+
+
+def _under_former_name(flow: Claimant, contents: Contents, empty: Record) -> Ownership | None:
+    """Return the changes that the flow had before its cell renamed it, if there are any.
+
+    They carry over if nothing else in the cell has changed. Otherwise it may be a new flow.
+    """
+    source = flow.cell.source if flow.cell else ""
+    if not _creates(source, flow.name):
+        return None
+    versions = sorted((*contents.all_records(), *flow.unsaved), key=lambda each: each.revision)
+    sources = [source, *(cell.source for cell in contents.cells)]
+    choices = {}
+    for record in reversed({each.key: each for each in versions}.values()):
+        former, anchor = record.sheet.flow, record.anchor
+        if not record.sheet.edits or anchor.index != flow.index or former == flow.name:
+            continue
+        is_same_cell = bool(anchor.cell) and anchor.cell == empty.anchor.cell
+        if anchor.source == digest(source) or _creates(source, former):
+            continue
+        if not is_same_cell and any(_creates(each, former) for each in sources):
+            continue
+        sheet = replace(record.sheet, flow=flow.name)
+        if anchor.source in map(digest, _before_renaming(source, flow.name, former)):
+            if is_same_cell or _home(record, contents) is None:
+                return Ownership(replace(record, sheet=sheet, revision=record.revision + 1))
+        elif is_same_cell and _likeness(sheet, flow) >= _APPLICABLE:
+            is_moved = any(_creates(each, former) for each in sources)
+            choices |= {} if is_moved else {former: sheet}
+    names = " and ".join(f'"{name}"' for name in choices)
+    question = f"This cell used to create {names}, whose changes may belong to this flow."
+    return Ownership(empty, question, choices) if choices else None
+
+
+def _creates(source: str, name: str) -> bool:
+    """Tell whether a cell creates a flow whose name it spells out."""
+    call = rf"""\bFlow\(\s*(name\s*=\s*)?["']{re.escape(name)}["']"""
+    unnamed = r"|\bFlow\(\s*\)" if name == "flow" else ""
+    return bool(re.search(rf"{call}|^\s*%%flow\s+{re.escape(name)}(?!\S){unnamed}", source))
+
+
+def _before_renaming(source: str, name: str, former: str) -> list[str]:
+    """Return a cell's source with the former name in one place, and in all places."""
+    places = re.finditer(re.escape(name), source)
+    one = [source[: place.start()] + former + source[place.end() :] for place in places]
+    return [*one, source.replace(name, former)]
 
 
 def _home(record: Record, contents: Contents) -> int | None:

@@ -28,14 +28,14 @@ def send_record(origin: Mapping[str, Any], record: Record, *, save: bool = False
     comm.create_comm(comm_id=COMM_ID, primary=False).send(data)
 
 
-def records_in_transit(origin: Mapping[str, Any], flow: str) -> list[Record]:
+def records_in_transit(origin: Mapping[str, Any], flow: str | None = None) -> list[Record]:
     """Return the records that had not reached the page when it sent a request."""
     received = origin.get("received") or {}
     return [
         record
         for (page, key), record in list(_sent.items())
         if page == origin.get("page")
-        and record.sheet.flow == flow
+        and flow in (None, record.sheet.flow)
         and received.get(key) != record.revision
     ]
 
