@@ -156,4 +156,4 @@ def test_the_second_day_of_a_notebook(notebook, tmp_path):
         assert executed.cells[0].outputs[0].data[FLOW_MIME]["changes"]["edits"]
 
     # nbclient does not say which notebook it executes, and those with this cell disagree
-    assert "VGD_NOTEBOOK can name the notebook" in (tmp_path / "log").read_text()
+    assert "set VGD_NOTEBOOK to that path" in (tmp_path / "log").read_text()

@@ -16,7 +16,7 @@ from vgd_kernel.notebook.drawn.notebook import Notebook, running_cell, this_note
 @pytest.fixture
 def kernel(tmp_path, monkeypatch):
     """A kernel with variables, an environment and a parent process."""
-    module._launched_for.cache_clear()
+    module.launched_notebooks.cache_clear()
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(module, "_running", {})
     made = SimpleNamespace(user_ns={}, environment={}, words=["jupyter-lab"], parent_header={})
@@ -29,7 +29,7 @@ def kernel(tmp_path, monkeypatch):
         (tmp_path / name).touch()
     yield made
     end_kernel()
-    module._launched_for.cache_clear()
+    module.launched_notebooks.cache_clear()
 
 
 def test_a_kernel_knows_its_notebook_by_what_each_front_end_tells(kernel, tmp_path):

@@ -13,7 +13,7 @@ import pytest
 from drawing import Hand, Kernel, end_kernel, execute
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.notebook.drawn import drawable, keeping
+from vgd_kernel.notebook.drawn import drawable, keeping, ownership
 from vgd_kernel.notebook.drawn.notebook import Cell, Notebook
 from vgd_kernel.papermill_engine import _excerpt
 from vgd_kernel.services.schedule.running.cache import key_of
@@ -231,10 +231,21 @@ def test_changes_count_that_a_front_end_without_the_extension_could_not_save(fol
     assert limit(by_papermill(monkeypatch, kernel.file)) == 7
 
 
-def test_an_unnamed_notebook_runs_only_if_all_with_its_cell_agree(notebooks, monkeypatch):
+def test_an_unnamed_notebook_takes_no_changes_of_one_that_resembles_it(notebooks, monkeypatch):
     with pytest.raises(FlowError, match=r"a\.ipynb, .*b\.ipynb have this cell with different"):
         limit(unattended(monkeypatch, Notebook(notebooks), {})[0])
     shutil.copy(notebooks / "b.ipynb", notebooks / "a.ipynb")
+    with pytest.raises(FlowError, match=r"may be another notebook\. .* set VGD_NOTEBOOK"):
+        limit(unattended(monkeypatch, Notebook(notebooks), {})[0])
+
+
+def test_notebooks_of_one_command_run_only_if_they_agree(notebooks, monkeypatch):
+    files = (notebooks / "a.ipynb", notebooks / "b.ipynb")
+    for module in (keeping, ownership):
+        monkeypatch.setattr(module, "launched_notebooks", lambda: files)
+    with pytest.raises(FlowError, match=r"Execute the notebooks one at a time\.$"):
+        limit(unattended(monkeypatch, Notebook(notebooks), {})[0])
+    shutil.copy(files[1], files[0])
     assert limit(unattended(monkeypatch, Notebook(notebooks), {})[0]) == 10
 
 

@@ -31,6 +31,7 @@ from vgd_kernel.notebook.drawn.edits import count
 from vgd_kernel.notebook.drawn.notebook import (
     Notebook,
     injected_values,
+    launched_notebooks,
     notebook_shell,
     possible_notebooks,
     running_cell,
@@ -92,7 +93,7 @@ class Keeping:
         self._changed = False
         self._replaced = False  # a later run of the cell has the record now
         self._delivery: Delivery | None = None  # of the draft, if there is one
-        self._is_reported = False
+        self._is_reported = self._is_unidentified = False
         self._told: Mapping[str, Any] = {}
         self._writing = Alarm(drawn.settle, quiet_s=_QUIET_S, latest_s=_LATEST_S)
         self._showing = Alarm(self._show, quiet_s=_OUTPUT_QUIET_S, latest_s=_OUTPUT_LATEST_S)
@@ -113,7 +114,7 @@ class Keeping:
         if draft is not None:
             ownership = Ownership(draft.record)
         self.error, self.question = ownership.error, ownership.question
-        self.choices = ownership.choices
+        self.choices, self._is_unidentified = ownership.choices, ownership.is_unidentified
         self.record = replace(ownership.record, anchor=flow.anchor(contents))
         if self.record != ownership.record and self.record.sheet.edits:
             self.record = replace(self.record, revision=self.record.revision + 1)
@@ -175,9 +176,11 @@ class Keeping:
                 notebook = self._notebook = Notebook(Path.cwd())
         if contents is None and (possible := self._possible_notebooks()):
             file, contents = next(iter(possible.items()))
-            if len(possible) == 1:
+            # an unattended run may execute a notebook that is in no file, or not in one nearby
+            is_among_them = bool(launched_notebooks()) or not self._is_unattended
+            if is_among_them and len(possible) == 1:
                 self._notebook = Notebook(file.parent, file).current()
-            return contents, in_any_of(flow, possible)
+            return contents, in_any_of(flow, possible, is_among_them=is_among_them)
         contents = contents or Contents()
         return contents, in_notebook(flow, contents, notebook.folder, notebook.name)
 
@@ -220,7 +223,7 @@ class Keeping:
         """Load edits that could not be read, if somebody has fixed or removed their file."""
         _, ownership = self._look_up(self._claimant())
         self.error, self.question = ownership.error, ownership.question
-        self.choices = ownership.choices
+        self.choices, self._is_unidentified = ownership.choices, ownership.is_unidentified
         if not self.error:
             self.record = ownership.record
             self._drawn.rejoin(ownership.record.sheet)
@@ -233,6 +236,8 @@ class Keeping:
         """Why the flow cannot run, and what to do about it; empty when it can."""
         if self.error or not self.question:
             return self.error
+        if self._is_unidentified and self._is_unattended:  # choosing on the canvas would not help
+            return f'The canvas changes of "{self._drawn.flow.name}" are unclear. {self.question}'
         calls = [f'flow.edits.use("{source}")' for source in self.choices]
         where = "Open the notebook in JupyterLab, run the cell, and choose"
         return (

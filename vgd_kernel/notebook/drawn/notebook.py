@@ -233,7 +233,7 @@ def _sent_paths(origin: Mapping[str, Any]) -> list[Path]:
 
 def _named(names: Mapping[str, Any], *, is_unattended: bool) -> Iterator[Path]:
     environment = whole_environment()
-    if len(launched := _launched_for()) == 1:
+    if len(launched := launched_notebooks()) == 1:
         yield launched[0]
     if job := environment.get("VGD_NOTEBOOK"):
         yield Path(job).absolute()
@@ -247,7 +247,7 @@ def _named(names: Mapping[str, Any], *, is_unattended: bool) -> Iterator[Path]:
 
 def possible_notebooks(folder: Path) -> list[Path]:
     """Return the notebooks that a kernel in this folder may execute, when nothing names one."""
-    if launched := _launched_for():
+    if launched := launched_notebooks():
         here = [file for file in launched if file.parent.resolve() == folder.resolve()]
         return here or list(launched)
     return _notebooks_below(folder)
@@ -262,7 +262,7 @@ def _notebooks_below(folder: Path) -> list[Path]:
 
 
 @cache
-def _launched_for() -> tuple[Path, ...]:
+def launched_notebooks() -> tuple[Path, ...]:
     """Return the notebooks that ``jupyter nbconvert`` or ``papermill`` was called with.
 
     They tell the kernel nothing, but they are its parent.
@@ -277,6 +277,8 @@ def _launched_for() -> tuple[Path, ...]:
         return ()
     if not any(re.search(_EXECUTORS, Path(word).name) for word in words[:3]):
         return ()  # `jupyter lab a.ipynb` starts the kernels of all notebooks
+    if "--stdin" in words:
+        return ()
     inputs = [word for before, word in pairwise(words) if before != "--output"]
     files = [folder / word for word in inputs if word.endswith(".ipynb")]
     files = [file for file in files if file.is_file()]
@@ -289,6 +291,7 @@ __all__ = (
     "Notebook",
     "injected_values",
     "kernel_id",
+    "launched_notebooks",
     "notebook_elsewhere",
     "notebook_shell",
     "possible_notebooks",

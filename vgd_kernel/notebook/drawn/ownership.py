@@ -25,7 +25,7 @@ from vgd_kernel.notebook.drawn.canvas_file import CanvasFile, canvas_files, is_s
 from vgd_kernel.notebook.drawn.contents import Contents, SavedFlow
 from vgd_kernel.notebook.drawn.edits import count
 from vgd_kernel.notebook.drawn.identity import Mark, follow
-from vgd_kernel.notebook.drawn.notebook import Cell
+from vgd_kernel.notebook.drawn.notebook import Cell, launched_notebooks
 from vgd_kernel.notebook.drawn.record import Anchor, Record, Sheet, digest
 
 SAVED_OUTPUT = "saved output"
@@ -78,6 +78,7 @@ class Ownership:
         choices: The changes that the user may choose from, by their source.
         error: Why stored changes cannot be read, and what to do; else empty.
         warning: What the user should know about the source of the changes; else empty.
+        is_unidentified: The question is which notebook runs, and says how to settle that.
     """
 
     record: Record
@@ -85,6 +86,7 @@ class Ownership:
     choices: Mapping[str, Sheet] = field(default_factory=dict)
     error: str = ""
     warning: str = ""
+    is_unidentified: bool = False
 
 
 def in_notebook(flow: Claimant, contents: Contents, folder: Path, name: str) -> Ownership:
@@ -140,28 +142,44 @@ def in_notebook(flow: Claimant, contents: Contents, folder: Path, name: str) -> 
     return Ownership(empty, question if orphans else "", orphans)
 
 
-def in_any_of(flow: Claimant, notebooks: Mapping[Path, Contents]) -> Ownership:
-    """Return the changes of a flow that runs in one of several notebooks, if they all agree."""
+def in_any_of(
+    flow: Claimant, notebooks: Mapping[Path, Contents], *, is_among_them: bool
+) -> Ownership:
+    """Return the changes of a flow whose notebook is unknown.
+
+    Args:
+        flow: The flow.
+        notebooks: Those that have its cell.
+        is_among_them: The flow's notebook is one of them, so changes that all agree on are its own.
+    """
     answers = {
         file: in_notebook(flow, contents, file.parent, file.name)
         for file, contents in notebooks.items()
     }
-    first = next(iter(answers.values()))
+    first, names = next(iter(answers.values())), ", ".join(map(str, answers))
     outcomes = [(each.record.sheet.edits, each.question, each.error) for each in answers.values()]
-    if all(outcome == outcomes[0] for outcome in outcomes):
+    agree = all(outcome == outcomes[0] for outcome in outcomes)
+    if agree and (is_among_them or not any(outcomes[0])):
         warning = (
             "The kernel was not told which notebook it executes. It uses the canvas changes of "
-            f"{next(iter(answers))}, which has this cell. Set VGD_NOTEBOOK to name the notebook."
+            f"{next(iter(answers))}, which has this cell."
         )
         return replace(first, warning=warning) if first.record.sheet.edits else first
-    question = (
-        f"The kernel was not told which notebook it executes, and {', '.join(map(str, answers))} "
-        "have this cell with different changes. The environment variable VGD_NOTEBOOK can name "
-        "the notebook."
+    cause = (
+        f"this cell has canvas changes in {names}, which may be another notebook"
+        if agree
+        else f"{names} have this cell with different changes"
     )
+    advice = (
+        "Execute the notebooks one at a time."
+        if len(launched_notebooks()) > 1
+        else "Execute the notebook by its path, or set VGD_NOTEBOOK to that path."
+    )
+    question = f"The kernel was not told which notebook it executes, and {cause}. {advice}"
     sheets = {str(file): each.record.sheet for file, each in answers.items()}
     choices = {source: sheet for source, sheet in sheets.items() if sheet.edits}
-    return Ownership(Record.first(first.record.anchor, Sheet(flow.name)), question, choices)
+    empty = Record.first(first.record.anchor, Sheet(flow.name))
+    return Ownership(empty, question, choices, is_unidentified=True)
 
 
 def has_moved(record: Record, contents: Contents) -> bool:
