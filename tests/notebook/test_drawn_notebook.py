@@ -100,7 +100,8 @@ READ = """
 import flow_helpers
 
 def handle(msg):
-    return {"payload": [open("t.csv").read(), flow_helpers.PLACE, open("old.csv").read()]}
+    with open("t.csv") as own, open("old.csv") as old:
+        return {"payload": [own.read(), flow_helpers.PLACE, old.read()]}
 """
 
 

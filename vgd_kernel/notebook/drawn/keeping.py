@@ -119,7 +119,7 @@ class Keeping:
         if self.record != ownership.record and self.record.sheet.edits:
             self.record = replace(self.record, revision=self.record.revision + 1)
         for other in list(_shown):  # the same flow under its former name
-            if other is not self._drawn and other.keeping.record.key == self.record.key:
+            if other.flow.name != flow.name and other.keeping.record.key == self.record.key:
                 other.keeping.hand_over()
         if ownership.warning:
             _warn(ownership.warning)
