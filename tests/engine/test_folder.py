@@ -214,8 +214,7 @@ async def test_what_exists_only_in_the_old_place_is_used_with_one_warning(launch
     flow = await launch("a", node, former=READING)
     assert [await flow.ask(name="old.txt") for _ in range(2)] == ["old", "old"]
     assert ["is not in the flow's folder" in line for line in flow.logs] == [True]
-    is_declared = node in (OLD_PLACE["file in"], OLD_PLACE["import"])
-    assert [problem.code for problem in flow.run.problems] == ["file"] * is_declared
+    assert [problem.code for problem in flow.run.problems] == ["file"]
 
 
 @pytest.mark.parametrize(
@@ -243,8 +242,51 @@ async def test_a_database_in_the_old_place_is_not_replaced_by_an_empty_one(launc
     with closing(sqlite3.connect(root / "d.db")) as database:
         database.execute("CREATE TABLE t AS SELECT 7 AS n")
     flow = await launch("a", {"type": "sql", "file": "d.db", "query": "SELECT n FROM t"})
+    assert ["d.db is not in the flow's folder" in p.seen for p in flow.run.problems] == [True]
     assert await flow.ask() == [{"n": 7}]
     assert not (root / "a" / "d.db").exists()
+
+
+@pytest.mark.parametrize("former", [READING, ANY_ACCESS])
+@pytest.mark.parametrize("kind", ["open", "file in", "import"])
+async def test_a_file_in_both_places_is_named_if_the_flow_ran_in_the_old_one(
+    launch, root, kind, former
+):
+    flow = await launch("a", CODE[kind], former=former)
+    assert [await flow.ask() for _ in range(2)] == ["a", "a"]
+    used = root / "a" / ("own_code.py" if kind == "import" else "t.txt")
+    assert [f"{used} is used" in line for line in flow.logs] == [True] * (former == ANY_ACCESS)
+
+
+SETUP = "create table if not exists t(x)"
+
+
+@pytest.mark.parametrize(("former", "place"), [(READING, "a"), (ANY_ACCESS, ".")])
+@pytest.mark.parametrize(
+    "node",
+    [
+        {"type": "sql", "file": "d.db", "setup": SETUP},
+        python(f"sqlite3.connect('d.db').execute({SETUP!r}).connection.close()", "import sqlite3"),
+        {"type": "vector store", "file": "d.db"},
+        {"type": "cache", "file": "d.db"},
+    ],
+    ids=lambda node: node["type"],
+)
+async def test_only_a_flow_that_ran_in_the_old_place_writes_the_database_there(
+    launch, root, node, former, place
+):
+    (root / "d.db").touch()
+    flow = await launch("a", node, former=former)
+    (problem,) = flow.run.problems
+    assert str(root / "d.db") in problem.seen
+    assert ("is not used" in problem.seen) == (place == "a")
+    if node["type"] in ("sql", "python"):
+        await flow.ask()
+        assert [file for file in root.rglob("d.db") if file.stat().st_size] == [
+            root / place / "d.db"
+        ]
+    if node["type"] != "cache":  # nodes that only query it get the same file
+        assert flow.run.options.folder.locate("./d.db") == f"{root / place}/./d.db"
 
 
 @per_thread
@@ -262,6 +304,30 @@ async def test_code_in_a_deleted_folder_writes_nowhere_else(launch, root):
     assert "made" in await flow.ask()
     assert "does not exist anymore" in flow.logs[0]
     assert not (root / "made").exists()
+
+
+@pytest.mark.parametrize(
+    "node",
+    [
+        {"type": "file", "filename": "out/t.txt", "filenameType": "str", "createDir": True},
+        {"type": "file in", "filename": "t.txt", "filenameType": "str", "format": "utf8"},
+        python("own_code.PLACE", "import own_code"),
+        python("open('t.txt').read()"),
+    ],
+)
+async def test_a_missing_folder_is_a_fault_and_is_neither_replaced_nor_recreated(
+    launch, root, node
+):
+    flow = await launch("gone", node)
+    assert "gone does not exist anymore. Deploy the flow again" in str(flow.run.faults()[0])
+    await flow.ask(payload="x")
+    assert flow.values == []
+    assert not (root / "gone").exists()
+
+
+async def test_a_flow_without_files_or_code_does_not_need_its_folder(launch):
+    flow = await launch("gone", {"type": "change", "rules": []})
+    assert flow.run.faults() == ()
 
 
 async def test_without_directories_for_threads_code_finds_its_file_or_says_why_not(

@@ -22,6 +22,7 @@ from vgd_kernel.services.gateway import service as gateway
 from vgd_kernel.services.gateway.ports import Ports
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
+from vgd_kernel.services.network.front import Front
 from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.services.store import Store
 from vgd_kernel.testing.nodered.fixtures import free_port
@@ -308,6 +309,28 @@ async def test_a_second_server_keeps_a_port_of_its_own_and_never_takes_the_first
         assert machine.holders.of(machine.port) is None
 
 
+@pytest.mark.parametrize("is_set", [False, True])
+async def test_behind_vgd_serve_the_default_port_is_named_or_left_free(machine, is_set):
+    settings = NetworkSettings(http_port=free_port())
+    services = network_services(settings, machine.holders)
+    run = await start(FlowDocument(hook("/own")), installed(), RunOptions(services=services))
+    machine.stack.push_async_callback(run.stop)
+    card = await machine.worker("a", embedded=True)
+    async with (
+        Front(services[HttpServer], ()).open(machine.folder / "server"),
+        machine.server(card, settings=settings if is_set else None) as service,
+    ):
+        url = await deploy(service, "hook", hook("/hook", "1"))
+        assert url == machine.url("/hook", settings.http_port)
+        notes = service.describe("hook")["url_notes"]
+        if is_set:
+            assert (notes, machine.holders.of(machine.port)) == ([], None)
+        else:
+            assert machine.url("") in notes[0]
+            assert f"VGD_HTTP_PORT={settings.http_port}" in notes[0]
+            assert await machine.get("/hook") == "1"
+
+
 async def test_each_space_of_a_hub_has_a_port_of_its_own(machine):
     urls = {}
     for name in ("ada", "ben"):
@@ -349,6 +372,14 @@ async def test_a_worker_that_is_open_to_the_network_keeps_the_port_beside_its_se
         url = await deploy(service, "hook", hook("/hook", "1"))
         assert [await machine.get(each) for each in ("/hook", url)] == ["1", "1"]
         assert machine.holders.of(machine.port).host == "0.0.0.0"
+
+
+async def test_a_worker_on_another_address_of_the_machine_keeps_the_same_port(machine):
+    settings = NetworkSettings(http_host="127.0.0.2", http_port=machine.port)
+    async with machine.server(await machine.worker("a", settings=settings)) as service:
+        url = await deploy(service, "hook", hook("/hook", "1"))
+        own_url = f"http://127.0.0.2:{machine.port}/hook"
+        assert [await machine.get(each) for each in (url, own_url)] == ["1", "1"]
 
 
 async def test_an_older_worker_keeps_the_port_and_the_deployment_says_so(machine, monkeypatch):
