@@ -31,6 +31,7 @@ from vgd_kernel.notebook.drawn.edits import count
 from vgd_kernel.notebook.drawn.notebook import (
     Notebook,
     injected_values,
+    launched_notebooks,
     notebook_shell,
     possible_notebooks,
     running_cell,
@@ -92,7 +93,7 @@ class Keeping:
         self._changed = False
         self._replaced = False  # a later run of the cell has the record now
         self._delivery: Delivery | None = None  # of the draft, if there is one
-        self._is_reported = False
+        self._is_reported = self._is_unidentified = False
         self._told: Mapping[str, Any] = {}
         self._writing = Alarm(drawn.settle, quiet_s=_QUIET_S, latest_s=_LATEST_S)
         self._showing = Alarm(self._show, quiet_s=_OUTPUT_QUIET_S, latest_s=_OUTPUT_LATEST_S)
@@ -107,16 +108,19 @@ class Keeping:
         self._take_over()
         _shown.add(self._drawn)
         _watch_cells()
-        flow = self._claimant()
+        flow = replace(self._claimant(), unsaved=self._unsaved_records())
         contents, ownership = self._look_up(flow)
         draft = None if ownership.error else self._unsaved(flow, contents, ownership.record)
         if draft is not None:
             ownership = Ownership(draft.record)
         self.error, self.question = ownership.error, ownership.question
-        self.choices = ownership.choices
+        self.choices, self._is_unidentified = ownership.choices, ownership.is_unidentified
         self.record = replace(ownership.record, anchor=flow.anchor(contents))
         if self.record != ownership.record and self.record.sheet.edits:
             self.record = replace(self.record, revision=self.record.revision + 1)
+        for other in list(_shown):  # the same flow under its former name
+            if other.flow.name != flow.name and other.keeping.record.key == self.record.key:
+                other.keeping.hand_over()
         if ownership.warning:
             _warn(ownership.warning)
         if not self.problem and self._needs_storing(contents):
@@ -153,6 +157,13 @@ class Keeping:
             flow.name, flow._cell, self._index, code, self._drawn.marks(), taken, injected_values()
         )
 
+    def _unsaved_records(self) -> list[Record]:
+        if self._is_unattended:
+            return []
+        saved = Contents.read(self._notebook.file) if self._notebook.file else None
+        drafts = read_drafts(self._notebook, saved or Contents())
+        return [*(draft.record for draft in drafts), *records_in_transit(self._origin)]
+
     def _look_up(self, flow: Claimant) -> tuple[Contents, Ownership]:
         """Return the contents of the notebook, and the edits that it has for the flow."""
         notebook = self._notebook
@@ -165,9 +176,11 @@ class Keeping:
                 notebook = self._notebook = Notebook(Path.cwd())
         if contents is None and (possible := self._possible_notebooks()):
             file, contents = next(iter(possible.items()))
-            if len(possible) == 1:
+            # an unattended run may execute a notebook that is in no file, or not in one nearby
+            is_among_them = bool(launched_notebooks()) or not self._is_unattended
+            if is_among_them and len(possible) == 1:
                 self._notebook = Notebook(file.parent, file).current()
-            return contents, in_any_of(flow, possible)
+            return contents, in_any_of(flow, possible, is_among_them=is_among_them)
         contents = contents or Contents()
         return contents, in_notebook(flow, contents, notebook.folder, notebook.name)
 
@@ -210,7 +223,7 @@ class Keeping:
         """Load edits that could not be read, if somebody has fixed or removed their file."""
         _, ownership = self._look_up(self._claimant())
         self.error, self.question = ownership.error, ownership.question
-        self.choices = ownership.choices
+        self.choices, self._is_unidentified = ownership.choices, ownership.is_unidentified
         if not self.error:
             self.record = ownership.record
             self._drawn.rejoin(ownership.record.sheet)
@@ -223,6 +236,8 @@ class Keeping:
         """Why the flow cannot run, and what to do about it; empty when it can."""
         if self.error or not self.question:
             return self.error
+        if self._is_unidentified and self._is_unattended:  # choosing on the canvas would not help
+            return f'The canvas changes of "{self._drawn.flow.name}" are unclear. {self.question}'
         calls = [f'flow.edits.use("{source}")' for source in self.choices]
         where = "Open the notebook in JupyterLab, run the cell, and choose"
         return (

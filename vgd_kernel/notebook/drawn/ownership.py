@@ -2,7 +2,7 @@
 
 They come from the flow's own notebook, never from a similar one. In order:
 
-1. A record in the notebook's metadata or outputs.
+1. A record in the notebook's metadata or outputs, also under the flow's former name.
 2. An output of version 0.2.0: the ``*.canvas.json`` whose edits it shows, else the difference
    between the flow in the output and the code.
 3. With no output either, the ``*.canvas.json`` that has the notebook's name in it.
@@ -13,6 +13,7 @@ Where the evidence conflicts, or a file has lost its notebook, the result is a q
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -24,7 +25,7 @@ from vgd_kernel.notebook.drawn.canvas_file import CanvasFile, canvas_files, is_s
 from vgd_kernel.notebook.drawn.contents import Contents, SavedFlow
 from vgd_kernel.notebook.drawn.edits import count
 from vgd_kernel.notebook.drawn.identity import Mark, follow
-from vgd_kernel.notebook.drawn.notebook import Cell
+from vgd_kernel.notebook.drawn.notebook import Cell, launched_notebooks
 from vgd_kernel.notebook.drawn.record import Anchor, Record, Sheet, digest
 
 SAVED_OUTPUT = "saved output"
@@ -46,6 +47,7 @@ class Claimant:
         marks: What these nodes are known by.
         taken: Keys of the records that other flows of the kernel use.
         parameters: The values that papermill injected, as text.
+        unsaved: Records of the notebook's flows that its contents may not have yet.
     """
 
     name: str
@@ -55,6 +57,7 @@ class Claimant:
     marks: Sequence[Mark]
     taken: frozenset[str] = frozenset()
     parameters: Sequence[str] = ()
+    unsaved: Sequence[Record] = ()
 
     def anchor(self, contents: Contents) -> Anchor:
         """Return where the flow is created in a notebook."""
@@ -75,6 +78,7 @@ class Ownership:
         choices: The changes that the user may choose from, by their source.
         error: Why stored changes cannot be read, and what to do; else empty.
         warning: What the user should know about the source of the changes; else empty.
+        is_unidentified: The question is which notebook runs, and says how to settle that.
     """
 
     record: Record
@@ -82,6 +86,7 @@ class Ownership:
     choices: Mapping[str, Sheet] = field(default_factory=dict)
     error: str = ""
     warning: str = ""
+    is_unidentified: bool = False
 
 
 def in_notebook(flow: Claimant, contents: Contents, folder: Path, name: str) -> Ownership:
@@ -100,6 +105,8 @@ def in_notebook(flow: Claimant, contents: Contents, folder: Path, name: str) -> 
             return Ownership(record)
     except FlowError as error:
         return Ownership(empty, error=str(error))
+    if renamed := _under_former_name(flow, contents, empty):
+        return renamed
     files = [] if contents.is_new else canvas_files(folder, flow.name)
     saved = _own_output(flow, contents)
     others = {each.file for each in contents.outputs} - {saved.file if saved else ""}
@@ -135,28 +142,44 @@ def in_notebook(flow: Claimant, contents: Contents, folder: Path, name: str) -> 
     return Ownership(empty, question if orphans else "", orphans)
 
 
-def in_any_of(flow: Claimant, notebooks: Mapping[Path, Contents]) -> Ownership:
-    """Return the changes of a flow that runs in one of several notebooks, if they all agree."""
+def in_any_of(
+    flow: Claimant, notebooks: Mapping[Path, Contents], *, is_among_them: bool
+) -> Ownership:
+    """Return the changes of a flow whose notebook is unknown.
+
+    Args:
+        flow: The flow.
+        notebooks: Those that have its cell.
+        is_among_them: The flow's notebook is one of them, so changes that all agree on are its own.
+    """
     answers = {
         file: in_notebook(flow, contents, file.parent, file.name)
         for file, contents in notebooks.items()
     }
-    first = next(iter(answers.values()))
+    first, names = next(iter(answers.values())), ", ".join(map(str, answers))
     outcomes = [(each.record.sheet.edits, each.question, each.error) for each in answers.values()]
-    if all(outcome == outcomes[0] for outcome in outcomes):
+    agree = all(outcome == outcomes[0] for outcome in outcomes)
+    if agree and (is_among_them or not any(outcomes[0])):
         warning = (
             "The kernel was not told which notebook it executes. It uses the canvas changes of "
-            f"{next(iter(answers))}, which has this cell. Set VGD_NOTEBOOK to name the notebook."
+            f"{next(iter(answers))}, which has this cell."
         )
         return replace(first, warning=warning) if first.record.sheet.edits else first
-    question = (
-        f"The kernel was not told which notebook it executes, and {', '.join(map(str, answers))} "
-        "have this cell with different changes. The environment variable VGD_NOTEBOOK can name "
-        "the notebook."
+    cause = (
+        f"this cell has canvas changes in {names}, which may be another notebook"
+        if agree
+        else f"{names} have this cell with different changes"
     )
+    advice = (
+        "Execute the notebooks one at a time."
+        if len(launched_notebooks()) > 1
+        else "Execute the notebook by its path, or set VGD_NOTEBOOK to that path."
+    )
+    question = f"The kernel was not told which notebook it executes, and {cause}. {advice}"
     sheets = {str(file): each.record.sheet for file, each in answers.items()}
     choices = {source: sheet for source, sheet in sheets.items() if sheet.edits}
-    return Ownership(Record.first(first.record.anchor, Sheet(flow.name)), question, choices)
+    empty = Record.first(first.record.anchor, Sheet(flow.name))
+    return Ownership(empty, question, choices, is_unidentified=True)
 
 
 def has_moved(record: Record, contents: Contents) -> bool:
@@ -181,6 +204,52 @@ def own_record(flow: Claimant, contents: Contents, records: Sequence[Record]) ->
     if own:
         return max(own, key=lambda record: record.revision)
     return max(moved, key=lambda each: (_likeness(each.sheet, flow), each.revision), default=None)
+
+
+def _under_former_name(flow: Claimant, contents: Contents, empty: Record) -> Ownership | None:
+    """Return the changes that the flow had before its cell renamed it, if there are any.
+
+    They carry over if nothing else in the cell has changed. Otherwise it may be a new flow.
+    """
+    source = flow.cell.source if flow.cell else ""
+    if not _creates(source, flow.name):
+        return None
+    versions = sorted((*contents.all_records(), *flow.unsaved), key=lambda each: each.revision)
+    sources = [source, *(cell.source for cell in contents.cells)]
+    choices = {}
+    for record in reversed({each.key: each for each in versions}.values()):
+        former, anchor = record.sheet.flow, record.anchor
+        if not record.sheet.edits or anchor.index != flow.index or former == flow.name:
+            continue
+        is_same_cell = bool(anchor.cell) and anchor.cell == empty.anchor.cell
+        if anchor.source == digest(source) or _creates(source, former):
+            continue
+        if not is_same_cell and any(_creates(each, former) for each in sources):
+            continue
+        sheet = replace(record.sheet, flow=flow.name)
+        if anchor.source in map(digest, _before_renaming(source, flow.name, former)):
+            if is_same_cell or _home(record, contents) is None:
+                return Ownership(replace(record, sheet=sheet, revision=record.revision + 1))
+        elif is_same_cell and _likeness(sheet, flow) >= _APPLICABLE:
+            is_moved = any(_creates(each, former) for each in sources)
+            choices |= {} if is_moved else {former: sheet}
+    names = " and ".join(f'"{name}"' for name in choices)
+    question = f"This cell used to create {names}, whose changes may belong to this flow."
+    return Ownership(empty, question, choices) if choices else None
+
+
+def _creates(source: str, name: str) -> bool:
+    """Tell whether a cell creates a flow whose name it spells out."""
+    call = rf"""\bFlow\(\s*(name\s*=\s*)?["']{re.escape(name)}["']"""
+    unnamed = r"|\bFlow\(\s*\)" if name == "flow" else ""
+    return bool(re.search(rf"{call}|^\s*%%flow\s+{re.escape(name)}(?!\S){unnamed}", source))
+
+
+def _before_renaming(source: str, name: str, former: str) -> list[str]:
+    """Return a cell's source with the former name in one place, and in all places."""
+    places = re.finditer(re.escape(name), source)
+    one = [source[: place.start()] + former + source[place.end() :] for place in places]
+    return [*one, source.replace(name, former)]
 
 
 def _home(record: Record, contents: Contents) -> int | None:
