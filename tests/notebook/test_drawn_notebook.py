@@ -136,3 +136,13 @@ def test_a_flow_takes_paths_and_imports_from_the_folder_of_its_notebook(
     assert flow.anchor_file() == moved
     monkeypatch.chdir(tmp_path / "state")
     assert flow.anchor_file() is None
+
+
+def test_papermill_without_our_engine_names_the_folder_unless_it_is_given_one(kernel, tmp_path):
+    (tmp_path / "sub").mkdir()
+    moved = (tmp_path / "a.ipynb").rename(tmp_path / "sub" / "a.ipynb")
+    request(kernel, {}, allow_stdin=False)
+    kernel.words = ["python", "/bin/papermill", "sub/a.ipynb", "out.ipynb"]
+    assert Flow().anchor_file() == moved
+    kernel.words += ["--cwd", "."]
+    assert Flow().anchor_file() is None

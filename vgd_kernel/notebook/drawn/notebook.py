@@ -203,6 +203,9 @@ def notebook_elsewhere() -> Path | None:
     if shell is None or cell is None or cell.origin.get("keepsDirectory"):
         return None
     here, file = Path.cwd(), _path_now(cell.origin)
+    if not cell.origin and len(launched := launched_notebooks()) == 1:  # papermill's own engine
+        has_cwd = any(word.startswith("--cwd") for word in _parent_command()[0])
+        file = None if has_cwd else launched[0]
     if file is None or here != Path(shell.starting_dir) or file.parent.resolve() == here:
         return None
     return file.parent.resolve() / file.name
@@ -267,14 +270,7 @@ def launched_notebooks() -> tuple[Path, ...]:
 
     They tell the kernel nothing, but they are its parent.
     """
-    import psutil  # type: ignore[import-untyped]  # it has no types
-
-    try:
-        parent = psutil.Process().parent()
-        words = parent.cmdline() if parent else []
-        folder = Path(parent.cwd()) if parent else Path()
-    except psutil.Error:
-        return ()
+    words, folder = _parent_command()
     if not any(re.search(_EXECUTORS, Path(word).name) for word in words[:3]):
         return ()  # `jupyter lab a.ipynb` starts the kernels of all notebooks
     if "--stdin" in words:
@@ -284,6 +280,16 @@ def launched_notebooks() -> tuple[Path, ...]:
     files = [file for file in files if file.is_file()]
     is_papermill = any("papermill" in Path(word).name for word in words[:3])
     return tuple(files[:1] if is_papermill else files)  # papermill writes the second one
+
+
+def _parent_command() -> tuple[list[str], Path]:
+    """Return the command line and the working directory of the parent process."""
+    import psutil  # type: ignore[import-untyped]  # it has no types
+
+    with suppress(psutil.Error):
+        if parent := psutil.Process().parent():
+            return parent.cmdline(), Path(parent.cwd())
+    return [], Path()
 
 
 __all__ = (
