@@ -183,7 +183,7 @@ def test_deploy_from_the_document_runs_on_the_cluster_and_shows_live(lab: Lab, p
     editor.get_by_test_id("tool-deploy").click()
     editor.get_by_role("button", name="Deploy the rest").click()  # a node is not installed
     state = editor.get_by_test_id("run-state")
-    expect(state).to_contain_text("Running · revision 1")
+    expect(state).to_contain_text("Degraded · revision 1")
     editor.get_by_test_id("press-start").click()
     expect(editor.get_by_test_id("count-out")).to_contain_text("1")
     editor.get_by_test_id("tool-debug").click()

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import psutil
 import pytest
+from hub_rights import FLOW
 
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.headless import HeadlessServer, Order
@@ -42,7 +43,7 @@ def test_what_a_person_writes_runs_as_the_account_of_the_spaces(open_folder, mon
     server = HeadlessServer(order, variables, account=home.account.process())
     try:
         with Client(server.place.url, server.place.token) as client:
-            client.save_flow("mine.flow.json", [{"id": "tab", "type": "tab"}])
+            client.save_flow("mine.flow.json", FLOW)
             job = client.create_job("mine.flow.json")
             run = client.run_job(job["id"])
             assert client.wait_run(job["id"], run["id"], timeout_s=60)["state"] == "succeeded"

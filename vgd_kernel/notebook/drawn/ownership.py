@@ -216,7 +216,7 @@ def _under_former_name(flow: Claimant, contents: Contents, empty: Record) -> Own
         return None
     versions = sorted((*contents.all_records(), *flow.unsaved), key=lambda each: each.revision)
     sources = [source, *(cell.source for cell in contents.cells)]
-    choices = {}
+    choices: dict[str, Sheet] = {}
     for record in reversed({each.key: each for each in versions}.values()):
         former, anchor = record.sheet.flow, record.anchor
         if not record.sheet.edits or anchor.index != flow.index or former == flow.name:
