@@ -33,6 +33,7 @@ def pages():
 
 def test_webhooks_answer_beside_the_admin_api_through_a_crash_and_a_canary(tmp_path):
     environment = {**os.environ, "VGD_WORKERS": "2", "VGD_STATE_DIR": str(tmp_path / "state")}
+    environment["VGD_HTTP_PORT"] = "0"  # the same as --port, as both are by default
     with (
         always_up(tmp_path, environment) as (_, api),
         Client(api, "t") as server,

@@ -86,6 +86,8 @@ def _python_object(name, value, *, constructed=True):
     if not inspect.isclass(value):
         yield name, parameter_facts(value) if inspect.isfunction(value) else ()
         return
+    if hasattr(value, "model_rebuild"):
+        value.model_rebuild()  # pydantic may put off the signature until the first use
     own = [cls for cls in value.__mro__ if cls.__module__.startswith("vgd_")]
     facts = [*parameter_facts(value)] if constructed and not issubclass(value, enum.Enum) else []
     if issubclass(value, Exception):  # programs catch by base class
