@@ -3,8 +3,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
+import comm
 import pytest
-from comm import get_comm_manager
 from pycrdt import Doc, Map
 
 from vgd_kernel.model.errors import FlowSyntaxError
@@ -262,7 +262,7 @@ class Page:
     def __init__(self, widget: str) -> None:
         self.got: list[dict[str, Any]] = []
         self.closed = False
-        manager = get_comm_manager()
+        manager = comm.get_comm_manager()  # importing ipykernel replaces this function
         manager.targets[TARGET](self, {"content": {"data": {"widget": widget}}})
 
     def send(self, data, buffers=None):
