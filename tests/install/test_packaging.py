@@ -45,9 +45,10 @@ def test_pip_install_gives_extensions_kernelspec_widget_and_guide(
 def test_the_wheel_has_the_version_of_its_sources(
     wheel: Path, checkout: Path, installed: Path
 ) -> None:
-    version = source_version(checkout)
-    assert wheel.name == f"visualgriddev-{version}-py3-none-any.whl"
-    assert call(installed / "vgd", "--version", cwd=installed).split() == ["vgd", version]
+    # without git, the digest identifies the code; the time moves when a build touches a file
+    version = re.sub(r"\d{14}", r"\\d{14}", re.escape(source_version(checkout)))
+    assert re.fullmatch(f"visualgriddev-{version}-py3-none-any.whl", wheel.name)
+    assert re.fullmatch(f"vgd {version}\n", call(installed / "vgd", "--version", cwd=installed))
 
 
 def test_flows_run_in_an_environment_without_jupyter(
