@@ -201,12 +201,12 @@ class Platform:
             PlatformError: Another process holds the state folder, or it cannot be read.
         """
         # a process that only runs flows starts without these
+        from vgd_kernel.features.healing.service import Healing
         from vgd_kernel.services.cluster.addresses import is_local
         from vgd_kernel.services.cluster.cluster import DaskCluster
         from vgd_kernel.services.cluster.deployments import Deployments
         from vgd_kernel.services.cluster.embedded import EmbeddedCluster
         from vgd_kernel.services.gateway.ports import Ports
-        from vgd_kernel.services.healing.service import Healing
         from vgd_kernel.services.mesh.opening import is_wanted
         from vgd_kernel.services.mesh.survey import Survey
         from vgd_kernel.services.network.port_holders import PortHolders

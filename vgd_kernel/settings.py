@@ -15,12 +15,12 @@ from typing import Any
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
+from vgd_kernel.features.healing.settings import HealingSettings
 from vgd_kernel.model.errors import PlatformError, wanted
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.confinement.config import SandboxSettings
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.flows.config import FlowSettings
-from vgd_kernel.services.healing.config import HealingSettings
 from vgd_kernel.services.hub.config import HubSettings
 from vgd_kernel.services.mesh.config import MeshSettings
 from vgd_kernel.services.network.config import NetworkSettings

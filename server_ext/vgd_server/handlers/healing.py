@@ -7,8 +7,8 @@ from typing import Any, Literal
 from pydantic import Field
 from tornado import web
 
-from vgd_kernel.services.healing.guards import Mode
-from vgd_kernel.services.healing.incidents import Remedy
+from vgd_kernel.features.healing.guards import Mode
+from vgd_kernel.features.healing.incidents import Remedy
 from vgd_server.access import allowed, has_permission, refusal
 from vgd_server.base import Body, VGDHandler
 

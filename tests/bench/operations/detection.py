@@ -22,9 +22,8 @@ from goals import Measure, Row
 
 from operations import traces
 from operations.traces import DAY, DAYS, Trace
-from vgd_kernel.services.healing.analysis import Analysis, Findings
-from vgd_kernel.services.healing.config import HealingSettings
-from vgd_kernel.services.healing.forecasts import (
+from vgd_kernel.features.healing.analysis import Analysis, Findings
+from vgd_kernel.features.healing.forecasts import (
     POINTS,
     WINDOWS,
     Forecast,
@@ -32,15 +31,16 @@ from vgd_kernel.services.healing.forecasts import (
     most_telling,
     rising,
 )
-from vgd_kernel.services.healing.machine import Healer, Round
-from vgd_kernel.services.healing.predicting import Outlook, add_predictions
-from vgd_kernel.services.healing.readings import (
+from vgd_kernel.features.healing.machine import Healer, Round
+from vgd_kernel.features.healing.predicting import Outlook, add_predictions
+from vgd_kernel.features.healing.readings import (
     CopyReading,
     FlowReading,
     NodeReading,
     Observation,
     WorkerReading,
 )
+from vgd_kernel.features.healing.settings import HealingSettings
 
 FROM = 6 * DAY
 """Alarms count from this minute on; the days before are history."""

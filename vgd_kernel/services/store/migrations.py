@@ -6,7 +6,7 @@ of the store.
 
 from __future__ import annotations
 
-from vgd_kernel.services.store import healing_schema
+from vgd_kernel.features.healing import schema as healing_schema
 
 MIGRATIONS: tuple[str, ...] = (
     """

@@ -8,13 +8,13 @@ import secrets
 import sqlite3
 from pathlib import Path
 
+from vgd_kernel.features.healing.store import HealingTables
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.store.alerts import AlertTable
 from vgd_kernel.services.store.config import StoreSettings
 from vgd_kernel.services.store.copies import CopyTable
 from vgd_kernel.services.store.database import Database
 from vgd_kernel.services.store.deployments import DeploymentTable
-from vgd_kernel.services.store.healing import HealingTables
 from vgd_kernel.services.store.job_files import JobFileTable
 from vgd_kernel.services.store.job_messages import JobMessageTable
 from vgd_kernel.services.store.jobs import JobTable

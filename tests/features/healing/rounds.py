@@ -1,10 +1,9 @@
 """The pure parts of healing joined, for playing rounds of 5 s."""
 
-from vgd_kernel.services.healing.analysis import Analysis
-from vgd_kernel.services.healing.config import HealingSettings
-from vgd_kernel.services.healing.machine import CarryOut, Changed, Finished, Healer, Round
-from vgd_kernel.services.healing.predicting import Outlook, add_predictions
-from vgd_kernel.services.healing.readings import (
+from vgd_kernel.features.healing.analysis import Analysis
+from vgd_kernel.features.healing.machine import CarryOut, Changed, Finished, Healer, Round
+from vgd_kernel.features.healing.predicting import Outlook, add_predictions
+from vgd_kernel.features.healing.readings import (
     CopyReading,
     FlowReading,
     NodeReading,
@@ -12,6 +11,7 @@ from vgd_kernel.services.healing.readings import (
     TabReading,
     WorkerReading,
 )
+from vgd_kernel.features.healing.settings import HealingSettings
 
 
 def flow(name="plant", failing=0.0, *, messages=100, revision=1, copy=None, **fields):

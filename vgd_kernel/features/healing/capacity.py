@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Literal
 
-from vgd_kernel.services.healing.forecasts import DAY_S, fit
-from vgd_kernel.services.healing.incidents import Json
+from vgd_kernel.features.healing.forecasts import DAY_S, fit
+from vgd_kernel.features.healing.incidents import Json
 
 LEAST_DAYS = 5
 """Daily peaks that a date is computed from."""

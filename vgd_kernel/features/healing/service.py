@@ -15,26 +15,26 @@ import time
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
+from vgd_kernel.features.healing import machine
+from vgd_kernel.features.healing.analysis import Analysis
+from vgd_kernel.features.healing.by_hand import choose
+from vgd_kernel.features.healing.guards import ANY, Mode
+from vgd_kernel.features.healing.incidents import Action, Incident, Json, Remedy, Subject
+from vgd_kernel.features.healing.monitor import Monitor
+from vgd_kernel.features.healing.predicting import SERIES, Outlook, add_predictions, look_ahead
+from vgd_kernel.features.healing.quarantine import Quarantine
+from vgd_kernel.features.healing.readings import Observation
+from vgd_kernel.features.healing.remedies import Remedies
+from vgd_kernel.features.healing.settings import HealingSettings
+from vgd_kernel.features.healing.telling import Alerts, Teller
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.cluster.errors import DeploymentStateError, UnknownDeploymentError
 from vgd_kernel.services.cluster.tasks import TaskSet
-from vgd_kernel.services.healing import machine
-from vgd_kernel.services.healing.analysis import Analysis
-from vgd_kernel.services.healing.by_hand import choose
-from vgd_kernel.services.healing.config import HealingSettings
-from vgd_kernel.services.healing.guards import ANY, Mode
-from vgd_kernel.services.healing.incidents import Action, Incident, Json, Remedy, Subject
-from vgd_kernel.services.healing.monitor import Monitor
-from vgd_kernel.services.healing.predicting import SERIES, Outlook, add_predictions, look_ahead
-from vgd_kernel.services.healing.quarantine import Quarantine
-from vgd_kernel.services.healing.readings import Observation
-from vgd_kernel.services.healing.remedies import Remedies
-from vgd_kernel.services.healing.telling import Alerts, Teller
 from vgd_kernel.services.telemetry.snapshot import Snapshot
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.healing.store import HealingTables
     from vgd_kernel.services.cluster.deployments import Deployments
-    from vgd_kernel.services.store.healing import HealingTables
     from vgd_kernel.services.telemetry.collector import Collector
     from vgd_kernel.services.telemetry.series.store import SeriesStore
 

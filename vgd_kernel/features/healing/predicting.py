@@ -7,10 +7,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from vgd_kernel.services.healing import steps
-from vgd_kernel.services.healing.analysis import CROWDED, Findings
-from vgd_kernel.services.healing.capacity import Use, capacity
-from vgd_kernel.services.healing.forecasts import (
+from vgd_kernel.features.healing import steps
+from vgd_kernel.features.healing.analysis import CROWDED, Findings
+from vgd_kernel.features.healing.capacity import Use, capacity
+from vgd_kernel.features.healing.forecasts import (
     DAY_S,
     POINTS,
     SLOT_S,
@@ -21,8 +21,8 @@ from vgd_kernel.services.healing.forecasts import (
     rising,
     until_quiet_s,
 )
-from vgd_kernel.services.healing.incidents import Json, Key, Step, Subject, Symptom
-from vgd_kernel.services.healing.readings import Observation
+from vgd_kernel.features.healing.incidents import Json, Key, Step, Subject, Symptom
+from vgd_kernel.features.healing.readings import Observation
 
 if TYPE_CHECKING:
     from vgd_kernel.services.telemetry.series.store import Series, SeriesStore
@@ -49,7 +49,7 @@ class Outlook:
         forecasts: Of the resources that rise.
         quiet_in_s: Time to the best moment for replacing a worker whose memory is running out.
         doubtful: What stands at its limit, or was not measured.
-        capacity: See `vgd_kernel.services.healing.capacity`.
+        capacity: See `vgd_kernel.features.healing.capacity`.
     """
 
     forecasts: tuple[Forecast, ...] = ()

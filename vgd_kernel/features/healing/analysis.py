@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from vgd_kernel.services.healing import steps
-from vgd_kernel.services.healing.error_rates import ErrorRates, Failing
-from vgd_kernel.services.healing.incidents import Key, Kind, Step, Subject, Symptom
-from vgd_kernel.services.healing.readings import CopyReading, FlowReading, Observation
+from vgd_kernel.features.healing import steps
+from vgd_kernel.features.healing.error_rates import ErrorRates, Failing
+from vgd_kernel.features.healing.incidents import Key, Kind, Step, Subject, Symptom
+from vgd_kernel.features.healing.readings import CopyReading, FlowReading, Observation
 
 ROUNDS = 3
 

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.terminal import visible
+from vgd_kernel.features.healing.incidents import REMEDIES
 from vgd_kernel.model.errors import FlowSyntaxError
-from vgd_kernel.services.healing.incidents import REMEDIES
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client

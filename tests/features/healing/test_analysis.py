@@ -3,7 +3,7 @@
 import pytest
 from rounds import Loop, flow, working
 
-from vgd_kernel.services.healing.readings import CircuitReading, WorkerReading
+from vgd_kernel.features.healing.readings import CircuitReading, WorkerReading
 
 
 @pytest.mark.parametrize("share", [0.1, 0.5, 1.0])

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from vgd_kernel.services.healing.readings import NodeReading
+from vgd_kernel.features.healing.readings import NodeReading
 
 RECORD_MESSAGES, RECORD_ROUNDS = 30, 6
 """What a node must have handled before anything is expected of it."""

@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from statistics import fmean, median
 from typing import Literal
 
+from vgd_kernel.features.healing.incidents import Json
 from vgd_kernel.model.trends import Trend, fit
-from vgd_kernel.services.healing.incidents import Json
 
 Resource = Literal["memory", "disk", "cpu"]
 

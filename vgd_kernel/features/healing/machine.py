@@ -22,10 +22,9 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import assert_never
 
-from vgd_kernel.services.healing.analysis import Findings
-from vgd_kernel.services.healing.config import HealingSettings
-from vgd_kernel.services.healing.guards import History, Mode, in_order, mode_of, objection
-from vgd_kernel.services.healing.incidents import (
+from vgd_kernel.features.healing.analysis import Findings
+from vgd_kernel.features.healing.guards import History, Mode, in_order, mode_of, objection
+from vgd_kernel.features.healing.incidents import (
     LOOP,
     Action,
     Incident,
@@ -37,6 +36,7 @@ from vgd_kernel.services.healing.incidents import (
     Subject,
     Symptom,
 )
+from vgd_kernel.features.healing.settings import HealingSettings
 
 WATCH_S = 30.0
 """Time that a remedy has to show its effect; two rounds of evidence and a restart fit in."""

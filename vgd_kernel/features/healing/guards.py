@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Literal, get_args
 
-from vgd_kernel.services.healing.config import HealingSettings
-from vgd_kernel.services.healing.incidents import LOOP, Action, Incident, Key, Step, Subject
+from vgd_kernel.features.healing.incidents import LOOP, Action, Incident, Key, Step, Subject
+from vgd_kernel.features.healing.settings import HealingSettings
 
 Mode = Literal["allow", "ask", "rehearse", "forbid"]
 MODES: tuple[Mode, ...] = get_args(Mode)

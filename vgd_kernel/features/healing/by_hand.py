@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import assert_never
 
+from vgd_kernel.features.healing import steps
+from vgd_kernel.features.healing.incidents import Remedy, Step
+from vgd_kernel.features.healing.readings import CopyReading, FlowReading, Observation
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.healing import steps
-from vgd_kernel.services.healing.incidents import Remedy, Step
-from vgd_kernel.services.healing.readings import CopyReading, FlowReading, Observation
 
 _NEEDS = {
     "restart_node": "a node that runs",

@@ -6,9 +6,9 @@ from contextlib import closing
 
 import pytest
 
-from vgd_kernel.services.healing.capacity import Use, capacity
-from vgd_kernel.services.healing.forecasts import DAY_S, rising, until_quiet_s
-from vgd_kernel.services.healing.predicting import SERIES, TRAFFIC, look_ahead
+from vgd_kernel.features.healing.capacity import Use, capacity
+from vgd_kernel.features.healing.forecasts import DAY_S, rising, until_quiet_s
+from vgd_kernel.features.healing.predicting import SERIES, TRAFFIC, look_ahead
 from vgd_kernel.services.telemetry.series.store import SeriesStore, series_key
 from vgd_kernel.services.telemetry.snapshot import Sample, Snapshot
 

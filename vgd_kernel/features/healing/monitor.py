@@ -10,12 +10,9 @@ import logging
 from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.errors import VgdError
-from vgd_kernel.services.cluster.errors import DeploymentStateError
-from vgd_kernel.services.cluster.machine import LOSSES_ALLOWED
-from vgd_kernel.services.healing.analysis import FULL
-from vgd_kernel.services.healing.incidents import Json
-from vgd_kernel.services.healing.readings import (
+from vgd_kernel.features.healing.analysis import FULL
+from vgd_kernel.features.healing.incidents import Json
+from vgd_kernel.features.healing.readings import (
     CircuitReading,
     CopyReading,
     FlowReading,
@@ -24,6 +21,9 @@ from vgd_kernel.services.healing.readings import (
     TabReading,
     WorkerReading,
 )
+from vgd_kernel.model.errors import VgdError
+from vgd_kernel.services.cluster.errors import DeploymentStateError
+from vgd_kernel.services.cluster.machine import LOSSES_ALLOWED
 from vgd_kernel.services.telemetry.snapshot import Snapshot, quantile
 
 if TYPE_CHECKING:
