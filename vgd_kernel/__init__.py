@@ -10,6 +10,7 @@ import importlib
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.documents.notebook import VectorStore
     from vgd_kernel.notebook.deployment import Deployment, deployments
     from vgd_kernel.notebook.flow import Flow
     from vgd_kernel.notebook.job import Job, jobs, schedule
@@ -21,7 +22,6 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.server import connect
     from vgd_kernel.notebook.sharing import shared_with_me, shares
     from vgd_kernel.notebook.usage import usage
-    from vgd_kernel.notebook.vector_store import VectorStore
 
     __version__: str
 

@@ -8,11 +8,12 @@ from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.documents.model import DocumentReader, Vectors
+from vgd_kernel.features.documents.vectors.service import SharedVectors
 from vgd_kernel.model.backups import Backups
 from vgd_kernel.model.chat_models import ChatModels
 from vgd_kernel.model.confinement import Policy, Sandboxes
 from vgd_kernel.model.databases import Databases
-from vgd_kernel.model.documents import DocumentReader, Vectors
 from vgd_kernel.model.edge import EdgeFiles
 from vgd_kernel.model.edge_tables import EdgeTables
 from vgd_kernel.model.graphs import Graphs
@@ -41,7 +42,6 @@ from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.services.sandbox import MiniRacerFactory
 from vgd_kernel.services.telemetry.tracing import make_tracing
-from vgd_kernel.services.vectors.service import SharedVectors
 from vgd_kernel.settings import (
     Settings,
     identity_folder,
@@ -181,7 +181,7 @@ def _chat_models() -> ChatModels:
 
 def _document_reader() -> DocumentReader:
     """Return what reads files and pages for the flows in this process."""
-    from vgd_kernel.services.documents.reader import Reader
+    from vgd_kernel.features.documents.reading.reader import Reader
 
     return Reader()
 

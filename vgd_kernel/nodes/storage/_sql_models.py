@@ -7,8 +7,8 @@ from collections.abc import Awaitable, Callable, Sequence
 from functools import cached_property
 from typing import Any
 
+from vgd_kernel.features.documents.model import Embedder, EmbeddingChoice, Vectors
 from vgd_kernel.model.databases import Purpose
-from vgd_kernel.model.documents import Embedder, EmbeddingChoice, Vectors
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.node import FindService
 

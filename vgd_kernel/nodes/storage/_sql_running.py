@@ -11,13 +11,13 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.documents.model import EmbeddingChoice
 from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.chat_models import model_client
 from vgd_kernel.model.circuits import Circuits
 from vgd_kernel.model.code_paths import quoted_paths
 from vgd_kernel.model.confinement import SANDBOX_TYPE, TRUSTED, Policy, Sandboxes, policy_of
 from vgd_kernel.model.databases import AskModel, Connection, Database, Databases, Result, SqlError
-from vgd_kernel.model.documents import EmbeddingChoice
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.folders import absolute_file, folder_of
 from vgd_kernel.model.node import FindService

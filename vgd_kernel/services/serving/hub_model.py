@@ -15,12 +15,12 @@ from typing import Any
 
 import numpy as np
 
+from vgd_kernel.features.documents.vectors.encoders import Encoder
+from vgd_kernel.features.documents.vectors.model_files import model_files
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.serving.errors import DataError, brief
 from vgd_kernel.services.serving.rows import Outputs, Rows
 from vgd_kernel.services.serving.versions import Signature, Tensor
-from vgd_kernel.services.vectors.encoders import Encoder
-from vgd_kernel.services.vectors.model_files import model_files
 
 _MEMBERS = ("config.json", "tokenizer.json", "model.onnx", "model.safetensors")
 

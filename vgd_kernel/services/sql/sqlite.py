@@ -13,6 +13,7 @@ import apsw
 import numpy as np
 import sqlite_vec
 
+from vgd_kernel.features.documents.vectors.statements import ALIAS, bound, unshadowed
 from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.model.databases import Database, SqlError
 from vgd_kernel.model.errors import FlowError
@@ -20,7 +21,6 @@ from vgd_kernel.model.sql_statements import Statement
 from vgd_kernel.services.sql.functions import ModelFunctions
 from vgd_kernel.services.sql.results import Fetched, plain
 from vgd_kernel.services.sql.session import read_only_error
-from vgd_kernel.services.vectors.statements import ALIAS, bound, unshadowed
 
 STEPS_PER_LOOK = 20_000
 """Steps of SQLite between two looks at the clock, some 0.2 ms: each look needs the GIL."""

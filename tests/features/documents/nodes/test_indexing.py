@@ -1,0 +1,184 @@
+"""load, chunk, embed and vector store: an index that follows a folder."""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from vgd_kernel import VectorStore
+from vgd_kernel.equipment import runtime_services
+from vgd_kernel.features.documents.nodes._splitting import split_text
+from vgd_kernel.features.documents.nodes.retrieve import Retrieve
+from vgd_kernel.model.errors import CallError, FlowError
+
+LOAD = ("load", {"path": "docs"})
+
+
+def counts(msg):
+    return {name: count for name, count in msg["payload"].items() if count}
+
+
+@pytest.mark.parametrize("embed", [(), ("embed",)])
+def test_only_what_has_changed_is_embedded_again(folder, chain, embed):
+    flow = chain(LOAD, "chunk", *embed, "vector store")
+    assert counts(flow.call()) == {"added": 3, "embedded": 6, "chunks": 6}
+    assert counts(flow.call()) == {"unchanged": 3, "chunks": 6}
+    (folder / "house.md").write_text("# Canteen\nLunch is at one.\n# Parking\nCars go to level 2.")
+    (folder / "pump.pdf").rename(folder / "renamed.pdf")
+    shutil.rmtree(folder / "office")
+    changes = {"added": 1, "updated": 1, "removed": 2, "embedded": 1, "chunks": 4}
+    assert counts(flow.call()) == changes
+
+
+def test_a_folder_prunes_only_its_own_files(folder, chain):
+    store = chain("load", "vector store")
+    chain("vector store").call({"payload": {"text": "A note.", "metadata": {"source": "docs/n"}}})
+    shutil.copytree(folder / "office", "docs2")
+    store.call("docs2")
+    store.call("docs")
+    shutil.rmtree(folder)
+    with pytest.raises(CallError, match="there is no file or folder"):
+        store.call("docs")
+    folder.mkdir()
+    assert counts(store.call("docs")) == {"removed": 3, "chunks": 3}
+    assert counts(chain("vector store").call({"remove": "docs/n"})) == {"removed": 1, "chunks": 2}
+
+
+def test_an_unreadable_file_is_skipped_and_its_passages_stay(indexed, folder, chain):
+    (folder / "pump.pdf").write_bytes(b"torn")
+    (folder / "house.md").write_text("")
+    summary = counts(chain(LOAD, "chunk", "vector store").call())
+    assert "pump.pdf cannot be read" in summary.pop("skipped")["docs/pump.pdf"]
+    assert summary == {"unchanged": 1, "removed": 1, "chunks": 4}
+
+
+def test_a_message_of_a_watch_node_loads_only_the_change(indexed, folder, chain):
+    (folder / "new.txt").write_text("Bikes go to the yard.")
+    (folder / "new.tmp").write_text("Half a file.")
+    shutil.rmtree(folder / "office")
+    with chain(LOAD, "chunk", "vector store").run() as run:
+
+        def change(name):
+            return counts(run.call({"event": "update", "filename": str(folder / name)}))
+
+        assert change("new.txt") == {"added": 1, "embedded": 1, "chunks": 7}
+        assert change("new.tmp") == {"chunks": 7}
+        assert change("office") == {"removed": 1, "chunks": 5}
+        assert counts(run.call()) == {"unchanged": 3, "chunks": 5}
+
+
+def test_many_files_and_many_requests_do_not_block_each_other(folder, chain):
+    for number in range(40):
+        (folder / f"{number}.txt").write_text("The same text.")
+    load = ("load", {"path": "docs", "patterns": "*.txt"})
+    summaries = chain(load, "chunk", "embed", "vector store").map(range(10))
+    assert [summary["chunks"] for summary in summaries] == [40] * 10
+
+
+def test_join_collects_a_folder_and_bytes_are_a_file(folder, chain):
+    files = chain(("load", {"path": "docs", "metadata": {"team": "a"}}), "join").call()["payload"]
+    assert [file[0]["metadata"]["file"] for file in files] == [
+        "house.md",
+        "office/travel.docx",
+        "pump.pdf",
+    ]
+    assert files[2][1]["metadata"] == {
+        "team": "a",
+        "source": "docs/pump.pdf",
+        "file": "pump.pdf",
+        "page": 2,
+    }
+    upload = chain("load").call({"payload": b"# A\nb", "filename": "../x.md"})
+    assert upload["payload"][0]["metadata"] == {
+        "heading": "A",
+        "source": "upload:x.md",
+        "file": "x.md",
+    }
+
+
+@pytest.mark.parametrize(
+    ("node", "reason"),
+    [("load", "a file, a folder or a URL"), ("chunk", "a text or"), ("embed", "a text or"),
+     ("vector store", "a text or"), ("retrieve", "a question")],
+)  # fmt: skip
+def test_a_payload_of_the_wrong_kind_is_named(folder, chain, node, reason):
+    with pytest.raises(CallError, match=f"saw .*17.*expected {reason}"):
+        chain(node).call(17)
+
+
+@given(st.text("ab .\n。", max_size=300), st.integers(20, 60), st.integers(0, 100))
+def test_chunks_keep_to_their_size_and_lose_nothing(text, size, overlap):
+    assert all(len(piece) <= size and piece in text for piece in split_text(text, size, overlap))
+    assert "".join("".join(split_text(text, size, 0)).split()) == "".join(text.split())
+
+
+def test_chunks_end_with_paragraphs_and_overlap_by_sentences():
+    assert split_text("One two. Three.\n\nFour. Five six.", 26, 0) == [
+        "One two. Three.",
+        "Four. Five six.",
+    ]
+    assert split_text("One two three. Four. Five six.", 22, 8) == [
+        "One two three. Four.",
+        "Four. Five six.",
+    ]
+
+
+def test_any_langchain_embeddings_serve_and_a_collection_refuses_another_model(indexed, chain):
+    fields = {
+        "kind": "class",
+        "model": "langchain_core.embeddings:DeterministicFakeEmbedding",
+        "options": '{"size": 384}',
+    }
+    other = {"other": ("embedding model", fields)}
+    with pytest.raises(CallError, match=r"a vector by langchain_core.* by Xenova/all-MiniLM"):
+        chain(("vector store", {"embeddings": "other"}), **other).call("A text.")
+    place = {"embeddings": "other", "collection": "second"}
+    chain(("vector store", place), **other).call(["One.", "Two."])
+    best = chain(("retrieve", place), **other).call("Two.")["payload"][0]
+    assert (best["text"], best["distance"]) == ("Two.", pytest.approx(0, abs=1e-5))
+
+
+def test_a_store_that_is_deleted_while_the_flow_runs_is_made_anew(folder, chain):
+    with chain("vector store").run() as run:
+        run.call("One.")
+        for file in Path().glob("vectors.db*"):
+            file.unlink()
+        run.call("Two.")
+    with VectorStore("vectors.db") as store:
+        assert store.execute("SELECT text FROM vgd_chunks") == [("Two.",)]
+
+
+@pytest.mark.asyncio
+async def test_a_form_offers_the_collections_of_its_file(tmp_path):
+    node = Retrieve(file=str(tmp_path / "v.db"))
+    with pytest.raises(FlowError, match=r"v\.db has no collections yet"):
+        await node.choices("collection", runtime_services().__getitem__)
+    assert list(tmp_path.iterdir()) == []
+    with VectorStore(node.file) as store:
+        for name in ("b", "a"):
+            store.add({"text": "t", "vector": [1]}, collection=name)
+    assert await node.choices("collection", runtime_services().__getitem__) == ["a", "b"]
+
+
+def test_the_whole_path_needs_no_langchain(folder):
+    code = """
+import sys
+from vgd_kernel import Flow
+flow = Flow()
+last = flow.add("inject") >> flow.add("load", path="docs")
+for node in ("chunk", "embed", "vector store"):
+    last = last >> flow.add(node)
+last = last >> flow.add("template", template="lunch")
+for node in ("retrieve", "rerank", "answer", "debug"):
+    last = last >> flow.add(node)
+print(flow.call(timeout_s=250)["sources"][0]["citation"])
+print([name for name in sys.modules if name.startswith(("langchain", "faiss", "pandas"))])
+"""
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
+    assert done.stdout.splitlines() == ["house.md, Canteen", "[]"], done.stderr

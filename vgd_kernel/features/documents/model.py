@@ -1,0 +1,218 @@
+"""Documents as they travel in messages, and the services that read, embed and store them.
+
+A document is a dict, so that every node can work on it::
+
+    {"text": "…", "metadata": {"source": "manuals/pump.pdf", "page": 4}, "vector": [0.01, …]}
+
+``source`` says where it came from and is its identity in a store. A *passage* is a document that a
+search returned; it also has ``citation``, ``distance`` and ``score``.
+
+The services block: nodes call them in a workplace, never on the loop.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Literal, Protocol, runtime_checkable
+
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.well_formed import well_formed
+
+Document = dict[str, Any]
+SearchMode = Literal["hybrid", "vectors", "words"]
+
+DEFAULT_EMBEDDINGS = "Xenova/all-MiniLM-L6-v2"
+"""all-MiniLM-L6-v2 as ONNX with int8 weights: 23 MB, 384 dimensions, English."""
+
+DEFAULT_RERANKER = "cross-encoder/ms-marco-MiniLM-L6-v2"
+DEFAULT_COLLECTION = "documents"
+
+
+def documents_of(payload: Any) -> list[Document]:
+    """Return a payload as new documents: a text, a document, or a list of either.
+
+    LangChain's documents count too. Keys beside ``text`` and ``metadata`` are kept.
+
+    Raises:
+        FlowError: It is something else.
+    """
+    items = payload if isinstance(payload, (list, tuple)) else [payload]
+    return [_document(item) for item in items]
+
+
+def _document(item: Any) -> Document:
+    if isinstance(item, str):
+        item = {"text": item}
+    elif hasattr(item, "page_content"):
+        item = {"text": item.page_content, "metadata": item.metadata}
+    if isinstance(item, Mapping) and isinstance(item.get("text"), str):
+        metadata = item.get("metadata") or {}
+        if isinstance(metadata, Mapping):
+            return {**item, "text": well_formed(item["text"]), "metadata": dict(metadata)}
+    raise FlowError(
+        f"saw {type(item).__name__} {str(item)[:60]!r} as a document; expected a text or "
+        '{"text": …, "metadata": {…}}. The load node reads files into documents.'
+    )
+
+
+def searchable(document: Document) -> str:
+    """Return the text that is embedded: a passage often makes sense only under its heading.
+
+    >>> searchable({"text": "Every 2000 hours.", "metadata": {"heading": "Service"}})
+    'Service: Every 2000 hours.'
+    """
+    heading = document["metadata"].get("heading")
+    return f"{heading}: {document['text']}" if heading else str(document["text"])
+
+
+def citation(metadata: Mapping[str, Any]) -> str:
+    """Return where a passage stands, for people.
+
+    >>> citation({"source": "manuals/pump.pdf", "file": "pump.pdf", "page": 4})
+    'pump.pdf, page 4'
+    """
+    places = [
+        f"{key} {metadata[key]}" for key in ("page", "sheet", "row", "cell") if key in metadata
+    ]
+    name = metadata.get("file") or metadata.get("source") or "text"
+    return ", ".join(str(part) for part in (name, *places, metadata.get("heading")) if part)
+
+
+@dataclass(frozen=True, slots=True)
+class EmbeddingChoice:
+    """Which model makes vectors; the fields are those of the node ``embedding model``."""
+
+    kind: Literal["local", "provider", "class"] = "local"
+    model: str = DEFAULT_EMBEDDINGS
+    pooling: Literal["mean", "first"] = "mean"
+    question_prefix: str = ""
+    passage_prefix: str = ""
+    base_url: str = ""
+    api_key: str = field(default="", repr=False)
+    options: Mapping[str, Any] = field(default_factory=dict)
+
+
+class Embedder(Protocol):
+    """A model that makes vectors of texts."""
+
+    @property
+    def model(self) -> str:
+        """Its name. Where ``@`` and a fingerprint follow, these alone tell models apart."""
+
+    def passages(self, texts: Sequence[str]) -> list[Any]:
+        """Return a float32 array for each text."""
+
+    def question(self, text: str) -> Any:
+        """Return the float32 array of a question."""
+
+
+class Reranker(Protocol):
+    """A model that reads a question and a passage together."""
+
+    def scores(self, question: str, texts: Sequence[str]) -> list[float]:
+        """Return how well each text answers the question, from 0 to 1."""
+
+
+class Store(Protocol):
+    """A database of collections; `vgd_kernel.features.documents.vectors.store` has the details."""
+
+    def write(
+        self,
+        collection: str,
+        documents: Sequence[Document],
+        *,
+        model: str = "",
+        are_files: bool = False,
+    ) -> dict[str, int]:
+        """Replace what a collection has of the sources of these documents; return the counts."""
+
+    def remove(self, collection: str, sources: Sequence[str]) -> int:
+        """Remove sources; return how many there were."""
+
+    def files(self, collection: str, folder: str) -> list[str]:
+        """Return the sources that were loaded from a path, or from below it."""
+
+    def refresh(self, collection: str) -> int:
+        """Bring the indexes of a collection up to date; return the number of its chunks."""
+
+    def search(
+        self,
+        collection: str,
+        *,
+        text: str = "",
+        vector: Any = None,
+        model: str = "",
+        count: int = 10,
+        where: Mapping[str, Any] | None = None,
+        mode: SearchMode = "hybrid",
+    ) -> list[Document]:
+        """Return the best passages first."""
+
+    def record(self, name: str, scores: Mapping[str, Any]) -> list[dict[str, Any]]:
+        """Add a run to an evaluation; return its latest runs, oldest first."""
+
+
+@runtime_checkable
+class Vectors(Protocol):
+    """Stores and models, shared by the nodes of a process. All raise `FlowError`."""
+
+    def hold(self, path: Path) -> Callable[[], None]:
+        """Keep a store open from its first use until the result is called; does not block."""
+
+    def store(self, path: Path, *, create: bool = True) -> Store:
+        """Return a store that is held."""
+
+    def collections(self, path: Path) -> list[str]:
+        """Return the names of the collections in a file; none when there is no file."""
+
+    def stored_vectors(self, model: str, texts: Sequence[str]) -> dict[str, Any]:
+        """Return the vectors that held stores already have of these texts, by text."""
+
+    def embedder(self, choice: EmbeddingChoice) -> Embedder:
+        """Return a model, downloaded if need be."""
+
+    def reranker(self, model: str) -> Reranker:
+        """Return a cross-encoder by its name on Hugging Face or its folder."""
+
+
+@runtime_checkable
+class DocumentReader(Protocol):
+    """Reads files and pages into documents. All raise `FlowError`."""
+
+    def files(self, folder: Path, patterns: Sequence[str]) -> list[Path]:
+        """Return the readable files below a folder, sorted."""
+
+    def includes(self, relative: Path, patterns: Sequence[str]) -> bool:
+        """Tell whether `files` would list a file at this place below its folder."""
+
+    def read(
+        self, source: Path | str | bytes, *, name: str, encoding: str, columns: Sequence[str]
+    ) -> list[Document]:
+        """Return the pages, sections or rows of a file, a URL or bytes.
+
+        Args:
+            source: What to read.
+            name: For messages; its suffix tells the format.
+            encoding: Of text files; empty: it is detected.
+            columns: Of a table, whose values also become metadata.
+        """
+
+
+__all__ = (
+    "DEFAULT_COLLECTION",
+    "DEFAULT_EMBEDDINGS",
+    "DEFAULT_RERANKER",
+    "Document",
+    "DocumentReader",
+    "Embedder",
+    "EmbeddingChoice",
+    "Reranker",
+    "SearchMode",
+    "Store",
+    "Vectors",
+    "citation",
+    "documents_of",
+    "searchable",
+)

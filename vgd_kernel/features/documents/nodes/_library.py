@@ -1,0 +1,133 @@
+"""A node's way to stores and embeddings: all of it on the node's own thread."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Sequence
+from functools import cached_property
+from operator import attrgetter
+from pathlib import Path
+from typing import Any, TypeVar
+
+from vgd_kernel.features.documents.model import (
+    Document,
+    Embedder,
+    EmbeddingChoice,
+    Store,
+    Vectors,
+    searchable,
+)
+from vgd_kernel.features.documents.nodes._forms import DEFAULT_FILE
+from vgd_kernel.model import Context
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.folders import FlowFolder, absolute_file
+from vgd_kernel.model.node import FindService
+from vgd_kernel.model.services import Workplace, Workplaces
+
+ResultT = TypeVar("ResultT")
+
+BATCH = 32
+"""Texts between two reports of progress, which are also the chances to cancel."""
+
+
+def model_location(folder: FlowFolder, model: str) -> str:
+    """Return the path of a model if it names a folder, and otherwise its name."""
+    path = model if model.startswith("~") else folder.locate(model)
+    return path if Path(path).is_dir() else model
+
+
+async def collections_in(service: FindService, file: str) -> list[str]:
+    """Return the collections of a vector store, for a form.
+
+    Raises:
+        FlowError: It has none; says where it was looked for, which differs by who is asked.
+    """
+    vectors: Vectors = service(Vectors)
+    path = absolute_file(service, file or DEFAULT_FILE)
+    if names := await asyncio.to_thread(vectors.collections, path):
+        return names
+    raise FlowError(f"{path} has no collections yet. Type a name, or give the file's whole path.")
+
+
+def workplace(ctx: Context, make: Callable[[], ResultT]) -> Workplace[ResultT]:
+    """Return a thread of the node's own that keeps what `make` returns."""
+    service: FindService = ctx.service
+    places: Workplaces = service(Workplaces)
+    return places.open(ctx, make)
+
+
+class Library:
+    """The store and the embedding model of one node; both are opened when first needed."""
+
+    def __init__(self, ctx: Context, *, file: str | None = None, embeddings: str = "") -> None:
+        """Take the fields of the node; `file` is None for one that has no store.
+
+        Raises:
+            FlowError: The embedding model did not start.
+        """
+        service: FindService = ctx.service
+        self._ctx = ctx
+        self._vectors: Vectors = service(Vectors)
+        self._choice = ctx.shared(embeddings) if embeddings else EmbeddingChoice()
+        if self._choice is None:
+            raise FlowError(
+                f'the embedding model "{embeddings}" is not running; fix it in the form.'
+            )
+        self._path = Path() if file is None else absolute_file(service, file or DEFAULT_FILE)
+        if file is not None:
+            release = self._vectors.hold(self._path)
+            ctx.on_close(lambda: asyncio.to_thread(release))
+        self._place = workplace(ctx, lambda: self)
+        self._has_model = False
+
+    async def in_store(self, work: Callable[[Store], ResultT], *, create: bool = True) -> ResultT:
+        """Return what a function does with the store."""
+        return await self._place.call(Library._in_store, work, create)
+
+    async def model(self) -> str:
+        """Load the embedding model, the first time perhaps from the network; return its name."""
+        if not self._has_model:
+            self._ctx.status("blue", "ring", "loading the model")
+            try:
+                await self._place.call(attrgetter("_embedder"))
+            finally:
+                self._ctx.status()
+            self._has_model = True
+        return self._embedder.model
+
+    async def question(self, text: str) -> Any:
+        """Return the vector of a question."""
+        await self.model()
+        return await self._place.call(Library._question, text)
+
+    async def embed(self, documents: Sequence[Document], *, as_lists: bool = False) -> int:
+        """Give documents their vectors; return how many were computed and not found in a store."""
+        texts = list(dict.fromkeys(map(searchable, documents)))
+        vectors: dict[str, Any] = {}
+        computed = 0
+        for start in range(0, len(texts), BATCH):
+            await self.model()
+            if start:
+                self._ctx.status("blue", "dot", f"embedding {start:,} of {len(texts):,}")
+            batch, new = await self._place.call(Library._embed, texts[start : start + BATCH])
+            vectors |= {text: each.tolist() for text, each in batch.items()} if as_lists else batch
+            computed += new
+        for document in documents:
+            document["vector"] = vectors[searchable(document)]
+        return computed
+
+    @cached_property
+    def _embedder(self) -> Embedder:
+        return self._vectors.embedder(self._choice)
+
+    def _in_store(self, work: Callable[[Store], ResultT], create: bool) -> ResultT:
+        return work(self._vectors.store(self._path, create=create))
+
+    def _question(self, text: str) -> Any:
+        return self._embedder.question(text)
+
+    def _embed(self, texts: Sequence[str]) -> tuple[dict[str, Any], int]:
+        vectors = self._vectors.stored_vectors(self._embedder.model, texts)
+        if missing := [text for text in texts if text not in vectors]:
+            vectors.update(zip(missing, self._embedder.passages(missing), strict=True))
+        return vectors, len(missing)

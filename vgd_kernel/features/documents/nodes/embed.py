@@ -1,0 +1,52 @@
+"""The embed node: texts as vectors."""
+
+from __future__ import annotations
+
+from vgd_kernel.features.documents.model import documents_of
+from vgd_kernel.features.documents.nodes._forms import COLOR, MODEL_MODULES, embeddings_field
+from vgd_kernel.features.documents.nodes._library import Library
+from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
+
+
+class Embed(Node):
+    """Gives texts their vectors, which lie close together when the texts mean much the same.
+
+    **Input**: `payload` is a text, a document (`{text, metadata}`), or a list of either.
+
+    **Output**: a text stays as it is, with its vector (a list of numbers) in `msg.vector`. Anything
+    else becomes a list of documents, each with its `vector`. `msg.embedding` names the `model` and
+    says how many vectors were `computed`; the others were found in a vector store of the flow.
+
+    The default model is downloaded once (23 MB) and reads the first 512 tokens of a text, so put
+    *chunk* before this node. *vector store* and *retrieve* embed by themselves when it is left out.
+    """
+
+    spec = NodeSpec(
+        type="embed",
+        category="documents",
+        color=COLOR,
+        icon="vector",
+        modules=MODEL_MODULES,
+        extra="vectors",
+        tags=("rag", "embeddings", "vector", "onnx", "minilm", "similarity"),
+    )
+
+    embeddings: str = embeddings_field()
+
+    def start(self, ctx: Context) -> Receive:
+        """Return the handler; the first message loads the model."""
+        library = Library(ctx, embeddings=self.embeddings)
+
+        async def work(msg: Message) -> Message:
+            documents = documents_of(msg.get("payload"))
+            computed = await library.embed(documents, as_lists=True)
+            if isinstance(msg["payload"], str):
+                msg["vector"] = documents[0]["vector"]
+            else:
+                msg["payload"] = documents
+            msg["embedding"] = {"model": await library.model(), "computed": computed}
+            if len(documents) > 1:
+                ctx.status("green", "dot", f"{computed:,} of {len(documents):,} computed")
+            return msg
+
+        return ctx.parallel(work, at_once=1)

@@ -1,0 +1,78 @@
+"""The embedding model node: which model turns texts into vectors."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import ClassVar, Literal, Self
+
+from pydantic import Field
+
+from vgd_kernel.features.documents.model import DEFAULT_EMBEDDINGS, EmbeddingChoice
+from vgd_kernel.features.documents.nodes._forms import COLOR, EMBEDDING_MODEL
+from vgd_kernel.features.documents.nodes._library import model_location
+from vgd_kernel.features.documents.nodes._questions import check_json_object, json_object
+from vgd_kernel.model import Context, Label, NodeSpec, code_field, text_field
+from vgd_kernel.model.credentials import NodeWithCredentials
+from vgd_kernel.model.fields import checked
+from vgd_kernel.model.folders import NO_FOLDER, FlowFolder, folder_of
+
+
+class EmbeddingModel(NodeWithCredentials):
+    """The model that *embed*, *vector store* and *retrieve* use in place of all-MiniLM-L6-v2.
+
+    **In this process**: a name on Hugging Face, downloaded once, or a folder with `tokenizer.json`
+    and `model.onnx` (or `onnx/model_quantized.onnx`). BERT models also run from `model.safetensors`
+    and `config.json`, more slowly. The default knows only English;
+    `sentence-transformers/paraphrase-multilingual-MiniLM-L12-v2` knows fifty languages.
+
+    **LangChain provider**: `openai:text-embedding-3-small`, `ollama:nomic-embed-text` and so on.
+    For llama.cpp, vLLM or LM Studio write `openai:NAME` and the server's URL.
+
+    **LangChain class**: any subclass of `Embeddings`, as `package.module:Class`.
+
+    A collection remembers its model and refuses the vectors of another.
+    """
+
+    spec = NodeSpec(
+        type="embedding model",
+        category="documents",
+        color=COLOR,
+        icon="vector",
+        inputs=0,
+        outputs=0,
+        config=True,
+        labels=(Label("{model}"),),
+        tags=("embeddings", "onnx", "minilm", "langchain", "hugging face"),
+        form=EMBEDDING_MODEL,
+    )
+    credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"key": "password"}
+
+    kind: Literal["local", "provider", "class"] = Field(default="local", title="Runs")
+    model: str = text_field(DEFAULT_EMBEDDINGS, title="Model")
+    url: str = text_field(title="URL", description="Such as http://localhost:8080/v1.")
+    options: str = code_field(
+        title="Options", language="json", description="Further arguments, as a JSON object."
+    )
+    pooling: Literal["mean", "first"] = Field(default="mean", title="Pooling")
+    question_prefix: str = text_field(title="Before questions", description='For e5: "query: ".')
+    passage_prefix: str = text_field(title="Before passages", description='For e5: "passage: ".')
+
+    @checked
+    def _has_options(self) -> Self:
+        check_json_object(self.options, "options")
+        return self
+
+    def start(self, ctx: Context) -> None:
+        """Share the choice; the model is loaded by the first node that needs it."""
+        ctx.share(self.choice(folder_of(ctx.service)))
+
+    def choice(self, folder: FlowFolder = NO_FOLDER) -> EmbeddingChoice:
+        """Return the model as services take it."""
+        fields = self.model_dump(include={"kind", "pooling", "question_prefix", "passage_prefix"})
+        model, key = self.model.strip() or DEFAULT_EMBEDDINGS, self._credentials["key"]
+        if self.kind == "local":
+            model = model_location(folder, model)
+        options = json_object(self.options, "options")
+        return EmbeddingChoice(
+            model=model, base_url=self.url, api_key=key, options=options, **fields
+        )

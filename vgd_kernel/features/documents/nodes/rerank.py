@@ -1,0 +1,85 @@
+"""The rerank node: passages in the order of how well they answer the question."""
+
+from __future__ import annotations
+
+from pydantic import Field
+
+from vgd_kernel.features.documents.model import (
+    DEFAULT_RERANKER,
+    Document,
+    Reranker,
+    Vectors,
+    documents_of,
+    searchable,
+)
+from vgd_kernel.features.documents.nodes._forms import COLOR, MODEL_MODULES, RERANK
+from vgd_kernel.features.documents.nodes._library import model_location, workplace
+from vgd_kernel.features.documents.nodes._questions import retrieved_question
+from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, clone_value, text_field
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.folders import folder_of
+from vgd_kernel.model.node import FindService
+
+MOST_PASSAGES = 1000
+BATCH = 8
+"""Passages between two chances to cancel."""
+
+
+class Rerank(Node):
+    """Reads each passage together with the question, and keeps those that answer it best.
+
+    This is more exact than comparing vectors and far slower, tens of milliseconds a passage. So let
+    *retrieve* find about 20 passages, and keep a few of them here.
+
+    **Input**: passages in `payload` and the question in `msg.question`, as *retrieve* sends them.
+
+    **Output**: the best passages in `payload` and `msg.sources`, each with a `score` from 0 to 1.
+
+    **Model**: a cross-encoder by its name on Hugging Face, downloaded once, or its folder.
+    """
+
+    spec = NodeSpec(
+        type="rerank",
+        category="documents",
+        color=COLOR,
+        icon="sort",
+        modules=MODEL_MODULES,
+        extra="vectors",
+        tags=("rag", "cross-encoder", "relevance", "rank"),
+        form=RERANK,
+    )
+
+    model: str = text_field(DEFAULT_RERANKER, title="Model")
+    count: int = Field(default=4, ge=1, le=MOST_PASSAGES, title="Passages")
+    min_score: float = Field(default=0, ge=0, le=1, title="Lowest score")
+
+    def start(self, ctx: Context) -> Receive:
+        """Return the handler; the first message loads the model."""
+        service: FindService = ctx.service
+        vectors: Vectors = service(Vectors)
+        model = model_location(folder_of(ctx.service), self.model.strip() or DEFAULT_RERANKER)
+        place = workplace(ctx, lambda: vectors.reranker(model))
+
+        async def work(msg: Message) -> Message:
+            question, passages = retrieved_question(msg), documents_of(msg.get("payload"))
+            if len(passages) > MOST_PASSAGES:
+                raise FlowError(
+                    f"saw {len(passages):,} passages; expected at most {MOST_PASSAGES:,}."
+                )
+            try:
+                for start in range(0, len(passages), BATCH):
+                    ctx.status("blue", "dot", f"{start} of {len(passages)}")
+                    await place.call(_score, question, passages[start : start + BATCH])
+            finally:
+                ctx.status()
+            passages.sort(key=lambda passage: -passage["score"])
+            best = [each for each in passages if each["score"] >= self.min_score][: self.count]
+            return msg | {"payload": best, "sources": clone_value(best)}
+
+        return ctx.parallel(work, at_once=1)
+
+
+def _score(model: Reranker, question: str, passages: list[Document]) -> None:
+    scores = model.scores(question, list(map(searchable, passages)))
+    for passage, score in zip(passages, scores, strict=True):
+        passage["score"] = score

@@ -1,0 +1,128 @@
+"""The vector store node: documents into a collection, without doubles."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from pydantic import Field
+
+from vgd_kernel.features.documents.model import Document, Store, documents_of
+from vgd_kernel.features.documents.nodes import _forms
+from vgd_kernel.features.documents.nodes._library import Library, collections_in
+from vgd_kernel.features.documents.nodes._questions import part_of
+from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive
+from vgd_kernel.model.folders import Input, inputs_named
+from vgd_kernel.model.node import FindService
+
+COUNTS = ("added", "updated", "unchanged", "removed", "embedded")
+MOST_OPEN = 64
+"""Folders whose counts are remembered; one that was cancelled never sends its last message."""
+
+
+class VectorStore(Node):
+    """Keeps documents in an SQLite file, where *retrieve* finds them.
+
+    Wire *load*, *chunk* and this node, and run them as often as you like: only new and changed
+    passages are embedded, and files that have left the folder leave the collection.
+
+    **Input**: `payload` is a text, a document (`{text, metadata, vector}`) or a list of either;
+    what has no vector is embedded. A message replaces all that the collection has of its sources
+    (`metadata.source`), so the passages of one source must come together. A message with
+    `msg.remove`, a source or a list of them, removes these instead.
+
+    **Output**: one message when a whole folder is done. Its `payload` counts the sources that were
+    `added`, `updated`, `unchanged` and `removed`, the passages `embedded`, and all `chunks` of the
+    collection; `skipped` says which files could not be read, and why.
+
+    Up to 10,000 passages, a collection is searched exactly, by sqlite-vec. Above that an index lies
+    beside the file, which is rebuilt when it is missing or damaged. In Python,
+    `vgd_kernel.VectorStore(file)` opens the same store, and runs SQL.
+    """
+
+    spec = NodeSpec(
+        type="vector store",
+        category="documents",
+        color=_forms.COLOR,
+        icon="database",
+        labels=(Label("store {collection}"),),
+        modules=(*_forms.STORE_MODULES, *_forms.MODEL_MODULES),
+        extra="vectors",
+        tags=("rag", "index", "sqlite-vec", "database", "ingest", "upsert"),
+        form=_forms.VECTOR_STORE,
+    )
+
+    file: str = _forms.file_field()
+    collection: str = _forms.collection_field()
+    embeddings: str = _forms.embeddings_field()
+    prune: bool = Field(default=True, title="Remove files that have left the folder")
+
+    async def choices(self, field: str, service: FindService) -> Iterable[str]:
+        """Return the collections in the file."""
+        return await collections_in(service, self.file)
+
+    def input_files(self) -> Iterable[Input]:
+        """Return the store that it writes."""
+        return inputs_named(self.file or _forms.DEFAULT_FILE, access="append")
+
+    def start(self, ctx: Context) -> Receive:
+        """Return the handler; the counts of a folder add up until its last message."""
+        library = Library(ctx, file=self.file, embeddings=self.embeddings)
+        folders: dict[Any, Counter[str]] = {}
+
+        async def work(msg: Message) -> Message | None:
+            loaded = part_of(msg, "loaded")
+            counts = folders.pop(loaded.get("id"), Counter())
+            if remove := msg.get("remove"):
+                sources = list(map(str, remove if isinstance(remove, list) else [remove]))
+                counts["removed"] += await library.in_store(
+                    lambda store: store.remove(self.collection, sources)
+                )
+            else:
+                counts.update(await self._write(library, msg))
+            if "id" in loaded and "sources" not in loaded:
+                folders[loaded["id"]] = counts
+                if len(folders) > MOST_OPEN:
+                    del folders[next(iter(folders))]
+                ctx.status("blue", "dot", f"{counts['embedded']:,} embedded")
+                return None
+            if "id" in loaded:
+                ctx.status("blue", "ring", "indexing")
+            removed, chunks = await library.in_store(lambda store: self._finish(store, loaded))
+            counts["removed"] += removed
+            ctx.status("green", "dot", f"{chunks:,} passages")
+            summary = {name: counts[name] for name in COUNTS}
+            msg["payload"] = {**summary, "chunks": chunks, "skipped": loaded.get("skipped", {})}
+            if "id" in loaded and part_of(msg, "parts").get("id") == loaded["id"]:
+                outer = msg.pop("parts").get("parts")  # the folder's sequence ends here
+                msg |= {"parts": outer} if outer else {}
+            return msg
+
+        return ctx.parallel(work, at_once=1)
+
+    async def _write(self, library: Library, msg: Message) -> Mapping[str, int]:
+        documents = _documents(msg)
+        earlier = part_of(msg, "embedding")
+        bare = [document for document in documents if document.get("vector") is None]
+        embedded = await library.embed(bare) + earlier.get("computed", 0)
+        model = await library.model() if bare else earlier.get("model", "")
+        are_files = bool(part_of(msg, "loaded").get("are_files"))
+        counts = await library.in_store(
+            lambda store: store.write(self.collection, documents, model=model, are_files=are_files)
+        )
+        return {**counts, "embedded": embedded}
+
+    def _finish(self, store: Store, loaded: Mapping[str, Any]) -> tuple[int, int]:
+        """Return how many sources were pruned, and how many chunks there are then."""
+        gone: set[str] = set()
+        if self.prune and loaded.get("path"):
+            gone = set(store.files(self.collection, loaded["path"])) - set(loaded["sources"])
+        return store.remove(self.collection, sorted(gone)), store.refresh(self.collection)
+
+
+def _documents(msg: Message) -> list[Document]:
+    documents = documents_of(msg.get("payload"))
+    if isinstance(msg["payload"], str):
+        documents[0]["vector"] = msg.get("vector")
+    return [each for each in documents if each["text"].strip() or each.get("vector") is not None]

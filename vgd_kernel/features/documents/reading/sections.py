@@ -1,0 +1,64 @@
+"""A text cut at its headings, each part knowing the headings above it."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from vgd_kernel.features.documents.model import Document
+
+MOST_HEADING = 200
+"""Characters; a paragraph that is only formatted as a heading would fill every citation."""
+
+
+class Sections:
+    """Takes headings and blocks of text in their order."""
+
+    def __init__(self) -> None:
+        """Begin above all headings."""
+        self._documents: list[Document] = []
+        self._headings: dict[int, str] = {}
+        self._blocks: list[str] = []
+        self._place: dict[str, Any] = {}
+
+    def heading(self, level: int, title: str, **place: Any) -> None:
+        """Begin a section; `place` goes into its metadata."""
+        title = " ".join(title.split())
+        if not title:
+            return
+        is_leaf = max(self._headings, default=0) >= level
+        self._cut(keeps_heading=is_leaf)
+        above = {depth: text for depth, text in self._headings.items() if depth < level}
+        self._headings = above | {level: title[:MOST_HEADING]}
+        self._place = {**self._place, **place}
+        if len(title) > MOST_HEADING:
+            self.text(title)
+
+    def move(self, **place: Any) -> None:
+        """Go on under the same heading in another place, such as the next cell."""
+        self._cut(keeps_heading=False)
+        self._place = place
+
+    def text(self, block: str) -> None:
+        """Add a paragraph."""
+        if block.strip():
+            self._blocks.append(block.strip("\n").rstrip())
+
+    def documents(self) -> list[Document]:
+        """End the last section and return all."""
+        self._cut(keeps_heading=True)
+        return self._documents
+
+    def _cut(self, *, keeps_heading: bool) -> None:
+        """End a section; a heading with nothing below it is its own text, or it would be lost."""
+        titles = list(self._headings.values())
+        place = {key: value for key, value in self._place.items() if value}
+        metadata = {"heading": " > ".join(titles), **place} if titles else place
+        last = self._documents[-1]["metadata"].get("heading") if self._documents else None
+        if not self._blocks and keeps_heading and titles and metadata["heading"] != last:
+            self._blocks = titles[-1:]
+        if self._blocks:
+            self._documents.append({"text": "\n\n".join(self._blocks), "metadata": metadata})
+        self._blocks = []
+
+
+__all__ = ("Sections",)

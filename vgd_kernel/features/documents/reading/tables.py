@@ -1,0 +1,139 @@
+"""Tables as documents: a row each, with the name of its column before each value."""
+
+from __future__ import annotations
+
+import csv
+import datetime
+import io
+import math
+import re
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from itertools import islice
+from typing import Any
+
+from vgd_kernel.features.documents.model import Document
+from vgd_kernel.features.documents.reading.numbers import typed_column
+
+MOST_ROWS = 1_000_000
+SEPARATORS = "\t;,|"
+"""Where two fit equally well the earlier wins: commas also stand in numbers and sentences."""
+
+_SAMPLE_ROWS = 50
+
+
+def read_separated(text: str, columns: Sequence[str]) -> list[Document]:
+    """Return the rows of CSV, whatever separates its values.
+
+    Raises:
+        ValueError: A quote is not closed, or a number that becomes metadata is ambiguous.
+    """
+    if text.startswith("```") and text.rstrip().endswith("\n```"):  # pasted from a chat
+        text = "\n" + text.partition("\n")[2].rstrip().removesuffix("```")
+    if declared := re.match(r'"?sep=(.)"?\n', text, re.I):
+        separator, text = declared[1], text[declared.end() :]
+    else:
+        separator = max(SEPARATORS, key=lambda each: _regularity(text, each))
+    if text.count('"') % 2 and _ends_in_quotes(text, separator):
+        raise ValueError('a value begins with " and never ends; close the quote')
+    try:
+        return _documents(_rows(text, separator), columns, {}, is_separated=True)
+    except csv.Error as error:
+        raise ValueError(f"{error}; expected CSV") from None
+
+
+def _rows(text: str, separator: str) -> Iterable[list[str]]:
+    return csv.reader(io.StringIO(text), delimiter=separator, skipinitialspace=True)
+
+
+def _ends_in_quotes(text: str, separator: str) -> bool:
+    try:
+        *_, last = _rows(f"{text}\nend", separator)
+    except csv.Error:
+        return True
+    return last != ["end"]
+
+
+def _regularity(text: str, separator: str) -> int:
+    """Return how many of the first rows have the same number of values, if that is not one."""
+    try:
+        rows = [row for row in islice(_rows(text[:65536], separator), _SAMPLE_ROWS) if row]
+    except csv.Error:
+        return 0
+    widths = Counter(len(row) for row in rows)
+    several = max((count for width, count in widths.items() if width > 1), default=0)
+    is_one_column = widths[1] > several and len(rows[0]) == 1 and widths[1] > 3
+    return 0 if is_one_column else several
+
+
+def read_workbook(data: bytes, columns: Sequence[str]) -> list[Document]:
+    """Return the rows of all visible sheets of an Excel file, formulas as their last values."""
+    from openpyxl import load_workbook
+
+    book = load_workbook(io.BytesIO(data), read_only=True, data_only=True)
+    documents = []
+    try:
+        for sheet in book.worksheets:
+            if sheet.sheet_state == "visible":
+                sheet.reset_dimensions()  # many programs write wrong ones
+                rows = sheet.iter_rows(values_only=True)
+                documents += _documents(rows, columns, {"sheet": sheet.title}, is_separated=False)
+    finally:
+        book.close()
+    return documents
+
+
+def _documents(
+    table: Iterable[Sequence[Any]],
+    columns: Sequence[str],
+    place: dict[str, Any],
+    *,
+    is_separated: bool,
+) -> list[Document]:
+    rows: list[tuple[int, dict[int, Any]]] = []
+    for number, row in enumerate(table, 1):
+        if number > MOST_ROWS:
+            raise ValueError(f"it has more than {MOST_ROWS:,} rows; split it")
+        if values := {at: value for at, cell in enumerate(row) if (value := _value(cell)) != ""}:
+            rows.append((number, values))
+    if not rows:
+        return []
+    start = _header_row([len(values) for _, values in rows[:_SAMPLE_ROWS]])
+    names = {at: " ".join(str(value).split()) for at, value in rows[start][1].items()}
+    asked = {column.casefold(): column for column in columns}
+    keys = {at: asked[name.casefold()] for at, name in names.items() if name.casefold() in asked}
+    chosen = {
+        key: {number: values[at] for number, values in rows[start + 1 :] if at in values}
+        for at, key in keys.items()
+    }
+    if is_separated:
+        chosen = {key: typed_column(key, column) for key, column in chosen.items()}
+    above = rows[:start] if rows[start + 1 :] else rows  # a lone row is no header
+    title = "\n".join(" ".join(map(str, values.values())) for _, values in above)
+    documents: list[Document] = [{"text": title, "metadata": dict(place)}] if title else []
+    for number, values in rows[start + 1 :]:
+        lines = [
+            f"{names[at]}: {each}" if at in names else str(each) for at, each in values.items()
+        ]
+        fields = {key: column[number] for key, column in chosen.items() if number in column}
+        documents.append({"text": "\n".join(lines), "metadata": fields | place | {"row": number}})
+    return documents
+
+
+def _header_row(widths: Sequence[int]) -> int:
+    """Return the first row that is about as full as most: above it stand titles and notes."""
+    usual = sorted(widths)[len(widths) * 3 // 4]
+    return next(at for at, width in enumerate(widths) if width > usual / 2 or width >= usual)
+
+
+def _value(cell: Any) -> Any:
+    if isinstance(cell, datetime.datetime) and cell.time() == datetime.time():
+        cell = cell.date()
+    if isinstance(cell, float) and math.isfinite(cell):
+        return int(cell) if cell.is_integer() else float(f"{cell:.15g}")  # as Excel shows it
+    if isinstance(cell, int):
+        return cell
+    return "" if cell is None else str(cell).strip()
+
+
+__all__ = ("read_separated", "read_workbook")

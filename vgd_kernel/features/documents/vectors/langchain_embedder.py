@@ -1,0 +1,94 @@
+"""Embeddings by LangChain, which is imported only when somebody chooses it."""
+
+from __future__ import annotations
+
+import pkgutil
+from collections.abc import Callable, Sequence
+from typing import Any, Self
+
+from vgd_kernel.features.documents.model import EmbeddingChoice
+from vgd_kernel.features.documents.vectors.chunks import vector_of
+from vgd_kernel.model.errors import FlowError, PeerError
+
+TIMEOUT_S = 120
+"""For one batch of a provider that speaks OpenAI's protocol; a local server may load its model."""
+
+
+class LangChainEmbedder:
+    """Implements `vgd_kernel.features.documents.model.Embedder` by any of LangChain's ``Embeddings``."""
+
+    def __init__(self, embeddings: Any, choice: EmbeddingChoice) -> None:
+        """Take an object with ``embed_documents`` and ``embed_query``, and what it stands for."""
+        self._embeddings = embeddings
+        self._choice = choice
+        inner = getattr(embeddings, "model", None) or getattr(embeddings, "model_name", None)
+        is_named = choice.kind == "provider" or not isinstance(inner, str)
+        self.model = choice.model if is_named else f"{choice.model} {inner}"
+
+    @classmethod
+    def of(cls, choice: EmbeddingChoice) -> Self:
+        """Return the embeddings of a provider (``openai:NAME``) or of a class (``module:Class``).
+
+        Raises:
+            FlowError: A package is missing, or LangChain refuses the settings.
+        """
+        options: dict[str, Any] = {"base_url": choice.base_url, "api_key": choice.api_key}
+        options = {name: value for name, value in options.items() if value}
+        if choice.kind == "provider" and choice.model.startswith("openai:"):
+            options["timeout"] = TIMEOUT_S
+            if choice.base_url:  # other servers take texts, not OpenAI's tokens, and need no key
+                options = {"api_key": "none", "check_embedding_ctx_length": False, **options}
+        options.update(choice.options)
+        try:
+            if choice.kind == "provider":
+                from langchain.embeddings import init_embeddings
+
+                return cls(init_embeddings(choice.model, **options), choice)
+            from langchain_core.embeddings import Embeddings
+
+            kind = pkgutil.resolve_name(choice.model)
+            if not (isinstance(kind, type) and issubclass(kind, Embeddings)):
+                raise TypeError("it is no subclass of LangChain's Embeddings")
+            return cls(kind(**options), choice)
+        except Exception as error:  # noqa: BLE001 - each provider has errors of its own
+            is_missing = isinstance(error, ImportError) and (error.name or "") in (
+                "langchain",
+                "langchain_core",
+            )
+            action = 'pip install "visualgriddev[ai]"' if is_missing else "Check its settings"
+            raise FlowError(
+                f"the embedding model {choice.model} cannot be set up: {_reason(error, choice)}. "
+                f"{action}."
+            ) from None
+
+    def passages(self, texts: Sequence[str]) -> list[Any]:
+        """Return a vector for each text."""
+        prefixed = [self._choice.passage_prefix + text for text in texts]
+        vectors = self._ask(self._embeddings.embed_documents, prefixed)
+        if len(vectors) != len(texts):
+            raise PeerError(f"{self.model} gave {len(vectors)} vectors for {len(texts)} texts.")
+        return [vector_of(vector) for vector in vectors]
+
+    def question(self, text: str) -> Any:
+        """Return the vector of a question."""
+        return vector_of(
+            self._ask(self._embeddings.embed_query, self._choice.question_prefix + text)
+        )
+
+    def _ask(self, method: Callable[[Any], Any], texts: Any) -> Any:
+        try:
+            return method(texts)
+        except Exception as error:  # noqa: BLE001 - each provider has errors of its own
+            place = f" at {self._choice.base_url}" if self._choice.base_url else ""
+            raise PeerError(
+                f"the embedding model {self.model}{place} gave no vectors: "
+                f"{_reason(error, self._choice)}. Check its address, name and key."
+            ) from None
+
+
+def _reason(error: Exception, choice: EmbeddingChoice) -> str:
+    text = " ".join(str(error).split())
+    return (text.replace(choice.api_key, "***") if choice.api_key else text)[:300].rstrip(".")
+
+
+__all__ = ("LangChainEmbedder",)

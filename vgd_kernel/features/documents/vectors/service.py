@@ -1,0 +1,128 @@
+"""The service `Vectors`: nodes that name one file share one store, and so one index in memory.
+
+Importing this module is cheap; the libraries load on the thread that first needs them.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import threading
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.features.documents.model import Embedder, EmbeddingChoice, Reranker
+from vgd_kernel.model.errors import FlowError
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.documents.vectors.store import SqliteStore
+
+
+@dataclass(slots=True)
+class _Held:
+    """A file that nodes use; `inode` tells when another file has taken its name."""
+
+    holders: int = 0
+    store: SqliteStore | None = None
+    inode: int | None = None
+    opening: threading.Lock = field(default_factory=threading.Lock)
+
+
+class SharedVectors:
+    """Implements `vgd_kernel.features.documents.model.Vectors`."""
+
+    def __init__(self) -> None:
+        """Begin without a store."""
+        self._held: dict[Path, _Held] = {}
+        self._lock = threading.Lock()
+
+    def hold(self, path: Path) -> Callable[[], None]:
+        """See `Vectors`; the result blocks while it closes the file."""
+        with self._lock:
+            held = self._held.setdefault(path, _Held())
+            held.holders += 1
+
+        def release() -> None:
+            with self._lock:
+                held.holders -= 1
+                if held.holders:
+                    return
+                del self._held[path]
+            with held.opening:
+                if held.store is not None:
+                    held.store.close()
+
+        return release
+
+    def store(self, path: Path, *, create: bool = True) -> SqliteStore:
+        """See `Vectors`; a file that was deleted or replaced is opened anew."""
+        from vgd_kernel.features.documents.vectors.store import SqliteStore
+
+        if (held := self._held.get(path)) is None:
+            raise FlowError(f"the vector store {path} was closed, since its flow has stopped.")
+        with held.opening:
+            inode = _inode(path)
+            if held.store is not None and inode != held.inode:
+                held.store.close()
+                held.store = None
+            if held.store is None:
+                if inode is None and not create:
+                    raise FlowError(
+                        f"there is no vector store {path}. Index documents into it first, "
+                        "by load, chunk and vector store."
+                    )
+                held.store = SqliteStore(path)
+                held.inode = _inode(path)
+            return held.store
+
+    def collections(self, path: Path) -> list[str]:
+        """See `Vectors`; the file is not changed."""
+        import apsw
+
+        from vgd_kernel.features.documents.vectors.database import has_tables
+
+        if not path.is_file():
+            return []
+        try:
+            reading = apsw.Connection(str(path), flags=apsw.SQLITE_OPEN_READONLY)
+            with contextlib.closing(reading):
+                statement = "SELECT name FROM vgd_collections ORDER BY name"
+                return [row[0] for row in reading.execute(statement)] if has_tables(reading) else []
+        except apsw.Error as error:
+            raise FlowError(f"{path.name} cannot be read as a vector store: {error}.") from None
+
+    def stored_vectors(self, model: str, texts: Sequence[str]) -> dict[str, Any]:
+        """See `Vectors`."""
+        vectors: dict[str, Any] = {}
+        for path in list(self._held):
+            with contextlib.suppress(FlowError):  # the nodes that use this store will say so
+                missing = [text for text in texts if text not in vectors]
+                vectors |= self.store(path, create=False).stored_vectors(model, missing)
+        return vectors
+
+    def embedder(self, choice: EmbeddingChoice) -> Embedder:
+        """See `Vectors`."""
+        if choice.kind == "local":
+            from vgd_kernel.features.documents.vectors.encoders import LocalEmbedder
+
+            return LocalEmbedder(choice)
+        from vgd_kernel.features.documents.vectors.langchain_embedder import LangChainEmbedder
+
+        return LangChainEmbedder.of(choice)
+
+    def reranker(self, model: str) -> Reranker:
+        """See `Vectors`."""
+        from vgd_kernel.features.documents.vectors.encoders import CrossEncoder
+
+        return CrossEncoder(model)
+
+
+def _inode(path: Path) -> int | None:
+    try:
+        return path.stat().st_ino
+    except OSError:
+        return None
+
+
+__all__ = ("SharedVectors",)

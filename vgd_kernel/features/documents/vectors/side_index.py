@@ -1,0 +1,166 @@
+"""The approximate index beside a large collection: it proposes candidates, the table ranks them.
+
+It is faiss's inverted file with 8 bits a dimension. usearch would be the smaller library, but with
+its wheel (2.26) a process dies of a segmentation fault when it imports onnxruntime afterwards, and
+a notebook's order of imports is not ours to choose. An inverted file is also built in seconds where
+a graph takes a minute, and rows can be removed from it.
+
+How many lists a search must look into depends on the data, so each build measures it: it finds the
+true neighbours of some rows and sees in which lists they lie.
+"""
+
+from __future__ import annotations
+
+import math
+import os
+import zlib
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, Self
+
+import faiss
+import numpy as np
+from numpy.typing import NDArray
+
+from vgd_kernel.features.documents.vectors.cores import one_core
+
+Ids = NDArray[np.int64]
+ReadVectors = Callable[[Ids], tuple[Ids, NDArray[np.float32]]]
+"""Returns those of some rows that are still there, and their unit vectors."""
+
+BATCH_ROWS = 4096
+TRAINING_ROWS_PER_LIST = 40
+"""Fewer make faiss warn; more hardly move the centres."""
+
+TRIAL_QUERIES = 200
+TRIAL_RECALL = 0.995
+MARGIN = 1.5
+"""Questions lie farther from the passages than the trial's queries, which are passages."""
+
+LEAST_PROBES = 8
+
+
+class SideIndex:
+    """An index of the rows `ids`.
+
+    Attributes:
+        ids: The rows that it holds, ascending.
+        unsaved: Rows added or removed since it was saved or loaded.
+    """
+
+    def __init__(self, index: Any, ids: Ids, trained_until: int) -> None:
+        """Take an index of faiss, the rows in it, and the newest row when it was trained."""
+        self._trained_until = trained_until
+        self._index = index
+        self._plain = faiss.SearchParametersIVF(nprobe=index.nprobe)
+        self.ids = ids
+        self.unsaved = 0
+
+    @classmethod
+    @one_core()
+    def build(cls, ids: Ids, read: ReadVectors) -> Self:
+        """Return the index of some rows."""
+        lists = int(2 * math.sqrt(len(ids)))  # faiss's guide has 4 √n: four times the training
+        shuffled = np.random.default_rng(0).permutation(ids)
+        _, sample = read(shuffled[: lists * TRAINING_ROWS_PER_LIST])
+        dimension = sample.shape[1]
+        index = faiss.index_factory(dimension, f"IVF{lists},SQ8", faiss.METRIC_INNER_PRODUCT)
+        index.cp.niter, index.cp.min_points_per_centroid = 8, 1
+        index.train(sample)
+        del sample
+        _, queries = read(shuffled[-TRIAL_QUERIES:])
+        nearest = faiss.ResultHeap(len(queries), 11, keep_max=True)  # ten, and the row itself
+        for start in range(0, len(ids), BATCH_ROWS):
+            rows, vectors = read(ids[start : start + BATCH_ROWS])
+            index.add_with_ids(vectors, rows)
+            nearest.add_result(queries @ vectors.T, np.tile(rows, (len(queries), 1)))
+        nearest.finalize()
+        index.nprobe = _probes_needed(index, queries, nearest.I[:, 1:], read)
+        built = cls(index, ids, int(ids[-1]))
+        built.unsaved = len(ids)
+        return built
+
+    @classmethod
+    def load(cls, path: Path, checksum: int | None) -> Self | None:
+        """Return the index in a file; None when it is missing, damaged or of another database."""
+        try:
+            data = path.read_bytes()
+            if zlib.crc32(data) != checksum:
+                return None
+            index = faiss.deserialize_index(np.frombuffer(data, np.uint8, offset=8))
+        except (OSError, RuntimeError):  # RuntimeError: another version of faiss wrote it
+            return None
+        lists = index.invlists
+        sizes = {number: lists.list_size(number) for number in range(index.nlist)}
+        ids = [faiss.rev_swig_ptr(lists.get_ids(at), size) for at, size in sizes.items() if size]
+        trained_until = int.from_bytes(data[:8], "little")
+        return cls(index, np.sort(np.concatenate(ids)), trained_until) if ids else None
+
+    def save(self, path: Path) -> int:
+        """Write the file and return its checksum; one that a crash tears is rebuilt.
+
+        Raises:
+            OSError: It cannot be written.
+        """
+        data = self._trained_until.to_bytes(8, "little") + faiss.serialize_index(self._index).data
+        beside = path.with_name(f"{path.name}.{os.getpid()}.part")
+        try:
+            beside.write_bytes(data)
+            beside.replace(path)
+        finally:
+            beside.unlink(missing_ok=True)
+        self.unsaved = 0
+        return zlib.crc32(data)
+
+    def suits(self, rows: int) -> bool:
+        """Tell whether its lists still suit a collection: half of it was there to shape them."""
+        return bool(np.searchsorted(self.ids, self._trained_until, "right") * 2 >= rows)
+
+    def add(self, ids: Ids, read: ReadVectors) -> None:
+        """Add rows that are newer than all that it has."""
+        for start in range(0, len(ids), BATCH_ROWS):
+            rows, vectors = read(ids[start : start + BATCH_ROWS])
+            self._index.add_with_ids(vectors, rows)
+        self.ids = np.concatenate([self.ids, ids])
+        self.unsaved += len(ids)
+
+    def keep_only(self, ids: Ids) -> None:
+        """Remove all other rows."""
+        stays = np.isin(self.ids, ids, assume_unique=True)
+        self.unsaved += self._index.remove_ids(self.ids[~stays])
+        self.ids = self.ids[stays]
+
+    def candidates(self, vector: NDArray[np.float32], count: int, among: Ids | None) -> list[int]:
+        """Return rows that are probably the nearest; `among` limits them to those of a filter."""
+        query, lists = vector[None], self._index.nlist
+        if among is None:
+            parameters = self._plain
+        else:
+            allowed = np.zeros(among.max() + 1, bool)
+            allowed[among] = True
+            bits = np.packbits(allowed, bitorder="little")
+            selector = faiss.IDSelectorBitmap(bits)
+            # as many allowed rows are compared as a search without a filter compares
+            probes = min(lists, math.ceil(self._index.nprobe * len(self.ids) / len(among)))
+            parameters = faiss.SearchParametersIVF(nprobe=probes, sel=selector)
+        rows = self._index.search(query, count, params=parameters)[1][0]
+        if rows[-1] < 0 and parameters.nprobe < lists:  # the near lists hold too few
+            everywhere = faiss.SearchParametersIVF(nprobe=lists, sel=parameters.sel)
+            rows = self._index.search(query, count, params=everywhere)[1][0]
+        return [row for row in rows.tolist() if row >= 0]
+
+
+def _probes_needed(
+    index: Any, queries: NDArray[np.float32], nearest: Ids, read: ReadVectors
+) -> int:
+    """Return into how many lists a search must look to see nearly all true neighbours."""
+    order = index.quantizer.search(queries, index.nlist)[1]
+    depths: list[int] = []
+    for lists, neighbours in zip(order, nearest, strict=True):
+        homes = index.quantizer.search(read(neighbours)[1], 1)[1][:, 0]
+        depths += (np.argsort(lists)[homes] + 1).tolist()
+    needed = math.ceil(np.quantile(depths, TRIAL_RECALL) * MARGIN)
+    return int(min(index.nlist, max(LEAST_PROBES, needed)))
+
+
+__all__ = ("Ids", "SideIndex")

@@ -1,0 +1,372 @@
+"""The vector store: collections of chunks in one SQLite file.
+
+A source is written as a whole, in one transaction: chunks that it still has stay as they are, the
+others go, and new ones are added. So indexing twice changes nothing, and a crash leaves each source
+in its old or its new state. Threads take turns; processes may share the file.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import threading
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import lru_cache
+from pathlib import Path, PurePosixPath
+from typing import TYPE_CHECKING, Any, get_args
+
+import apsw
+import numpy as np
+
+from vgd_kernel.features.documents.model import Document, SearchMode, citation
+from vgd_kernel.features.documents.vectors import words
+from vgd_kernel.features.documents.vectors.chunks import Chunk, chunk_of, text_hash, vector_of
+from vgd_kernel.features.documents.vectors.database import Transaction, connect, explain, prepare
+from vgd_kernel.features.documents.vectors.filters import Filter
+from vgd_kernel.features.documents.vectors.nearest import (
+    CANDIDATES,
+    Collection,
+    Nearest,
+    select_ids,
+)
+from vgd_kernel.model.errors import FlowError
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.documents.vectors.side_index import Ids
+
+MOST_RESULTS = 1000
+MOST_RUNS = 50
+"""Of an evaluation, in its report; the table keeps all."""
+
+_INSERT = """INSERT INTO vgd_chunks (collection, embedding, hash, source, metadata, heading, text)
+    SELECT ?, * FROM (VALUES {rows})"""
+_ROWS_AT_ONCE = 200
+"""FTS5 writes its index after each statement, so one statement inserts many rows."""
+
+
+class SqliteStore:
+    """Implements `vgd_kernel.features.documents.model.Store`. Every method may raise `FlowError`."""
+
+    def __init__(self, path: Path) -> None:
+        """Open a file, which is made when it is missing; ``:memory:`` is none."""
+        self.path = path
+        self._lock = threading.RLock()
+        self._nearest: dict[int, Nearest] = {}
+        self._passing = lru_cache(16)(self._select_passing)
+        try:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            self._connection = connect(path)
+        except (OSError, apsw.Error) as error:
+            raise FlowError(
+                f"the vector store {path} cannot be opened ({error}); "
+                "expected a file in a folder that may be written to."
+            ) from None
+        try:
+            with self.using() as connection:
+                prepare(connection)
+        except FlowError:
+            self.close()
+            raise
+
+    @contextlib.contextmanager
+    def using(self) -> Iterator[apsw.Connection]:
+        """Have the connection alone; SQLite's errors become errors for people."""
+        with self._lock:
+            try:
+                yield self._connection
+            except apsw.Error as error:
+                raise explain(error, self.path) from None
+
+    def close(self) -> None:
+        """Close the file."""
+        with self._lock:
+            self._nearest.clear()
+            self._passing.cache_clear()
+            self._connection.close()
+
+    def collections(self) -> list[Collection]:
+        """Return all collections, by name."""
+        with self.using() as connection:
+            rows = connection.execute("SELECT * FROM vgd_collections ORDER BY name")
+            return [Collection(*row) for row in rows]
+
+    def write(
+        self,
+        collection: str,
+        documents: Sequence[Document],
+        *,
+        model: str = "",
+        are_files: bool = False,
+    ) -> dict[str, int]:
+        """Replace what a collection has of the sources of these documents.
+
+        Args:
+            collection: Made when it is new, with the model and the dimension of these vectors.
+            documents: Each with its ``vector``.
+            model: What made the vectors; empty: not known.
+            are_files: The sources are paths, which `files` lists.
+
+        Returns:
+            How many sources were ``added``, ``updated`` and ``unchanged``.
+        """
+        sources: dict[str, dict[tuple[bytes, str], Chunk]] = {}
+        for chunk in map(chunk_of, documents):
+            sources.setdefault(chunk.source, {})[chunk.hash, chunk.metadata] = chunk
+        counts: Counter[str] = Counter()
+        if not sources:
+            return counts
+        sizes = [len(chunk.embedding) // 4 for each in sources.values() for chunk in each.values()]
+        with self.using() as connection, Transaction(connection):
+            target = self._writable(collection, model, sizes[0])
+            for size in set(sizes):
+                _check_fit(target, model, size)
+            new: list[Chunk] = []
+            for source, chunks in sources.items():
+                counts[self._remove_outdated(target.id, source, chunks)] += 1
+                new += chunks.values()
+            self._insert(target.id, new)
+            if are_files:
+                rows = [(target.id, source) for source in sources]
+                connection.executemany("INSERT OR IGNORE INTO vgd_files VALUES (?, ?)", rows)
+        return counts
+
+    def _writable(self, name: str, model: str, dimension: int) -> Collection:
+        """Return a collection; one that is new or empty takes this model and dimension."""
+        collection = self._find(name)
+        if collection is not None and not collection.rows:
+            self.drop(name)
+        if collection is None or not collection.rows:
+            statement = "INSERT INTO vgd_collections (name, model, dimension) VALUES (?, ?, ?)"
+            self._connection.execute(statement, (name, model, dimension))
+        return self._collection(name)
+
+    def _remove_outdated(
+        self, collection: int, source: str, chunks: dict[tuple[bytes, str], Chunk]
+    ) -> str:
+        """Delete the rows that a source no longer has, and take those it still has off `chunks`."""
+        rows: list[Any] = self._connection.execute(
+            "SELECT id, hash, metadata, embedding FROM vgd_chunks "
+            "WHERE collection = ? AND source = ?",
+            (collection, source),
+        ).fetchall()
+        outdated = []
+        for id, hash, metadata, embedding in rows:
+            chunk = chunks.get((hash, metadata))
+            if chunk is not None and chunk.embedding == embedding:
+                del chunks[hash, metadata]
+            else:
+                outdated.append((id,))
+        self._connection.executemany("DELETE FROM vgd_chunks WHERE id = ?", outdated)
+        if not rows:
+            return "added"
+        return "updated" if outdated or chunks else "unchanged"
+
+    def _insert(self, collection: int, chunks: Sequence[Chunk]) -> None:
+        for start in range(0, len(chunks), _ROWS_AT_ONCE):
+            batch = chunks[start : start + _ROWS_AT_ONCE]
+            statement = _INSERT.format(rows=", ".join(["(?, ?, ?, ?, ?, ?)"] * len(batch)))
+            values = [value for chunk in batch for value in chunk]
+            self._connection.execute(statement, (collection, *values))
+
+    def remove(self, collection: str, sources: Sequence[str]) -> int:
+        """Remove sources; return how many there were."""
+        removed = 0
+        with self.using() as connection, Transaction(connection):
+            if (target := self._find(collection)) is None:
+                return 0
+            for source in sources:
+                row = (target.id, source)
+                connection.execute("DELETE FROM vgd_files WHERE (collection, source) = (?, ?)", row)
+                connection.execute(
+                    "DELETE FROM vgd_chunks WHERE (collection, source) = (?, ?)", row
+                )
+                removed += connection.changes() > 0
+        return removed
+
+    def drop(self, collection: str) -> None:
+        """Remove a collection with its indexes."""
+        with self.using() as connection, Transaction(connection):
+            id = self._collection(collection).id
+            self._index(id).drop()
+            del self._nearest[id]
+            connection.execute("DELETE FROM vgd_chunks WHERE collection = ?", (id,))
+            connection.execute("DELETE FROM vgd_files WHERE collection = ?", (id,))
+            connection.execute("DELETE FROM vgd_collections WHERE id = ?", (id,))
+
+    def files(self, collection: str, folder: str) -> list[str]:
+        """Return the sources that were loaded from a path, or from below it."""
+        with self.using() as connection:
+            rows = connection.execute(
+                "SELECT source FROM vgd_files JOIN vgd_collections ON id = collection "
+                "WHERE name = ?",
+                (collection,),
+            )
+            return [source for (source,) in rows if PurePosixPath(source).is_relative_to(folder)]
+
+    def stored_vectors(self, model: str, texts: Iterable[str]) -> dict[str, Any]:
+        """Return the vectors that a model has made of these texts, in any collection, by text."""
+        vectors = {}
+        statement = "SELECT embedding FROM vgd_chunks WHERE hash = ? AND collection = ? LIMIT 1"
+        with self.using() as connection:
+            ids = [each.id for each in self.collections() if _are_one_model(each.model, model)]
+            for text in texts:
+                for id in ids:
+                    if data := connection.execute(statement, (text_hash(text), id)).get:
+                        vectors[text] = np.frombuffer(data, np.float32)
+        return vectors
+
+    def refresh(self, collection: str) -> int:
+        """Bring the indexes of a collection up to date; return the number of its chunks."""
+        with self.using():
+            if (target := self._find(collection)) is None:
+                return 0
+            self._index(target.id).refresh(target)
+            return target.rows
+
+    def search(
+        self,
+        collection: str,
+        *,
+        text: str = "",
+        vector: Any = None,
+        model: str = "",
+        count: int = 10,
+        where: Mapping[str, Any] | None = None,
+        mode: SearchMode = "hybrid",
+    ) -> list[Document]:
+        """Return the best passages first; a text that several sources have comes once.
+
+        Args:
+            collection: Where to search.
+            text: The question, for the search by words.
+            vector: Its vector.
+            model: What made the vector; empty: not known.
+            count: Most passages.
+            where: A filter, see `vgd_kernel.features.documents.vectors.filters`.
+            mode: By what to search; ``hybrid`` takes what it gets of `text` and `vector`.
+        """
+        if not isinstance(count, int) or not 1 <= count <= MOST_RESULTS:
+            raise FlowError(
+                f"saw {count!r} as the number of results; expected 1 to {MOST_RESULTS}."
+            )
+        if mode not in get_args(SearchMode):
+            raise FlowError(f"saw {mode!r} as the mode; expected hybrid, vectors or words.")
+        with self.using():
+            target = self._collection(collection)
+            if mode == "words" or (mode == "hybrid" and vector is None):
+                vector = None
+            else:
+                vector = vector_of(vector)
+                _check_fit(target, model, len(vector))
+            among = self._among(target, where)
+            depth = count
+            while True:  # deeper only where doubles have taken the places
+                scores, distances = self._rank(
+                    target, "" if mode == "vectors" else text, vector, depth, among
+                )
+                passages = self._passages(scores, distances, count)
+                if len(passages) == count or len(scores) < depth or depth >= MOST_RESULTS:
+                    return passages
+                depth = min(MOST_RESULTS, depth * 4)
+
+    def _rank(
+        self, collection: Collection, text: str, vector: Any, depth: int, among: Ids | None
+    ) -> tuple[dict[int, float], dict[int, float]]:
+        """Return the scores of chunks, best first, and their distances where there is a vector."""
+        index = self._index(collection.id)
+        if vector is not None and not text:
+            distances = dict(index.search(collection, vector, depth, among))
+            return {id: 1 - distance for id, distance in distances.items()}, distances
+        depth = max(depth, CANDIDATES)
+        allowed = None if among is None else among.tolist()
+        matches = words.matches(self._connection, collection.id, text, count=depth, among=allowed)
+        if vector is None:
+            return {match.id: match.score for match in matches}, {}
+        nearest = dict(index.search(collection, vector, depth, among)[:depth])
+        others = index.rank(vector, [match.id for match in matches if match.id not in nearest])
+        return words.fuse(nearest, matches), nearest | dict(others)
+
+    def _passages(
+        self, scores: Mapping[int, float], distances: Mapping[int, float], count: int
+    ) -> list[Document]:
+        passages: dict[bytes, Document] = {}
+        statement = "SELECT hash, metadata, text FROM vgd_chunks WHERE id = ?"
+        with self._connection:  # one lock of the file for all rows
+            for id, score in scores.items():
+                row = self._connection.execute(statement, (id,)).get
+                if row is None or row[0] in passages:
+                    continue
+                metadata = json.loads(row[1])
+                passages[row[0]] = {
+                    "text": row[2],
+                    "metadata": metadata,
+                    "citation": citation(metadata),
+                    "score": score,
+                    "distance": distances.get(id),
+                }
+                if len(passages) == count:
+                    break
+        return list(passages.values())
+
+    def _among(self, collection: Collection, where: Mapping[str, Any] | None) -> Ids | None:
+        if where is None or where == {}:
+            return None
+        filter = Filter(collection.id, where)
+        return self._passing(collection.revision, filter.sql, tuple(filter.parameters))
+
+    def _select_passing(self, revision: int, statement: str, parameters: tuple[Any, ...]) -> Ids:
+        """Return the chunks that pass a filter; the revision only keeps the cache honest."""
+        return np.unique(select_ids(self._connection, statement, parameters))
+
+    def record(self, name: str, scores: Mapping[str, Any]) -> list[dict[str, Any]]:
+        """Add a run to an evaluation; return its latest runs, oldest first and numbered."""
+        with self.using() as connection, Transaction(connection):
+            statement = "INSERT INTO vgd_evaluations (name, scores) VALUES (?, ?)"
+            connection.execute(statement, (name, json.dumps(scores)))
+            rows: list[Any] = connection.execute(
+                "SELECT row_number() OVER (ORDER BY id), scores FROM vgd_evaluations "
+                "WHERE name = ? ORDER BY id DESC LIMIT ?",
+                (name, MOST_RUNS),
+            ).fetchall()
+        return [{"run": number, **json.loads(text)} for number, text in reversed(rows)]
+
+    def _index(self, id: int) -> Nearest:
+        if id not in self._nearest:
+            self._nearest[id] = Nearest(self._connection, id)
+        return self._nearest[id]
+
+    def _find(self, name: str) -> Collection | None:
+        row = self._connection.execute("SELECT * FROM vgd_collections WHERE name = ?", (name,)).get
+        return Collection(*row) if row else None
+
+    def _collection(self, name: str) -> Collection:
+        if (collection := self._find(name)) is None:
+            names = ", ".join(each.name for each in self.collections())
+            raise FlowError(
+                f'{self.path} has no collection "{name}"'
+                f"{f'; expected one of {names}' if names else ''}. Index documents into it first."
+            )
+        return collection
+
+
+def _are_one_model(one: str, other: str) -> bool:
+    return one.rpartition("@")[2] == other.rpartition("@")[2]
+
+
+def _check_fit(collection: Collection, model: str, dimension: int) -> None:
+    """Refuse vectors that cannot be compared with those of a collection."""
+    origin = f" by {collection.model}" if collection.model else ""
+    if dimension != collection.dimension:
+        seen = f"a vector of {dimension} numbers"
+    elif model and collection.model and not _are_one_model(model, collection.model):
+        seen = f"a vector by {model}"
+    else:
+        return
+    raise FlowError(
+        f'saw {seen}; the collection "{collection.name}" has vectors of {collection.dimension} '
+        f"numbers{origin}. Use the model that it was made with, or another collection."
+    )
+
+
+__all__ = ("SqliteStore",)
