@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.documents.model import DocumentReader, Vectors
 from vgd_kernel.features.documents.vectors.service import SharedVectors
+from vgd_kernel.features.libp2p.model import Libp2p
 from vgd_kernel.model.backups import Backups
 from vgd_kernel.model.chat_models import ChatModels
 from vgd_kernel.model.confinement import Policy, Sandboxes
@@ -18,7 +19,6 @@ from vgd_kernel.model.edge import EdgeFiles
 from vgd_kernel.model.edge_tables import EdgeTables
 from vgd_kernel.model.graphs import Graphs
 from vgd_kernel.model.javascript_companion import Companions
-from vgd_kernel.model.libp2p import Libp2p
 from vgd_kernel.model.offers import Offers
 from vgd_kernel.model.predictions import Predictions
 from vgd_kernel.model.reports import Publishing
@@ -57,9 +57,9 @@ from vgd_kernel.settings import (
 )
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.libp2p.service import JsLibp2p
     from vgd_kernel.services.agents.routing.router import CallRouter
     from vgd_kernel.services.client import Client
-    from vgd_kernel.services.libp2p.service import JsLibp2p
     from vgd_kernel.services.palette.manager import PaletteManager
     from vgd_kernel.services.schedule.running.notebooks import Notebooks
     from vgd_kernel.services.schedule.running.server_jobs import ServerJobs
@@ -130,7 +130,7 @@ def own_palette() -> PaletteManager:
 def js_libp2p(settings: Settings) -> JsLibp2p:
     """Return what installs js-libp2p, and runs it for libp2p nodes."""
     from vgd_kernel.community import installation
-    from vgd_kernel.services.libp2p.service import JsLibp2p
+    from vgd_kernel.features.libp2p.service import JsLibp2p
 
     return JsLibp2p(installation(settings), secrets_folder(settings))
 

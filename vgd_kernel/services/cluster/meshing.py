@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity
     from vgd_kernel.services.wires import Exchange
 
-CENSUS = "vgd_kernel.services.libp2p.census"
+CENSUS = "vgd_kernel.features.libp2p.census"
 """Module that knows the libp2p peers of this process; not imported where no such node has run."""
 
 

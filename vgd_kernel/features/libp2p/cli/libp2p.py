@@ -26,7 +26,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Do it; 1 when it is not installed."""
     from vgd_kernel.equipment import js_libp2p
-    from vgd_kernel.services.libp2p.service import JS_LIBP2P
+    from vgd_kernel.features.libp2p.service import JS_LIBP2P
     from vgd_kernel.services.palette.specs import as_allowed, parse_spec
     from vgd_kernel.settings import read_settings
 

@@ -7,13 +7,13 @@ from typing import ClassVar, Literal
 
 from pydantic import Field
 
+from vgd_kernel.features.libp2p.model import Libp2p, PeerOptions
+from vgd_kernel.features.libp2p.nodes._libp2p import COLOR
 from vgd_kernel.model import Context, NodeSpec, text_field
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.libp2p import Libp2p, PeerOptions
 from vgd_kernel.model.platform_context import platform
-from vgd_kernel.nodes.network._libp2p import COLOR
 
 _ROLES = {"server": "Ask and answer", "client": "Only ask", "off": "Off"}
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from vgd_kernel.features.libp2p.nodes._libp2p import COLOR, TAGS, TIMEOUT_S, as_bytes, join, name_of
 from vgd_kernel.model import (
     UNDEFINED,
     Context,
@@ -16,7 +17,6 @@ from vgd_kernel.model import (
     text_field,
 )
 from vgd_kernel.model.fields import Text
-from vgd_kernel.nodes.network._libp2p import COLOR, TAGS, TIMEOUT_S, as_bytes, join, name_of
 
 
 class Libp2pPublish(Node):

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from pydantic import Field
 
+from vgd_kernel.features.libp2p.model import Arrival
+from vgd_kernel.features.libp2p.nodes._libp2p import COLOR, DATATYPE, TAGS, Datatype, join, sender
 from vgd_kernel.model import Context, Label, Node, NodeSpec, config_field, text_field
 from vgd_kernel.model.fields import Text
-from vgd_kernel.model.libp2p import Arrival
-from vgd_kernel.nodes.network._libp2p import COLOR, DATATYPE, TAGS, Datatype, join, sender
 
 
 class Libp2pSubscribe(Node):

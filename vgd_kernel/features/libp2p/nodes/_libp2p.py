@@ -6,11 +6,11 @@ import math
 from collections.abc import Callable
 from typing import Any, Literal
 
+from vgd_kernel.features.libp2p.model import MOST_BYTES, Arrival, Peer
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.fields import number
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.libp2p import MOST_BYTES, Arrival, Peer
 from vgd_kernel.model.mqtt import MqttMessage
 from vgd_kernel.nodes.network._mqtt_values import read_payload, to_payload
 

@@ -6,6 +6,7 @@ from typing import Any, Literal
 
 from pydantic import Field
 
+from vgd_kernel.features.libp2p.nodes import _libp2p as libp2p
 from vgd_kernel.model import (
     UNDEFINED,
     Context,
@@ -18,7 +19,6 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.fields import NumberText, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.nodes.network import _libp2p as libp2p
 
 _ACTIONS = {
     "peer": "Find a peer",

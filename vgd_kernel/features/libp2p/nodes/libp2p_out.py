@@ -7,6 +7,8 @@ from typing import Literal
 
 from pydantic import Field
 
+from vgd_kernel.features.libp2p.model import Framing, Peer
+from vgd_kernel.features.libp2p.nodes import _libp2p as libp2p
 from vgd_kernel.model import (
     UNDEFINED,
     Context,
@@ -20,8 +22,6 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.fields import NumberText, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.libp2p import Framing, Peer
-from vgd_kernel.nodes.network import _libp2p as libp2p
 
 _AT_ONCE = 16
 _DIALS = {"mode": ["dial"]}

@@ -4,11 +4,19 @@ from __future__ import annotations
 
 from pydantic import Field
 
+from vgd_kernel.features.libp2p.model import Framing
+from vgd_kernel.features.libp2p.nodes._libp2p import (
+    COLOR,
+    DATATYPE,
+    FRAMINGS,
+    TAGS,
+    Datatype,
+    join,
+    sender,
+)
 from vgd_kernel.model import Context, Label, Node, NodeSpec, config_field, text_field
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.libp2p import Framing
-from vgd_kernel.nodes.network._libp2p import COLOR, DATATYPE, FRAMINGS, TAGS, Datatype, join, sender
 
 
 class Libp2pIn(Node):

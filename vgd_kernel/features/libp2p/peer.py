@@ -12,10 +12,10 @@ from contextlib import closing, suppress
 from dataclasses import asdict, dataclass
 from typing import Any
 
+from vgd_kernel.features.libp2p import census
+from vgd_kernel.features.libp2p.identity import Identity
+from vgd_kernel.features.libp2p.model import MOST_BYTES, Arrival, PeerOptions
 from vgd_kernel.model.errors import PeerError, VgdError
-from vgd_kernel.model.libp2p import MOST_BYTES, Arrival, PeerOptions
-from vgd_kernel.services.libp2p import census
-from vgd_kernel.services.libp2p.identity import Identity
 from vgd_kernel.services.nodejs.process import Launch, NodeProcess, restart_delay_s
 
 logger = logging.getLogger(__name__)
