@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.documents.model import DocumentReader, Vectors
 from vgd_kernel.features.documents.vectors.service import SharedVectors
 from vgd_kernel.features.libp2p.model import Libp2p
+from vgd_kernel.features.sql.model import Databases
 from vgd_kernel.model.backups import Backups
 from vgd_kernel.model.chat_models import ChatModels
 from vgd_kernel.model.confinement import Policy, Sandboxes
-from vgd_kernel.model.databases import Databases
 from vgd_kernel.model.edge import EdgeFiles
 from vgd_kernel.model.edge_tables import EdgeTables
 from vgd_kernel.model.graphs import Graphs
@@ -188,7 +188,7 @@ def _document_reader() -> DocumentReader:
 
 def _databases() -> Databases:
     """Return what opens the databases of sql nodes."""
-    from vgd_kernel.services.sql.service import SqlDatabases
+    from vgd_kernel.features.sql.service import SqlDatabases
 
     return SqlDatabases()
 

@@ -6,9 +6,9 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from vgd_kernel.features.sql.model import Result, SqlError
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.context import Timer
-from vgd_kernel.model.databases import Result, SqlError
 from vgd_kernel.model.errors import VgdError
 
 MOST_MESSAGES = 10_000

@@ -7,19 +7,19 @@ from typing import ClassVar, Literal, Self
 
 from pydantic import Field
 
+from vgd_kernel.features.sql.model import Database, Engine, Output
+from vgd_kernel.features.sql.nodes._sql_batches import MOST_MESSAGES
+from vgd_kernel.features.sql.nodes._sql_form import SQL, SQL_LABELS
+from vgd_kernel.features.sql.nodes._sql_running import handler, shown_in_form
+from vgd_kernel.features.sql.statements import parse_script
 from vgd_kernel.model import Context, NodeSpec, Receive, code_field, config_field, text_field
 from vgd_kernel.model.code_paths import database_access, quoted_paths
 from vgd_kernel.model.confinement import Policy, sandbox_field
 from vgd_kernel.model.credentials import NodeWithCredentials
-from vgd_kernel.model.databases import Database, Engine, Output
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.sql_statements import parse_script
-from vgd_kernel.nodes.storage._sql_batches import MOST_MESSAGES
-from vgd_kernel.nodes.storage._sql_form import SQL, SQL_LABELS
-from vgd_kernel.nodes.storage._sql_running import handler, shown_in_form
 
 
 class Sql(NodeWithCredentials):

@@ -8,11 +8,11 @@ from functools import lru_cache
 from itertools import takewhile
 from typing import Any, Protocol, TypeVar
 
-from vgd_kernel.model.databases import Database, SqlError
+from vgd_kernel.features.sql.functions import Fetch, ModelFunctions
+from vgd_kernel.features.sql.model import Database, SqlError
+from vgd_kernel.features.sql.results import Fetched
+from vgd_kernel.features.sql.statements import Script, Statement, parse_script
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.sql_statements import Script, Statement, parse_script
-from vgd_kernel.services.sql.functions import Fetch, ModelFunctions
-from vgd_kernel.services.sql.results import Fetched
 
 ResultT = TypeVar("ResultT")
 
@@ -89,14 +89,14 @@ class Session:
 
     def _load(self) -> Driver:
         if self.database.engine == "sqlite":
-            from vgd_kernel.services.sql.sqlite import SqliteDriver
+            from vgd_kernel.features.sql.sqlite import SqliteDriver
 
             return SqliteDriver(self.database, self.functions, self._is_late)
         if self.database.engine == "duckdb":
-            from vgd_kernel.services.sql.duck import DuckDriver
+            from vgd_kernel.features.sql.duck import DuckDriver
 
             return DuckDriver(self.database, self.functions, self._is_late)
-        from vgd_kernel.services.sql.server import ServerDriver
+        from vgd_kernel.features.sql.remote import ServerDriver
 
         return ServerDriver(self.database)
 

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from vgd_kernel.features.sql.confined import ConfinedConnection
+from vgd_kernel.features.sql.model import AskModel, Connection, Database
+from vgd_kernel.features.sql.threaded import ThreadedConnection
 from vgd_kernel.model.confinement import Policy, SandboxError, Sandboxes
-from vgd_kernel.model.databases import AskModel, Connection, Database
-from vgd_kernel.services.sql.confined import ConfinedConnection
-from vgd_kernel.services.sql.threaded import ThreadedConnection
 
 
 class SqlDatabases:
-    """Implements `vgd_kernel.model.databases.Databases`."""
+    """Implements `vgd_kernel.features.sql.model.Databases`."""
 
     def open(
         self, database: Database, ask: AskModel, policy: Policy, sandboxes: Sandboxes | None

@@ -17,12 +17,12 @@ from vgd_kernel import Flow
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.documents.model import EmbeddingChoice
 from vgd_kernel.features.documents.vectors.encoders import LocalEmbedder
+from vgd_kernel.features.sql.model import Database
+from vgd_kernel.features.sql.nodes.sql import Sql
+from vgd_kernel.features.sql.statements import parse_script
 from vgd_kernel.model import installed
 from vgd_kernel.model.confinement import Policy
-from vgd_kernel.model.databases import Database
 from vgd_kernel.model.errors import FlowError, NodeConfigError
-from vgd_kernel.model.sql_statements import parse_script
-from vgd_kernel.nodes.storage.sql import Sql
 from vgd_kernel.services.inspection import choice_questions
 
 PATIENCE_S = 120

@@ -18,13 +18,13 @@ import duckdb
 import numpy as np
 import pyarrow
 
+from vgd_kernel.features.sql.functions import ModelFunctions
+from vgd_kernel.features.sql.model import Database, SqlError
+from vgd_kernel.features.sql.results import Fetched
+from vgd_kernel.features.sql.session import read_only_error
+from vgd_kernel.features.sql.statements import Statement
 from vgd_kernel.model.confinement import SandboxError
-from vgd_kernel.model.databases import Database, SqlError
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.sql_statements import Statement
-from vgd_kernel.services.sql.functions import ModelFunctions
-from vgd_kernel.services.sql.results import Fetched
-from vgd_kernel.services.sql.session import read_only_error
 
 _CONFINED: dict[str, Any] = {
     "threads": 1,
@@ -53,7 +53,7 @@ _numbers = count()
 
 
 class DuckDriver:
-    """Implements `vgd_kernel.services.sql.session.Driver`."""
+    """Implements `vgd_kernel.features.sql.session.Driver`."""
 
     _connection: duckdb.DuckDBPyConnection
 

@@ -8,13 +8,13 @@ from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.sql.model import AskModel, Database, Result, SqlError
+from vgd_kernel.features.sql.results import Fetched
+from vgd_kernel.features.sql.statements import parse_script
 from vgd_kernel.model.confinement import Policy, SandboxError, Sandboxes
-from vgd_kernel.model.databases import AskModel, Database, Result, SqlError
-from vgd_kernel.model.sql_statements import parse_script
-from vgd_kernel.services.sql.results import Fetched
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.sql.session import Rows, Session
+    from vgd_kernel.features.sql.session import Rows, Session
 
 MOST_ROUNDS = 8
 """Runs of one transaction; each level of nested model functions takes one or two."""
@@ -27,7 +27,7 @@ KILL_AFTER_S = 1.0
 
 
 class ConfinedConnection:
-    """Implements `vgd_kernel.model.databases.Connection`."""
+    """Implements `vgd_kernel.features.sql.model.Connection`."""
 
     def __init__(
         self, database: Database, ask: AskModel, policy: Policy, sandboxes: Sandboxes
@@ -102,7 +102,7 @@ class ConfinedConnection:
 
 def open_session(database: Mapping[str, Any]) -> Session:
     """Return the session of a worker; called there."""
-    from vgd_kernel.services.sql.session import Session
+    from vgd_kernel.features.sql.session import Session
 
     return Session(Database(**database))
 

@@ -14,13 +14,13 @@ import numpy as np
 import sqlite_vec
 
 from vgd_kernel.features.documents.vectors.statements import ALIAS, bound, unshadowed
+from vgd_kernel.features.sql.functions import ModelFunctions
+from vgd_kernel.features.sql.model import Database, SqlError
+from vgd_kernel.features.sql.results import Fetched, plain
+from vgd_kernel.features.sql.session import read_only_error
+from vgd_kernel.features.sql.statements import Statement
 from vgd_kernel.model.confinement import SandboxError
-from vgd_kernel.model.databases import Database, SqlError
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.sql_statements import Statement
-from vgd_kernel.services.sql.functions import ModelFunctions
-from vgd_kernel.services.sql.results import Fetched, plain
-from vgd_kernel.services.sql.session import read_only_error
 
 STEPS_PER_LOOK = 20_000
 """Steps of SQLite between two looks at the clock, some 0.2 ms: each look needs the GIL."""
@@ -40,7 +40,7 @@ _COLUMNS = r"""SELECT t.name, c.name, c.type FROM pragma_table_list t, pragma_ta
 
 
 class SqliteDriver:
-    """Implements `vgd_kernel.services.sql.session.Driver`."""
+    """Implements `vgd_kernel.features.sql.session.Driver`."""
 
     _connection: apsw.Connection
 

@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 
-from vgd_kernel.model.databases import Purpose, SqlError
+from vgd_kernel.features.sql.model import Purpose, SqlError
 
 Fetch = Callable[[Purpose, Sequence[str]], list[Any]]
 

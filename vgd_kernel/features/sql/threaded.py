@@ -11,10 +11,10 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from vgd_kernel.model.databases import AskModel, Database, Purpose, Result, SqlError
+from vgd_kernel.features.sql.model import AskModel, Database, Purpose, Result, SqlError
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.sql.session import Session
+    from vgd_kernel.features.sql.session import Session
 
 ResultT = TypeVar("ResultT")
 
@@ -29,7 +29,7 @@ _AGAIN_S = 0.1
 
 
 class ThreadedConnection:
-    """Implements `vgd_kernel.model.databases.Connection`.
+    """Implements `vgd_kernel.features.sql.model.Connection`.
 
     The thread is a daemon: a server that never answers must not keep the process from ending.
     """
@@ -111,7 +111,7 @@ class ThreadedConnection:
             time.sleep(_AGAIN_S)
 
     def _load(self) -> None:
-        from vgd_kernel.services.sql.session import Session
+        from vgd_kernel.features.sql.session import Session
 
         self._session = self._session or Session(self._database, self._fetch)
 

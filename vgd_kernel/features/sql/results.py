@@ -8,7 +8,7 @@ from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Any
 
-from vgd_kernel.model.databases import Database, Result, SqlError
+from vgd_kernel.features.sql.model import Database, Result, SqlError
 
 _PLAIN = frozenset({int, float, str, bytes, bool, type(None), datetime})
 

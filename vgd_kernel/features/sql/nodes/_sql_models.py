@@ -8,7 +8,7 @@ from functools import cached_property
 from typing import Any
 
 from vgd_kernel.features.documents.model import Embedder, EmbeddingChoice, Vectors
-from vgd_kernel.model.databases import Purpose
+from vgd_kernel.features.sql.model import Purpose
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.node import FindService
 
@@ -29,7 +29,7 @@ class SqlModels:
         self._service, self._choice, self._complete = service, choice, complete
 
     async def ask(self, purpose: Purpose, texts: Sequence[str]) -> list[Any]:
-        """See `vgd_kernel.model.databases.AskModel`."""
+        """See `vgd_kernel.features.sql.model.AskModel`."""
         answers: list[Any] = []
         for start in range(0, len(texts), TEXTS_AT_ONCE):
             some = texts[start : start + TEXTS_AT_ONCE]

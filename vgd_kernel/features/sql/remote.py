@@ -11,12 +11,12 @@ from typing import Any
 import sqlalchemy
 from sqlalchemy import exc
 
-from vgd_kernel.model.databases import Database, SqlError
+from vgd_kernel.features.sql.model import Database, SqlError
+from vgd_kernel.features.sql.results import Fetched
+from vgd_kernel.features.sql.session import read_only_error, too_slow
+from vgd_kernel.features.sql.statements import Statement
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.secrecy import conceal
-from vgd_kernel.model.sql_statements import Statement
-from vgd_kernel.services.sql.results import Fetched
-from vgd_kernel.services.sql.session import read_only_error, too_slow
 
 CONNECT_S = 10
 
@@ -31,7 +31,7 @@ _REFUSED_AS_READ_ONLY, _CANCELLED = "25006", "57014"  # SQLSTATE
 
 
 class ServerDriver:
-    """Implements `vgd_kernel.services.sql.session.Driver`."""
+    """Implements `vgd_kernel.features.sql.session.Driver`."""
 
     _engine: sqlalchemy.Engine
 

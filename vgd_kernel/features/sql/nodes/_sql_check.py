@@ -13,8 +13,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.features.sql.model import AskModel, Connection, Database, Purpose, SqlError
 from vgd_kernel.model import Context
-from vgd_kernel.model.databases import AskModel, Connection, Database, Purpose, SqlError
 from vgd_kernel.model.errors import FlowError
 
 DRY_RUN_S = 2.0

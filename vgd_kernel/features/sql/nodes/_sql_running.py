@@ -12,23 +12,30 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.documents.model import EmbeddingChoice
+from vgd_kernel.features.sql.model import (
+    AskModel,
+    Connection,
+    Database,
+    Databases,
+    Result,
+    SqlError,
+)
+from vgd_kernel.features.sql.nodes._sql_batches import MOST_MESSAGES, Batches
+from vgd_kernel.features.sql.nodes._sql_check import find_fault, register_writer
+from vgd_kernel.features.sql.nodes._sql_models import SqlModels
 from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.chat_models import model_client
 from vgd_kernel.model.circuits import Circuits
 from vgd_kernel.model.code_paths import quoted_paths
 from vgd_kernel.model.confinement import SANDBOX_TYPE, TRUSTED, Policy, Sandboxes, policy_of
-from vgd_kernel.model.databases import AskModel, Connection, Database, Databases, Result, SqlError
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.folders import absolute_file, folder_of
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.services import ConfigNodes
 from vgd_kernel.model.type_names import builtin_type
-from vgd_kernel.nodes.storage._sql_batches import MOST_MESSAGES, Batches
-from vgd_kernel.nodes.storage._sql_check import find_fault, register_writer
-from vgd_kernel.nodes.storage._sql_models import SqlModels
 
 if TYPE_CHECKING:
-    from vgd_kernel.nodes.storage.sql import Sql
+    from vgd_kernel.features.sql.nodes.sql import Sql
 
 PREVIEW_ROWS = 20
 PREVIEW_S = 10.0
