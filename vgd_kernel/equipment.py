@@ -12,6 +12,7 @@ from vgd_kernel.features.documents.model import DocumentReader, Vectors
 from vgd_kernel.features.documents.vectors.service import SharedVectors
 from vgd_kernel.features.libp2p.model import Libp2p
 from vgd_kernel.features.sql.model import Databases
+from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.model.backups import Backups
 from vgd_kernel.model.chat_models import ChatModels
 from vgd_kernel.model.confinement import Policy, Sandboxes
@@ -21,7 +22,6 @@ from vgd_kernel.model.graphs import Graphs
 from vgd_kernel.model.javascript_companion import Companions
 from vgd_kernel.model.offers import Offers
 from vgd_kernel.model.predictions import Predictions
-from vgd_kernel.model.reports import Publishing
 from vgd_kernel.model.router import Router
 from vgd_kernel.model.services import (
     FlowLimits,
@@ -231,7 +231,7 @@ def _offers() -> Offers:
 
 def _publishing() -> Publishing:
     """Return what writes the tables and report pages of the flows in this process."""
-    from vgd_kernel.services.reports.publishing import LocalPublishing
+    from vgd_kernel.features.tables.publishing import LocalPublishing
     from vgd_kernel.services.schedule.running.folder import FOLDER_VARIABLE
 
     return LocalPublishing(whole_environment().get(FOLDER_VARIABLE, ""))

@@ -7,7 +7,7 @@ from vgd_kernel.model.libraries import load_beside
 
 STARTED = """
 import os, threading
-from vgd_kernel.nodes.data.dataframe import DataFrame
+from vgd_kernel.features.tables.nodes.dataframe import DataFrame
 from vgd_kernel.testing import FakeContext
 DataFrame().start(FakeContext())
 print(*(thread.name for thread in threading.enumerate()), sep=", ", flush=True)

@@ -8,9 +8,9 @@ import pandas as pd
 import pytest
 
 from vgd_kernel import Flow
+from vgd_kernel.features.tables.inspection import upstream
 from vgd_kernel.notebook.desk import Desk
 from vgd_kernel.notebook.loop import engine_loop
-from vgd_kernel.services.inspection.tables import upstream
 
 SALES = "shop;price;day\nNorth;1,5;13.01.2025\nSouth;2,5;14.01.2025\nNorth;10,0;15.01.2025\n"
 DEAR = [{"column": "price", "test": ">", "value": "2"}]

@@ -9,6 +9,8 @@ from uuid import uuid4
 
 from vgd_kernel.app import runtime_services, secret_store
 from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.features.tables.inspection.previews import TablePreviews
+from vgd_kernel.features.tables.inspection.upstream import LastMessages
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.cases import cases_of
 from vgd_kernel.model.errors import FlowInvalidError, VgdError
@@ -25,8 +27,6 @@ from vgd_kernel.notebook.pinning import why_pins_are_ignored
 from vgd_kernel.notebook.versioned import revision_questions
 from vgd_kernel.services.inspection import Questions, choice_questions, editor_questions
 from vgd_kernel.services.inspection.barrier import try_node
-from vgd_kernel.services.inspection.tables.previews import TablePreviews
-from vgd_kernel.services.inspection.tables.upstream import LastMessages
 from vgd_kernel.services.pins import write_pin
 from vgd_kernel.settings import process_environment
 

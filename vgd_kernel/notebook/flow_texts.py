@@ -53,7 +53,7 @@ class FlowTexts(Drawable):
         Raises:
             FlowError: No such style; or, with ``pandas``, a table node that cannot be written.
         """
-        from vgd_kernel.notebook.pandas_script import is_of_tables, pandas_script
+        from vgd_kernel.features.tables.notebook.pandas_script import is_of_tables, pandas_script
 
         if style not in get_args(Style):
             raise FlowError(f'saw the style {style!r}; expected "auto", "flow" or "pandas".')

@@ -7,7 +7,7 @@ import math
 import time
 from typing import Any, cast
 
-from vgd_kernel.nodes.data._page.plotly_script import plotly_script
+from vgd_kernel.features.tables.nodes._page.plotly_script import plotly_script
 from vgd_kernel.services.telemetry.series.blocks import Statistic
 from vgd_kernel.services.telemetry.series.overview import overview_at, overview_now
 from vgd_kernel.services.telemetry.series.store import STEPS_S

@@ -24,8 +24,8 @@ from goals import NO_GOAL, Measure, Row
 from operations import traces
 from operations.detection import RIVER, water_flow
 
-from vgd_kernel.nodes.data.anomaly import Anomaly
-from vgd_kernel.nodes.data.forecast import Forecast
+from vgd_kernel.features.tables.nodes.anomaly import Anomaly
+from vgd_kernel.features.tables.nodes.forecast import Forecast
 from vgd_kernel.testing import FakeContext
 
 STATSMODELS = "statsmodels>=0.14,<0.16"

@@ -12,8 +12,8 @@ from aiosmtpd.smtp import SMTP
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_output
 from pypdf import PdfReader
 
+from vgd_kernel.features.tables import pdf
 from vgd_kernel.model.job import Job, JobRun, Keep, Notify
-from vgd_kernel.services.reports import pdf
 from vgd_kernel.services.schedule import enclosing
 from vgd_kernel.services.schedule.checks import Checks
 from vgd_kernel.services.schedule.config import ScheduleSettings

@@ -7,6 +7,7 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.kept import KeptValues
 from vgd_kernel.engine.live import LiveFrames
+from vgd_kernel.features.tables.inspection.upstream import LastMessages
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.services import StepMemory
 from vgd_kernel.services.inspection.breakpoints import Breakpoints
@@ -21,7 +22,6 @@ from vgd_kernel.services.inspection.questions import Questions
 from vgd_kernel.services.inspection.recordings import Recordings
 from vgd_kernel.services.inspection.repairs import RunRepairs
 from vgd_kernel.services.inspection.running import run_questions
-from vgd_kernel.services.inspection.tables.upstream import LastMessages
 from vgd_kernel.services.inspection.threads import thread_questions
 from vgd_kernel.services.inspection.traces import trace_questions
 from vgd_kernel.services.inspection.values import value_questions

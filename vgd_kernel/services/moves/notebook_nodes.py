@@ -11,11 +11,11 @@ import os
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
+from vgd_kernel.features.tables.publishing import LocalPublishing
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.file_style import FileStyle
 from vgd_kernel.model.flow import Entry, parse_entries
 from vgd_kernel.services.moves.move import Move, relative
-from vgd_kernel.services.reports.publishing import LocalPublishing
 
 logger = logging.getLogger(__name__)
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from pathlib import Path, PurePosixPath
 from typing import Any
 
+from vgd_kernel.features.tables.publishing import LocalPublishing
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.reports.publishing import LocalPublishing
 
 MOST_BYTES = 25_000_000
 """Of one file; it travels as one JSON text, which each server on its way holds in memory."""

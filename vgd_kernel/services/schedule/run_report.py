@@ -8,9 +8,9 @@ from collections.abc import Callable
 from pathlib import Path
 from urllib.parse import quote
 
+from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.job import JobRun
-from vgd_kernel.model.reports import PAGE_SUFFIX, PDF_SUFFIX
 from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.schedule.config import ScheduleSettings
 from vgd_kernel.services.schedule.run_page import notebook_page, results_page
@@ -80,7 +80,7 @@ class RunReport:
         Raises:
             VgdError: As `page`, or this machine has no browser to print it.
         """
-        from vgd_kernel.services.reports.pdf import to_pdf
+        from vgd_kernel.features.tables.pdf import to_pdf
 
         written = next(iter(self.pages()), "").removesuffix(PAGE_SUFFIX)
         if printed := self.files().get(written + PDF_SUFFIX):

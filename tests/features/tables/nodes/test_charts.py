@@ -1,0 +1,110 @@
+"""The kinds of plot on tables: summaries, heat maps, maps, panels, many rows, and their code."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+import pandas as pd
+import pytest
+from plotly import graph_objects
+
+from vgd_kernel.features.tables.nodes._table import Table
+from vgd_kernel.features.tables.nodes.plot import Plot
+from vgd_kernel.features.tables.preview import Arrival, FieldError
+
+SALES = pd.DataFrame({
+    "country": ["Peru", "Chile", "Peru", "Peru"], "item": ["tea", "tea", "tea", "jam"],
+    "sum, net": [1, 2, 4, 8], "lat": [-9.0, -33, -12, -13], "lon": [-75.0, -70, -77, -72],
+})  # fmt: skip
+NET = "sum, net"
+
+
+def figure(table: Any, **fields: Any) -> dict[str, Any]:
+    return Plot(**fields).preview([Arrival("", "", {"payload": table})]).figure
+
+
+@pytest.mark.parametrize(
+    ("fields", "trace"),
+    [
+        (
+            {"kind": "bar", "xColumn": "country", "yColumns": NET},
+            {"x": ["Peru", "Chile"], "y": [13, 2]},
+        ),
+        (
+            {"kind": "bar", "xColumn": "item", "summary": "count"},
+            {"x": ["tea", "jam"], "y": [3, 1]},
+        ),
+        ({"xColumn": "item", "yColumns": NET, "summary": "max"}, {"y": [4, 8]}),
+        ({"kind": "histogram", "yColumns": NET}, {"x": [1, 2, 4, 8]}),
+        (
+            {"kind": "heatmap", "xColumn": "country", "yColumns": "item", "value": NET},
+            {"y": ["tea", "jam"], "z": [[2.5, 2], [8, None]]},
+        ),
+        ({"kind": "heatmap", "xColumn": "country", "yColumns": "item"}, {"z": [[2, 1], [1, None]]}),
+        ({"kind": "heatmap", "yColumns": NET}, {"z": [[1, 2, 4, 8]]}),
+        ({"kind": "map"}, {"type": "scattergeo", "lat": [-9, -33, -12, -13]}),
+        (
+            {"kind": "map", "region": "country", "summary": "sum"},
+            {"locations": ["Peru", "Chile"], "z": [13, 2], "locationmode": "country names"},
+        ),
+        ({"kind": "box", "yColumns": NET, "facet": "item"}, {"y": [1, 2, 4], "xaxis": "x"}),
+    ],
+)
+def test_a_chart_is_drawn_and_its_code_draws_that_kind(
+    fields: dict[str, Any], trace: dict[str, Any]
+) -> None:
+    drawn = figure(SALES, **fields)
+    assert {key: drawn["data"][0][key] for key in trace} == trace
+    kind = graph_objects.Figure(drawn).data[0].type
+    code, names = Plot(**fields).to_pandas([Table("table", SALES)], "chart"), {"table": SALES}
+    exec("\n".join((*code.imports, *code.lines)), names)
+    assert names["chart"].data[0].type.replace("histogram2d", "heatmap") == kind
+
+
+def test_panels_share_their_scales_and_colours() -> None:
+    drawn = figure(
+        SALES, kind="scatter", xColumn="lon", yColumns="lat", facet="item", color="country"
+    )
+    peru = [trace for trace in drawn["data"] if trace["name"] == "Peru"]
+    assert [(trace["xaxis"], trace["showlegend"]) for trace in peru] == [("x", True), ("x2", False)]
+    assert peru[0]["marker"] == peru[1]["marker"]
+    assert drawn["layout"]["yaxis2"]["matches"] == "y"
+    assert [label["text"] for label in drawn["layout"]["annotations"]] == ["tea", "jam"]
+
+
+def test_many_rows_keep_their_peaks_counts_and_quartiles() -> None:
+    table = pd.DataFrame({"v": np.random.default_rng(0).normal(size=50_000)})
+    table.loc[31_337, "v"] = 99
+    line = figure(table)
+    assert len(line["data"][0]["y"]) <= 20_002
+    assert line["data"][0]["x"][line["data"][0]["y"].index(99)] == 31_337
+    assert line["layout"]["title"]["subtitle"]["text"] == "highs and lows of 50,000 rows"
+    assert sum(figure(table, kind="histogram")["data"][0]["y"]) == 50_000
+    box = figure(table, kind="box")["data"][0]["y"]
+    assert np.quantile(box, [0.25, 0.5, 1]) == pytest.approx(table.v.quantile([0.25, 0.5, 1]))
+
+
+@pytest.mark.parametrize(
+    ("table", "fields", "field", "text"),
+    [
+        (SALES, {"facet": "iten"}, "facet", 'Did you mean "item"'),
+        (SALES[["item", NET]], {"kind": "map"}, "latitude", "no column is known as a place"),
+        (SALES, {"xColumn": "lat", "yColumns": "item", "summary": "sum"}, "yColumns", "no numbers"),
+        (pd.DataFrame({"a": range(30), "b": 1}), {"facet": "a"}, "facet", "30 different values"),
+    ],
+)
+def test_what_does_not_suit_is_said_at_its_field(
+    table: pd.DataFrame, fields: dict[str, Any], field: str, text: str
+) -> None:
+    with pytest.raises(FieldError, match=text) as error:
+        figure(table, **fields)
+    assert error.value.field == field
+
+
+@pytest.mark.parametrize("summary", ["", "sum"])
+def test_a_text_among_the_numbers_is_named_in_the_figure(summary: str) -> None:
+    table = pd.DataFrame({"day": ["Mon", "Tue", "Wed"], "sold": [1, "<b>", 3]})
+    drawn = figure(table, xColumn="day", yColumns="sold", summary=summary)
+    assert drawn["data"][0]["y"][::2] == [1, 3]
+    assert '"&lt;b>" in row 2' in drawn["layout"]["title"]["subtitle"]["text"]

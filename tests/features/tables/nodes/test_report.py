@@ -1,0 +1,136 @@
+from __future__ import annotations
+
+import asyncio
+import io
+import json
+import sys
+from pathlib import Path
+from typing import Any
+
+import pandas as pd
+import pypdf
+import pytest
+from selectolax.lexbor import LexborHTMLParser
+
+from vgd_kernel.engine import RunOptions, start
+from vgd_kernel.features.tables import pdf
+from vgd_kernel.features.tables.model import Publishing
+from vgd_kernel.features.tables.publishing import LocalPublishing
+from vgd_kernel.model import FlowDocument, installed
+from vgd_kernel.model.events import LogRecord
+from vgd_kernel.testing.clock import VirtualClock
+
+LONG_WAIT_S = 86_400
+EVIL = "</script><img src=x onerror=alert(1)>"
+SALES = pd.DataFrame({"country": ["France", EVIL], "year": [2023, 2024], "sum": [1234.5, 0.25]})
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.chdir(tmp_path)
+    return tmp_path
+
+
+def pages(
+    fields: dict[str, Any],
+    senders: dict[str, dict[str, Any]],
+    *rounds: dict[str, Any],
+    job: str = "",
+) -> tuple[list[dict[str, Any]], list[str]]:
+    """Hand each round's payloads to their senders; return the report's messages and errors."""
+
+    async def run_it() -> tuple[list[dict[str, Any]], list[str]]:
+        flow = [{"id": "page", "type": "report", "wait": LONG_WAIT_S, "wires": [["end"]], **fields}]
+        flow += [{"id": "end", "type": "debug"}]
+        flow += [
+            {"id": id, "type": "change", "rules": [], "wires": [["page"]], **more}
+            for id, more in senders.items()
+        ]
+        document = FlowDocument([{"id": "tab", "type": "tab"}, *({"z": "tab", **e} for e in flow)])
+        clock, msgs, events = VirtualClock(), [], []
+        options = RunOptions(clock=clock, services={Publishing: LocalPublishing(job)})
+        run = await start(document, installed(), options)
+        try:
+            run.tap("end", msgs.append)
+            run.observe(events.append)
+            for payloads in rounds:
+                for id, payload in payloads.items():
+                    run.send(id, {"payload": payload, "warnings": ["row 3 <is> odd"]})
+                step_s = 1 if len(payloads) == len(senders) else LONG_WAIT_S
+                while not await run.idle(0.01):
+                    await clock.advance(step_s)
+        finally:
+            await run.stop()
+        return msgs, [e.text for e in events if isinstance(e, LogRecord) and e.level == "error"]
+
+    return asyncio.run(run_it())
+
+
+def texts(msg: dict[str, Any], selector: str) -> list[str]:
+    return [node.text() for node in LexborHTMLParser(msg["payload"]).css(selector)]
+
+
+def test_parts_stand_as_their_nodes_do_and_data_stays_text(folder: Path) -> None:
+    senders = {
+        "table": {"name": "Sales", "y": 30},
+        "text": {"y": 10},
+        "plot": {"type": "plot", "kind": "bar", "xColumn": "country", "title": "Bars", "y": 20},
+        "total": {"name": "Total", "y": 40},
+    }
+    payloads = {"total": 12345, "table": SALES, "plot": SALES, "text": f"## Hello\n{EVIL}"}
+    [msg], errors = pages({"title": "Q1 / <all>", "decimal": ","}, senders, payloads)
+    assert (errors, msg["filename"]) == ([], str(folder / "q1-all.report.html"))
+    assert Path(msg["filename"]).read_text("utf-8") == msg["payload"]
+    assert texts(msg, "h1") == ["Q1 / <all>"]
+    assert texts(msg, "section h2") == ["Total", "Hello", "Bars", "Sales"]
+    assert texts(msg, "td") == ["France", "2023", "1.234,50", EVIL, "2024", "0,25"]
+    assert texts(msg, ".number p, .warnings li") == ["row 3 <is> odd", "12.345"]
+    assert texts(msg, "[onerror], [src], [href]") == []
+    assert json.loads(texts(msg, "#figures")[0])["figures"][0]["data"][0]["x"][1] == EVIL
+
+
+def test_each_round_is_a_page_and_a_part_that_stays_away_is_named() -> None:
+    senders = {"a": {"name": "A", "y": 1}, "b": {"name": "B", "y": 2}}
+    msgs, _ = pages({}, senders, {"a": 1}, {"a": 2, "b": 3}, {"b": 4})
+    assert [texts(msg, ".number p") for msg in msgs] == [["1"], ["2", "3"], ["2", "4"]]
+    assert [texts(msg, ".warnings li")[0] for msg in msgs] == [
+        'Nothing has come from "B"; its part is missing.',
+        "row 3 <is> odd",
+        'Nothing has come from "A"; its part is that of the last page.',
+    ]
+
+
+def test_in_a_job_the_page_lies_in_the_folder_of_the_run(folder: Path) -> None:
+    [msg], _ = pages({"rows": 1}, {"a": {}}, {"a": SALES}, job=str(folder / "run"))
+    assert list(folder.rglob("*.*")) == [folder / "run" / "report.report.html"]
+    assert "The first 1 of 2 rows." in texts(msg, ".quiet")
+    pages({"path": "out/own.html"}, {"a": {}}, {"a": 1}, job=str(folder / "run"))
+    assert {path.parent.name for path in folder.rglob("own.report.html")} == {"out", "run"}
+
+
+def test_what_cannot_be_shown_is_an_error() -> None:
+    msgs, errors = pages({}, {"a": {}}, {"a": None})
+    assert msgs == []
+    assert "expected a figure, a table, a text or a number" in errors[0]
+
+
+@pytest.mark.skipif(not pdf.find_browser(), reason="no Chromium on PATH")
+def test_the_pdf_has_the_figures_with_a_map_drawn_without_a_network() -> None:
+    plot = {"type": "plot", "kind": "map", "value": "sum"}
+    fields = {"title": "Größen", "pdf": True}
+    [msg], _ = pages(fields, {"plot": plot, "table": {}}, {"plot": SALES, "table": SALES})
+    text = pypdf.PdfReader(io.BytesIO(Path(msg["pdf"]).read_bytes())).pages[0].extract_text()
+    assert "Größen" in text
+    assert "1,234.50" in text
+    assert "1000" in text  # on the map's scale of colours
+
+
+def test_without_a_browser_the_page_is_written_and_the_error_says_what_to_install(
+    folder: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(pdf, "BROWSERS", ())
+    _, errors = pages({"pdf": True}, {"a": {}}, {"a": 1})
+    assert "apt install chromium" in errors[0]
+    assert (folder / "report.report.html").exists()
+    with pytest.raises(pdf.PdfError, match="ended without one"):
+        pdf.to_pdf("<p>", browser=sys.executable)

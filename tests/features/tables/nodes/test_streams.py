@@ -1,0 +1,142 @@
+"""The nodes anomaly and forecast."""
+
+from __future__ import annotations
+
+import datetime
+import json
+import math
+import random
+
+import numpy as np
+import pytest
+
+from vgd_kernel.features.tables.nodes._streams import MOST_KEYS
+from vgd_kernel.features.tables.nodes.anomaly import Anomaly
+from vgd_kernel.features.tables.nodes.forecast import Forecast
+from vgd_kernel.model.errors import MessageError
+from vgd_kernel.testing import FakeContext, run_node
+
+pytestmark = pytest.mark.asyncio
+BOTH = pytest.mark.parametrize("kind", [Anomaly, Forecast])
+
+
+def stream(values, *, step_s=1, **more):
+    return [{"payload": value, "at": n * step_s * 1000, **more} for n, value in enumerate(values)]
+
+
+def noisy(count, level=20):
+    rng = random.Random(1)
+    return [rng.gauss(level, 1) for _ in range(count)]
+
+
+def daily(days):
+    """Hourly values with a peak every night."""
+    return [value + 50 * (hour % 24 == 2) for hour, value in enumerate(noisy(24 * days))]
+
+
+async def test_a_value_is_judged_by_its_own_topic_and_a_spike_does_not_hide_the_next():
+    cold, hot = stream([*noisy(40), 90, 20, 90], topic="cold"), stream(noisy(43, 90), topic="hot")
+    outcome = await run_node(Anomaly(), [msg for two in zip(cold, hot, strict=True) for msg in two])
+    usual, unusual = outcome.outputs
+    assert [(msg["topic"], msg["payload"]) for msg in unusual] == [("cold", 90)] * 2
+    assert unusual[0]["anomaly"]["expected"] == pytest.approx(20, abs=1)
+    assert usual[0]["anomaly"] == {"expected": None, "score": None, "reason": None}
+
+
+async def test_limits_count_from_the_first_value():
+    outcome = await run_node(Anomaly(lower=0, upper=10), stream([11, -1, 10]))
+    assert [msg["anomaly"]["reason"] for msg in outcome.outputs[1]] == ["above", "below"]
+
+
+@pytest.mark.parametrize(("noise", "alarms"), [(0, 1), (0.1, 0)])
+async def test_a_step_of_a_still_sensor_is_unusual_unless_it_is_its_resolution(noise, alarms):
+    outcome = await run_node(Anomaly(noise=noise), stream([20] * 30 + [20.1]))
+    assert len(outcome.outputs[1]) == alarms
+
+
+async def test_with_a_season_the_peak_of_every_night_is_usual_and_its_absence_is_not():
+    values = daily(6)
+    values[5 * 24 + 2] = 20
+    outcome = await run_node(Anomaly(season_s=86400, time="at"), stream(values, step_s=3600))
+    assert [msg["at"] // 3_600_000 for msg in outcome.outputs[1]] == [5 * 24 + 2]
+
+
+async def test_a_trend_is_continued_past_a_spike_and_a_hole_and_warns_before_the_limit():
+    msgs = stream([500 if n == 55 else n for n in range(60)])
+    del msgs[20:35]
+    outcome = await run_node(Forecast(time="at", ahead_s=30, upper=80.5), msgs)
+    assert outcome.outputs[0][0]["forecast"] is None
+    assert outcome.outputs[1][0]["payload"] == 51
+    expected = {"value": 89, "low": 89, "high": 89, "time": 89_000, "slope": 1, "left": 21.5}
+    assert outcome.outputs[1][-1]["forecast"] == pytest.approx(expected)
+
+
+async def test_a_falling_level_warns_of_the_lower_limit():
+    outcome = await run_node(Forecast(time="at", lower=0), stream(range(50, 30, -1)))
+    assert outcome.outputs[1][-1]["forecast"]["left"] == pytest.approx(31)
+
+
+async def test_a_forecast_with_a_season_knows_the_peak_of_the_next_night():
+    node = Forecast(season_s=86400, time="at", ahead_s=3 * 3600)
+    forecast = (await run_node(node, stream(daily(5), step_s=3600))).outputs[0][-1]["forecast"]
+    assert 60 < forecast["low"] < 70 < forecast["high"] < 80
+
+
+async def test_values_of_one_moment_give_no_forecast():
+    outcome = await run_node(Forecast(), stream(range(30)))
+    assert [msg["forecast"] for msg in outcome.outputs[0]] == [None] * 30
+
+
+@BOTH
+async def test_what_is_no_number_is_an_error_and_the_series_goes_on(kind):
+    bad = [math.nan, math.inf, None, "", "warm", "21,5", "nan", True, [1], 10**400]
+    good = ["21.5", b" 22 ", np.float32(3), np.int64(4)]
+    outcome = await run_node(kind(), [*stream(bad + good), {}])
+    assert len(outcome.outputs[0]) == len(good)
+    assert len(outcome.errors) == len(bad) + 1
+    assert "msg.payload is 'warm'; expected a finite number" in outcome.errors[4]
+
+
+@BOTH
+async def test_times_are_dates_texts_or_milliseconds_and_in_order(kind):
+    moment = datetime.datetime(2026, 1, 1, tzinfo=datetime.UTC)
+    times = [0, moment, "2026-01-02T00:00:00Z", moment, "soon", None]
+    outcome = await run_node(kind(time="at"), [{"payload": 1, "at": time} for time in times])
+    assert len(outcome.outputs[0]) == 3
+    assert "86400 s before the last value" in outcome.errors[0]
+    assert ["expected a date" in error for error in outcome.errors] == [False, True, True]
+
+
+async def test_after_a_gap_or_a_reset_the_series_begins_anew():
+    late = {"payload": 90, "at": 500_000}
+    msgs = [*stream(noisy(30)), late, {"reset": True}, *stream([20])]
+    outcome = await run_node(Anomaly(time="at", gap_s=60), msgs)
+    assert (len(outcome.outputs[0]), outcome.errors) == (32, [])
+    assert "no value came for 471 s; the series begins anew" in repr(outcome.events)
+
+
+@BOTH
+async def test_a_restart_from_the_state_changes_nothing(kind):
+    node = kind(time="at", season_s=86400)
+    before, after = FakeContext(), FakeContext()
+    steady, restarted = stream(daily(4), step_s=3600), stream(daily(4), step_s=3600)
+    receive = node.start(before)
+    for msg in steady[:-1]:
+        receive(msg)
+    after.state.update(json.loads(json.dumps(before.state)))
+    receive(steady[-1])
+    node.start(after)(restarted[-1])
+    assert restarted[-1][node.spec.type] == steady[-1][node.spec.type]
+    assert any(restarted[-1][node.spec.type].values())
+
+
+async def test_the_state_is_bounded():
+    ctx = FakeContext()
+    receive = Anomaly(window=10).start(ctx)
+    for n in range(MOST_KEYS + 5):
+        receive({"topic": "steady", "payload": 1})
+        receive({"topic": n, "payload": 1})
+    with pytest.raises(MessageError):
+        receive({"topic": "bad", "payload": None})
+    assert len(ctx.state["series"]) == MOST_KEYS
+    assert len(ctx.state["series"]["steady"]["times"]) == 10

@@ -1,0 +1,37 @@
+"""Texts stand as in a dictionary, wherever a node orders them."""
+
+import pandas as pd
+import pytest
+
+from vgd_kernel.features.tables.nodes.group_rows import GroupRows
+from vgd_kernel.features.tables.nodes.pivot_table import PivotTable
+from vgd_kernel.features.tables.nodes.sort_rows import SortRows
+
+WORDS = ["Apfel", "Äpfel", "apple", "Éclair", "Łódź", "Lyon", "Maße", "Mast", "Øre", "Zebra"]
+TABLE = pd.DataFrame({"word": [None, *WORDS[::-1]], "n": 1})
+
+
+@pytest.mark.parametrize("dtype", ["str", "object", "category", "string[pyarrow]"])
+def test_rows_are_sorted_by_letters_before_accents_and_case(dtype):
+    for order, words in (("ascending", WORDS), ("descending", WORDS[::-1])):
+        node = SortRows(by=[{"column": "word", "order": order}])
+        frame, _ = node.apply(TABLE.astype({"word": dtype}))
+        assert (frame["word"].tolist()[:-1], list(frame)) == (words, ["word", "n"])
+
+
+def test_where_case_is_ignored_the_next_column_decides():
+    table = {"city": ["bonn", "Bonn", "BONN"], "n": [1, 2, 3]}
+    by = [{"column": "city"}, {"column": "n"}]
+    assert SortRows(by=by).apply(table)[0]["n"].tolist() == [3, 2, 1]
+    assert SortRows(by=by, ignoreCase=True).apply(table)[0]["n"].tolist() == [1, 2, 3]
+
+
+def test_groups_and_the_rows_and_columns_of_a_pivot_stand_so_too():
+    assert GroupRows(by=["word"]).apply(TABLE)[0]["word"].tolist()[:-1] == WORDS
+    assert PivotTable(rows=["word"], column="n").apply(TABLE)[0]["word"].tolist()[:-1] == WORDS
+    assert list(PivotTable(column="word").apply(TABLE)[0]) == [*WORDS, "(empty)"]
+
+
+def test_codes_that_look_like_exponents_are_not_sorted_as_numbers():
+    frame, _ = SortRows(by=[{"column": "code"}]).apply({"code": ["2E1", "1E5", "12E3"]})
+    assert frame["code"].tolist() == ["12E3", "1E5", "2E1"]

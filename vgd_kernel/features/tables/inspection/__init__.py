@@ -1,0 +1,1 @@
+"""What the form of a node knows of tables: see `vgd_kernel.features.tables.preview`."""

@@ -1,0 +1,271 @@
+"""The questions ``table.preview`` and ``table.files``, which a form asks while a person edits it.
+
+They are asked of the flow's kernel: there a path means what it will mean in a run, and a large
+table holds up no server.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass, field
+from itertools import islice
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.engine.compile import NodePlan, Plan, compile_flow
+from vgd_kernel.engine.confining import asked_policy
+from vgd_kernel.features.tables.inspection.summary import frequent_values, summarise
+from vgd_kernel.features.tables.inspection.upstream import (
+    LastMessages,
+    UnapprovedAddressError,
+    Upstream,
+    is_table,
+    senders_of,
+)
+from vgd_kernel.features.tables.preview import Arrival, FieldError, Preview, Previews
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.folders import absolute_file, file_locator, folder_of
+from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.services.confinement.entries import asked_by
+from vgd_kernel.services.inspection.questions import Ask
+
+logger = logging.getLogger(__name__)
+
+MOST_FILES = 300
+MOST_FOLDERS = 200
+"""Folders that are searched for tables, the nearest first: a home may have a million."""
+
+SUFFIXES = (
+    ".csv", ".tsv", ".txt", ".csv.gz", ".xlsx", ".xlsm", ".parquet", ".feather", ".arrow",
+    ".json", ".jsonl", ".ndjson", ".sqlite", ".db",
+)  # fmt: skip
+
+
+@dataclass
+class _Inputs:
+    """What comes to a node; it stays the same while a person edits that node's form."""
+
+    key: object
+    arrivals: list[Arrival]
+    is_cut: bool
+    needs_run: bool
+    summaries: dict[int, tuple[Any, dict[str, Any]]] = field(default_factory=dict)
+
+    def summary(self, table: Any) -> dict[str, Any]:
+        """Return the summary of a table; those of arriving tables are made once."""
+        if not any(table is arrival.msg.get("payload") for arrival in self.arrivals):
+            return summarise(table)
+        if id(table) not in self.summaries:
+            self.summaries[id(table)] = table, summarise(table)
+        return self.summaries[id(table)][1]
+
+
+class TablePreviews:
+    """Answers the forms of one flow."""
+
+    def __init__(
+        self,
+        registry: Callable[[], Registry],
+        last: LastMessages,
+        environment: Callable[[], Mapping[str, str]],
+        with_secrets: Callable[[Iterable[Entry]], list[Entry]],
+        services: Callable[[], Mapping[type, Any]] = dict,
+    ) -> None:
+        """Serve a flow.
+
+        Args:
+            registry: Returns its node types.
+            last: What came to its nodes in runs.
+            environment: Returns the environment of the process.
+            with_secrets: Gives entries the secrets that are saved for them.
+            services: Returns the services of a run, which say where relative paths start.
+        """
+        self._registry = registry
+        self._last = last
+        self._environment = environment
+        self._with_secrets = with_secrets
+        self._services = services
+        self._inputs: _Inputs | None = None
+
+    def questions(self) -> Mapping[str, Ask]:
+        """Return the questions."""
+        return {"table.preview": self.preview, "table.files": self.files}
+
+    async def files(self) -> list[str]:
+        """Return the paths of the files in and below the flow's folder that may hold tables."""
+        folder = absolute_file(self._services().__getitem__, "")
+        return await asyncio.to_thread(lambda: list(islice(_table_files(folder), MOST_FILES)))
+
+    async def preview(
+        self,
+        flow: Sequence[Mapping[str, Any]],
+        entry: Mapping[str, Any],
+        visit: str = "",
+        addresses: Sequence[str] = (),
+    ) -> dict[str, Any]:
+        """Return what a node would make of what comes to it; ``model/tables.ts`` has the keys.
+
+        Args:
+            flow: All entries.
+            entry: The node, as its form has it now.
+            visit: While it is the same, the steps before the node are not worked out again.
+            addresses: URLs that may be read.
+        """
+        service = self._services().__getitem__
+        answer = folder_of(service).wrap(self._answer)
+        return await asyncio.to_thread(answer, flow, entry, visit, addresses, file_locator(service))
+
+    def _answer(
+        self,
+        flow: Sequence[Mapping[str, Any]],
+        entry: Mapping[str, Any],
+        visit: str,
+        addresses: Sequence[str],
+        locate: Callable[[str], str],
+    ) -> dict[str, Any]:
+        others = [each for each in flow if each["id"] != entry["id"]]
+        plan, node = self._compile(flow, entry)
+        upstream = Upstream(plan, asked_policy(plan), self._last, addresses, locate=locate)
+        answer: dict[str, Any] = {"terms": [asdict(t) for t in getattr(node.config, "terms", ())]}
+        try:
+            inputs, key = self._inputs, (visit, entry["id"], others, upstream.last.count)
+            if inputs is None or not visit or inputs.key != key:
+                arrivals = upstream.arrivals(node.id)
+                inputs = self._inputs = _Inputs(key, arrivals, upstream.is_cut, upstream.needs_run)
+            upstream.needs_run = inputs.needs_run
+            answer["inputs"] = _input_tables(node, inputs)
+            preview = upstream.preview(node, inputs.arrivals)
+            return answer | _shown(preview, inputs, node)
+        except UnapprovedAddressError as error:
+            return answer | {"needs": "consent", "address": error.address}
+        except FlowError as error:
+            problem: dict[str, Any] = {"text": str(error)}
+            if isinstance(error, FieldError):
+                problem |= {"field": error.field, "span": error.span}
+            if upstream.needs_run:
+                return answer | {"needs": "run"}
+            is_alone = next(senders_of(plan.nodes, node.id), None) is None
+            has_file = any(hint.get("widget") == "file" for hint in _form_of(node).values())
+            return answer | (
+                {"needs": "wire"} if is_alone and not has_file else {"problem": problem}
+            )
+        except Exception as error:  # boundary: a draft can be anything, and the form goes on
+            logger.debug("the preview of %s failed", node.id, exc_info=True)
+            return answer | {"problem": {"text": f"{type(error).__name__}: {error}"}}
+
+    def _compile(
+        self, flow: Sequence[Mapping[str, Any]], entry: Mapping[str, Any]
+    ) -> tuple[Plan, NodePlan]:
+        """Return the plan of the flow with a draft in it, and that node; both are switched on.
+
+        Of a node in a subflow it is that of the first instance; without one, the subflow is a tab.
+        """
+        home = str(entry.get("z", ""))
+        entries = [{**entry, "d": False} if each["id"] == entry["id"] else each for each in flow]
+        instance = next((each["id"] for each in flow if each["type"] == f"subflow:{home}"), None)
+        if instance is None:
+            tab = {"type": "tab", "disabled": False}
+            entries = [{**each, **tab} if each["id"] == home else each for each in entries]
+        environment = asked_by(entries).visible(self._environment())
+        document = FlowDocument(self._with_secrets(FlowDocument(entries).entries()))
+        plan = compile_flow(document, self._registry(), environment)
+        id = entry["id"] if instance is None else f"{instance}-{entry['id']}"
+        node = plan.nodes.get(id) or next(
+            (node for node in plan.nodes.values() if node.id.endswith(f"-{id}")), None
+        )
+        if node is None or not isinstance(node.config, Previews):
+            reason = "; ".join(map(str, plan.findings.get(id, ()))) or "it would not run"
+            raise FlowError(f"no preview of this node: {reason}")
+        return plan, node
+
+
+def _form_of(node: NodePlan) -> Mapping[str, Mapping[str, Any]]:
+    return {} if node.config is None else node.config.spec.form
+
+
+def _input_tables(node: NodePlan, inputs: _Inputs) -> dict[str, Any]:
+    """Return the tables whose columns the fields offer, by name."""
+    config: Any = node.config
+    if hasattr(config, "input_tables"):
+        tables = dict(config.input_tables(inputs.arrivals))
+    else:
+        payloads = (_as_table(arrival.msg.get("payload")) for arrival in inputs.arrivals)
+        first = next((table for table in payloads if table is not None), None)
+        tables = {} if first is None else {"": first}
+    chosen = set(_texts(node.entry))
+    return {
+        name: {**inputs.summary(table), "values": frequent_values(table, chosen)}
+        for name, table in tables.items()
+    }
+
+
+def _as_table(payload: Any) -> Any:
+    """Return a DataFrame, also of rows or of one row; None for all else, a figure too."""
+    if is_table(payload):
+        return payload
+    rows = payload if isinstance(payload, list) else [payload]
+    if not rows or not all(isinstance(row, dict) for row in rows) or _is_figure(payload):
+        return None
+    import pandas as pd
+
+    return pd.DataFrame(rows)
+
+
+def _is_figure(payload: Any) -> bool:
+    return isinstance(payload, Mapping) and {"data", "layout"} <= payload.keys()
+
+
+def _shown(preview: Preview, inputs: _Inputs, node: NodePlan) -> dict[str, Any]:
+    result = None
+    if preview.table is not None:
+        values = frequent_values(preview.table, set(_texts(node.entry)))
+        result = {**inputs.summary(preview.table), "values": values}
+    figures: list[Any] = [] if preview.figure is None else [preview.figure]
+    if result is None and not figures:
+        # it gathers what arrives, as a report does
+        payloads = [arrival.msg.get("payload") for arrival in inputs.arrivals]
+        figures = [payload for payload in payloads if _is_figure(payload)]
+        result = next((inputs.summary(each) for each in payloads if is_table(each)), None)
+    return {
+        "result": result,
+        "figures": to_jsonable(figures),
+        "guesses": dict(preview.guesses),
+        "offers": {name: list(choices) for name, choices in preview.offers.items()},
+        "notes": list(preview.notes),
+        "isCut": inputs.is_cut or preview.is_cut,
+    }
+
+
+def _texts(value: Any) -> Iterator[str]:
+    """Yield all texts in a config: among them are the columns that it has chosen."""
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, (dict, list)):
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from _texts(item)
+
+
+def _table_files(root: Path) -> Iterator[str]:
+    folders = [Path()]
+    for folder in islice(folders, MOST_FOLDERS):
+        try:
+            with os.scandir(root / folder) as listing:
+                items = sorted(islice(listing, 5000), key=lambda item: item.name.lower())
+        except OSError:
+            continue  # not ours to read
+        for item in items:
+            name = item.name.lower()
+            if name.startswith((".", "__")) or name == "node_modules":
+                continue
+            if item.is_dir(follow_symlinks=False):
+                folders.append(folder / item.name)
+            elif name.endswith(SUFFIXES) and not name.endswith((".flow.json", ".canvas.json")):
+                yield (folder / item.name).as_posix()
+
+
+__all__ = ("TablePreviews",)

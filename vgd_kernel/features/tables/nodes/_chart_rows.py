@@ -1,0 +1,291 @@
+"""The rows that a chart shows of a table: summarised where it asks, condensed when many."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.features.tables.nodes._columns import looks_like_numbers, numbers
+from vgd_kernel.features.tables.nodes._figure import (
+    WEIGHT,
+    Chart,
+    Json,
+    Row,
+    Summary,
+    as_text,
+    complete_for_rows,
+    completed,
+    draw,
+)
+from vgd_kernel.features.tables.nodes._frames import to_frame
+from vgd_kernel.features.tables.nodes._integers import LARGEST, magnitude
+from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._table import PandasCode, Table, kind_of, literal
+from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.model.table_values import own_rows
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+MOST_POINTS = 20_000
+"""Rows of a table that are drawn; a browser's SVG becomes slow beyond that, and shows no more."""
+
+_MOST_HEAT_CELLS = 250_000
+_BINS = 60
+_QUANTILES = 200
+_COUNT, _ROW = "count", "row"
+
+
+def plain_rows(value: Any) -> list[Row] | None:
+    """Return a value that is a row or a list of them as such, which needs no pandas; else None."""
+    if isinstance(value, list) and all(type(row) is dict for row in value):
+        return value
+    if isinstance(value, dict) and not any(isinstance(v, (list, tuple)) for v in value.values()):
+        return [value]
+    return None
+
+
+def figure_of(value: Any, chart: Chart) -> tuple[Json, int]:
+    """Return the figure of a table in any shape, and its number of rows.
+
+    Raises:
+        ExpressionError: It is no table, or the chart does not suit it.
+    """
+    rows = plain_rows(value)
+    if rows is not None and not (chart.summary or chart.kind in ("heatmap", "map")):
+        whole = complete_for_rows(chart, rows)
+        if not whole.summary:
+            return draw(rows, whole), len(rows)
+    frame, warnings = _with_numbers(to_frame(value), chart)
+    frame, chart = _prepared(frame, chart)
+    shown, chart = _summarised(frame, chart) if chart.summary else (frame, chart)
+    layout: Json = {}
+    if len(shown) > MOST_POINTS and not chart.region and chart.kind != "heatmap":
+        shown, chart, layout = _condensed(shown, chart)
+    if chart.kind == "heatmap":
+        _refuse_many_cells(shown, chart)
+    figure = draw(own_rows(shown[_used(chart, shown)]), chart)
+    for trace in figure["data"] if "xbins" in layout else ():
+        trace["xbins"] = layout["xbins"]
+    if remark := " ".join(filter(None, (layout.get("remark"), *warnings))):
+        title = figure["layout"].setdefault("title", {"text": ""})
+        title["subtitle"] = {"text": as_text(remark)}
+    for name, axis in figure["layout"].items():
+        if name.startswith("xaxis") and chart.x and kind_of(shown[chart.x]) == "text":
+            axis["autotypenumbers"] = "strict"  # a postcode is no place on a scale
+    return figure, len(frame)
+
+
+def _with_numbers(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, list[str]]:
+    """Return the table with the chosen measures as numbers, and which of their cells are none."""
+    table = Table("table", frame)
+    for name in _measures(chart) if chart.summary != "count" and frame.columns.is_unique else ():
+        if name in frame and kind_of(frame[name]) == "text" and looks_like_numbers(table, name):
+            code = numbers(table, name, "yColumns")
+            frame = frame.assign(**{name: work_out(code, {table.name: frame})})
+    return frame, table.warnings
+
+
+def _prepared(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart]:
+    """Return the table with plain columns, and the chart with all that it implies for it."""
+    if any(name is not None for name in frame.index.names):
+        index = [name for name in frame.index.names if name is not None]
+        frame = frame.reset_index(drop=all(name in frame.columns for name in index))
+    frame = frame.rename(columns=str)
+    frame = frame.loc[:, ~frame.columns.duplicated()]
+    numeric = [name for name in frame.columns if kind_of(frame[name]) == "number"]
+    chart = completed(chart, list(frame.columns), numeric)
+    is_long = chart.kind == "heatmap" and (chart.value or not set(chart.y[:1]) <= set(numeric))
+    if (is_long or chart.region) and not chart.value:
+        chart = replace(chart, summary="count")
+    keys = _keys(chart)
+    is_once = chart.kind in ("bar", "heatmap") or chart.region
+    if is_once and keys and (chart.x or chart.region) and not chart.summary:
+        is_repeated = frame.head(MOST_POINTS).duplicated(keys).any() or frame.duplicated(keys).any()
+        usual: Summary = "sum" if chart.kind == "bar" else "mean"
+        chart = replace(chart, summary=usual if is_repeated else "")
+    for name in _measures(chart) if chart.summary != "count" else ():
+        if name not in numeric and (chart.summary or chart.value) and frame[name].count():
+            raise FieldError(
+                f'"{name}" holds no numbers; expected numbers to draw. Choose another column, or '
+                "set its type where the table is read.",
+                field="value" if chart.value else "yColumns",
+            )
+    return frame, chart
+
+
+def _is_long(chart: Chart) -> bool:
+    """Tell whether Y of a heat map names its rows, rather than holding its values."""
+    return (
+        chart.kind == "heatmap" and bool(chart.value or chart.summary == "count") and bool(chart.y)
+    )
+
+
+def _keys(chart: Chart) -> list[str]:
+    """Return the columns that tell one mark of the chart from another."""
+    down = chart.y[0] if _is_long(chart) else ""
+    names = (chart.facet, chart.color, chart.x, chart.region, down)
+    return list(dict.fromkeys(filter(None, names)))
+
+
+def _measures(chart: Chart) -> list[str]:
+    names = (chart.value,) if _is_long(chart) or chart.kind == "map" else chart.y
+    return [name for name in dict.fromkeys(names) if name and name not in _keys(chart)]
+
+
+def _used(chart: Chart, frame: pd.DataFrame) -> list[str]:
+    names = (*_keys(chart), *chart.y, chart.value, chart.latitude, chart.longitude, WEIGHT)
+    return [name for name in dict.fromkeys(names) if name in frame.columns]
+
+
+def _counter(chart: Chart) -> str:
+    return _COUNT if _COUNT not in _keys(chart) else "rows"
+
+
+def _summarised(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart]:
+    """Return a row for each mark, in the order of the table; a line follows its X."""
+    keys = _keys(chart)
+    if not keys:
+        raise FieldError("a summary needs a column for X, which makes its groups.", field="xColumn")
+    is_sorted = (
+        chart.kind in ("line", "area") and bool(chart.x) and kind_of(frame[chart.x]) != "text"
+    )
+    if floats := _floats(frame, chart):
+        frame = frame.astype(floats)
+    groups = frame.groupby(keys, sort=is_sorted, observed=True, dropna=False)
+    if chart.summary == "count":
+        shown, chart = groups.size().reset_index(name=_counter(chart)), _counted(chart)
+    else:
+        shown = groups[_measures(chart)].agg(chart.summary).reset_index()
+    if chart.x and kind_of(shown[chart.x]) == "text" and shown[chart.x].hasnans:
+        shown[chart.x] = shown[chart.x].astype(object).fillna("(empty)")
+    return shown, chart
+
+
+def _floats(frame: pd.DataFrame, chart: Chart) -> dict[str, str]:
+    """Return the type for each measure whose sums could be too large for integers."""
+    names = _measures(chart) if chart.summary == "sum" else ()
+    return {name: "float64" for name in names if magnitude(frame[name]) * len(frame) > LARGEST}
+
+
+def _counted(chart: Chart) -> Chart:
+    if _is_long(chart) or chart.region:
+        return replace(chart, value=_counter(chart))
+    return replace(chart, y=(_counter(chart),))
+
+
+def _refuse_many_cells(frame: pd.DataFrame, chart: Chart) -> None:
+    across = frame[chart.x].nunique() if chart.x else len(frame)
+    down = frame[chart.y[0]].nunique() if chart.value else len(chart.y)
+    if across * down > _MOST_HEAT_CELLS:
+        raise FieldError(
+            f"the heat map would have {across:,} by {down:,} cells; expected at most "
+            f"{_MOST_HEAT_CELLS:,}. Choose columns with fewer values, or round them.",
+            field="xColumn",
+        )
+
+
+def _condensed(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart, Json]:
+    """Return few rows that give the same picture, or a sample and a remark that says so."""
+    import numpy as np
+    import pandas as pd
+
+    frame, total = frame[_used(chart, frame)].reset_index(drop=True), len(frame)
+    groups = list(dict.fromkeys(filter(None, (chart.facet, chart.color))))
+    if chart.kind == "histogram":
+        return _binned(frame, chart)
+    are_numbers = all(kind_of(frame[name]) == "number" for name in chart.y)
+    if chart.kind == "box" and are_numbers and not set(chart.y) & set(_keys(chart)):
+        keys: Any = _keys(chart) or np.zeros(total)
+        boxes = frame.groupby(keys, sort=False, observed=True)[list(chart.y)]
+        if boxes.ngroups <= MOST_POINTS / 20:
+            return boxes.quantile(np.linspace(0, 1, _QUANTILES + 1)).reset_index(), chart, {}
+    if not chart.x and chart.kind not in ("map", "box"):
+        frame, chart = frame.assign(**{_ROW: frame.index}), replace(chart, x=_ROW)
+    if chart.kind in ("line", "area") and are_numbers:
+        series = frame.groupby(groups, observed=True).ngroups if groups else 1
+        stretch = frame.index // (2 * total * series * len(chart.y) // MOST_POINTS + 1)
+        keep = pd.Index([0, total - 1])
+        for name in chart.y:
+            has_value = frame[name].notna().to_numpy()
+            by: Any = [*groups, stretch[has_value]]
+            values = frame[has_value].groupby(by, observed=True, dropna=False)[name]
+            keep = keep.union(values.idxmin().tolist()).union(values.idxmax().tolist())
+        return frame.loc[keep], chart, {"remark": f"highs and lows of {total:,} rows"}
+    sample = frame.sample(MOST_POINTS, random_state=0).sort_index()
+    return sample, chart, {"remark": f"a random {MOST_POINTS:,} of {total:,} rows"}
+
+
+def _binned(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart, Json]:
+    """Return the middle of each bin of a histogram with the number of its rows."""
+    import numpy as np
+
+    values, layout = frame[chart.x], {}
+    if kind_of(values) == "number" and values.head(MOST_POINTS).nunique() > _BINS:
+        values = values.astype(float).where(lambda each: np.isfinite(each))
+        rough = (values.max() - values.min()) / _BINS
+        size = next(s for n in (1, 2, 5, 10) if (s := n * 10 ** np.floor(np.log10(rough))) >= rough)
+        start = np.floor(values.min() / size) * size
+        values = start + (np.floor((values - start) / size) + 0.5) * size
+        layout = {"xbins": {"start": float(start), "size": float(size)}}
+    elif kind_of(values) == "date":
+        values = values.dt.floor("h" if values.nunique() > MOST_POINTS else "us")
+    groups = frame.assign(**{chart.x: values}).groupby(_keys(chart), sort=False, observed=True)
+    return groups.size().reset_index(name=WEIGHT), chart, layout
+
+
+def express_code(table: Table, chart: Chart, result: str) -> PandasCode:
+    """Return the call of plotly.express that draws the same chart.
+
+    Raises:
+        FieldError: The chart does not suit the table.
+    """
+    source = table.name
+    if table.frame is not None:
+        source += ".reset_index()" * any(name is not None for name in table.frame.index.names)
+        frame, chart = _prepared(table.frame, chart)
+        source += f".astype({literal(floats)})" if (floats := _floats(frame, chart)) else ""
+    arguments: dict[str, Any] = {}
+    if chart.kind == "heatmap" and _is_long(chart):
+        function = {"mean": "avg", "": "avg"}.get(chart.summary, chart.summary)
+        call, arguments = "density_heatmap", {"x": chart.x, "y": chart.y[0], "z": chart.value}
+        if chart.summary == "median":
+            raise FieldError("plotly.express has no heat map of medians.", field="summary")
+        arguments["histfunc"] = function
+    else:
+        if chart.summary:
+            groups = f"{source}.groupby({literal(_keys(chart))}, as_index=False, dropna=False)"
+            source = f"{groups}[{literal(_measures(chart))}].{chart.summary}()"
+            if chart.summary == "count":
+                source = f'{groups}.size().rename(columns={{"size": {literal(_counter(chart))}}})'
+                chart = _counted(chart)
+        call = "choropleth" if chart.region else {"map": "scatter_geo"}.get(chart.kind, chart.kind)
+        y = chart.y[0] if len(chart.y) == 1 else list(chart.y)
+        arguments = {"x": chart.x, "y": y, "lat": chart.latitude, "lon": chart.longitude}
+        arguments |= {"locations": chart.region, "color": chart.color or chart.value}
+    if chart.region and table.frame is not None:
+        is_coded = table.frame[chart.region].dropna().astype(str).str.fullmatch("[A-Z]{3}").all()
+        arguments["locationmode"] = "" if is_coded else "country names"
+    if chart.kind in ("bar", "histogram") and (chart.color or chart.y[1:]) and not chart.is_stacked:
+        arguments["barmode"] = "group"
+    arguments |= {"facet_col": chart.facet, "facet_col_wrap": 3 * bool(chart.facet)}
+    if call == "heatmap":
+        source += f".set_index({literal(chart.x)})" if chart.x else ""
+        call, source, arguments = "imshow", f"{source}[{literal(list(chart.y))}].T", {}
+    arguments["title"] = chart.title
+    parts = [source, *(f"{key}={literal(value)}" for key, value in arguments.items() if value)]
+    return PandasCode(
+        [f"{result} = px.{call}({', '.join(parts)})"],
+        imports=["import plotly.express as px"],
+        shown=f"{result}.show()",
+    )
+
+
+def guesses_of(value: Any, chart: Chart) -> dict[str, str]:
+    """Return what the empty fields of a chart are taken to be for a table."""
+    whole = _prepared(_with_numbers(to_frame(value), chart)[0], chart)[1]
+    fields = ("summary", "value", "latitude", "longitude", "region")
+    return {field: getattr(whole, field) for field in fields if getattr(whole, field)}
+
+
+__all__ = ("MOST_POINTS", "express_code", "figure_of", "guesses_of", "plain_rows")

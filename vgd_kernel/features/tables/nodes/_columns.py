@@ -1,0 +1,209 @@
+"""Code that gives a column as numbers, texts or dates, whatever type it came in.
+
+One ``n/a`` makes a whole column of prices a column of texts. A step that needs numbers converts
+it, names the cells that are none by row and column, and goes on with these as missing.
+"""
+
+from __future__ import annotations
+
+import datetime
+import math
+import re
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._table import Table, counted, literal
+from vgd_kernel.features.tables.preview import FieldError
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+_LOOKED_AT = 1000
+"""Values by which a column of texts is judged to be meant as numbers."""
+
+_NAMED_CELLS = 3
+_NUMBER = re.compile(r"[-+]?(\d+\.?\d*|\.\d+|\d+,(\d{1,2}|\d{4,})|0,\d+)([eE][-+]?\d+)?", re.ASCII)
+"""With a decimal comma only where it cannot be one between thousands."""
+
+_OFFSET = r":\d\d(?:\.\d+)? ?(?:Z|[-+]\d\d:?\d\d)$"
+_TRUTHS = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
+
+
+def numbers(table: Table, name: str, field: str) -> str:
+    """Return the code of a column as numbers.
+
+    Raises:
+        FieldError: It holds dates, or mostly other texts.
+    """
+    code, kind = table.column(name), table.kind(name)
+    if table.frame is None or table.frame[name].dtype.kind in "iufbm":
+        return code
+    advice = 'Choose another column, or convert this one by "fill and clean".'
+    if kind in ("date", "other"):
+        raise _unsuited(table, name, "numbers", advice, field)
+    if is_category(table, name):
+        code += '.astype("object")'
+    return converted(
+        table, name, f'pd.to_numeric({code}, errors="coerce")', "number", advice, field
+    )
+
+
+def dates(table: Table, name: str, field: str) -> str:
+    """Return the code of a column as dates; texts have to be written as 2024-01-31.
+
+    Raises:
+        FieldError: It holds something else.
+    """
+    code, kind = table.column(name), table.kind(name)
+    if table.frame is None:
+        return code
+    if (dtype := table.frame[name].dtype).kind == "M":
+        if (arrow := getattr(dtype, "pyarrow_dtype", None)) is None:
+            return code
+        zone = getattr(arrow, "tz", None)  # Arrow's dates have no periods, and equal no text
+        return f"{code}.astype({literal(f'datetime64[us, {zone}]' if zone else 'datetime64[us]')})"
+    advice = 'Choose another column, or read this one as dates by "dates and texts".'
+    if kind in ("number", "boolean", "other"):
+        raise _unsuited(table, name, "dates", advice, field)
+    code = texts(table, name) if kind == "text" else code
+    code = f'pd.to_datetime({code}, format="ISO8601", errors="coerce"{utc(table.frame[name])})'
+    return converted(table, name, code, "date", advice, field)
+
+
+def utc(column: pd.Series[Any]) -> str:
+    """Return the argument that reads times with offsets, which differ in summer, if it has any."""
+    return ", utc=True" if column.astype("string").str.contains(_OFFSET).any() else ""
+
+
+def texts(table: Table, name: str) -> str:
+    """Return the code of a column as texts; whole numbers have no ``.0``."""
+    import pandas as pd
+
+    code = table.column(name)
+    if table.frame is None or isinstance(table.frame[name].dtype, pd.StringDtype):
+        return code
+    return f'{without_fractions(table, name)}.astype("string")'
+
+
+def without_fractions(table: Table, name: str) -> str:
+    """Return the code of a column, as integers where only missing values have made it floats."""
+    code = table.column(name)
+    if table.frame is not None and table.frame[name].dtype.kind == "f":
+        filled = table.frame[name].dropna()
+        if ((filled == filled.round()) & (filled.abs() < 2**53)).all():
+            return f'{code}.astype("Int64")'
+    return code
+
+
+def comparable(table: Table, name: str, field: str) -> str:
+    """Return the code of a column in the type by which people order it: 9 before 10."""
+    if table.frame is None or table.kind(name) != "text":
+        return table.column(name)
+    if getattr(table.frame[name].dtype, "ordered", False):
+        return table.column(name)
+    return numbers(table, name, field) if looks_like_numbers(table, name) else texts(table, name)
+
+
+def looks_like_numbers(table: Table, name: str) -> bool:
+    """Tell whether at least half of the first texts of a column are numbers."""
+    if table.frame is None:
+        return False
+    values = [str(value).strip() for value in table.frame[name].head(_LOOKED_AT).dropna()]
+    values = [value for value in values if value]
+    numerals = list(filter(_NUMBER.fullmatch, values))
+    are_codes = all(map(str.isalnum, numerals)) and not all(map(str.isdigit, numerals))  # 12E3
+    return bool(numerals) and not are_codes and len(numerals) * 2 >= len(values)
+
+
+def is_category(table: Table, name: str) -> bool:
+    """Tell whether a column is one of pandas' categories, which take no other values."""
+    return table.frame is not None and table.frame[name].dtype.name == "category"
+
+
+def converted(table: Table, name: str, code: str, noun: str, advice: str, field: str) -> str:
+    """Return the code of a conversion, with a warning about the cells that it leaves missing.
+
+    Raises:
+        FieldError: That is more than half of those that hold something.
+    """
+    if table.frame is None:
+        return code
+    column = table.frame[name]
+    is_read = work_out(code, {table.name: table.frame}).notna().to_numpy()
+    is_lost = column.notna().to_numpy() & ~is_read
+    is_lost[is_lost] = (column[is_lost].astype("string").str.strip() != "").to_numpy(bool)
+    lost = int(is_lost.sum())
+    if lost > is_read.sum():
+        raise FieldError(
+            f'column "{name}" holds {cells(column, is_lost)}; expected {noun}s. {advice}',
+            field=field,
+        )
+    if lost:
+        table.warn(
+            f'Column "{name}" has {counted(lost, "value")} that cannot be read as a {noun}: '
+            f"{cells(column, is_lost)}. {'It counts' if lost == 1 else 'They count'} as empty."
+        )
+    return code
+
+
+def cells(column: pd.Series[Any], mask: Any) -> str:
+    """Return ``"n/a" in row 3, "?" in row 17`` for the first cells that an array of flags marks.
+
+    Steps keep the index, so rows have the numbers that they had when the table was read.
+    """
+    places = mask.nonzero()[0]
+    named = []
+    for place in places[:_NAMED_CELLS]:
+        row = column.index[place] if column.index.dtype.kind in "iu" else place
+        named.append(f'"{str(column.iloc[place])[:40]}" in row {row + 1}')
+    rest = len(places) - _NAMED_CELLS
+    return ", ".join(named) + (f" and {rest:,} more" if rest > 0 else "")
+
+
+def _unsuited(table: Table, name: str, expected: str, advice: str, field: str) -> FieldError:
+    assert table.frame is not None, "only a known table has a wrong type"
+    column = table.frame[name]
+    seen = cells(column, column.notna().to_numpy()) or f"values of the type {column.dtype}"
+    return FieldError(f'column "{name}" holds {seen}; expected {expected}. {advice}', field=field)
+
+
+def read_number(text: str) -> int | float | None:
+    """Return the number that a person has typed, None when it is none."""
+    text = text.strip()
+    if not _NUMBER.fullmatch(text):
+        return None
+    number = float(text.replace(",", "."))
+    if not math.isfinite(number):
+        return None
+    is_whole = re.fullmatch(r"[-+]?\d{1,19}", text) and abs(number) < 2**63
+    return int(text) if is_whole else number
+
+
+def read_date(text: str) -> datetime.datetime | None:
+    """Return the date that a person has typed as 2024-01-31, perhaps with a time; else None."""
+    try:
+        return datetime.datetime.fromisoformat(text.strip()) if text.strip()[4:5] == "-" else None
+    except ValueError:
+        return None
+
+
+def read_truth(text: str) -> bool | None:
+    """Return what ``true``, ``no`` or ``1`` means, None for other texts."""
+    return _TRUTHS.get(text.strip().lower())
+
+
+__all__ = (
+    "cells",
+    "comparable",
+    "converted",
+    "dates",
+    "is_category",
+    "looks_like_numbers",
+    "numbers",
+    "read_date",
+    "read_number",
+    "read_truth",
+    "texts",
+    "utc",
+    "without_fractions",
+)

@@ -1,0 +1,241 @@
+"""Writes an expression as pandas code for a table.
+
+A comparison with a missing value is false, and ``!=`` true; so a condition and its negation share
+all rows between them. Arithmetic with a missing value is missing. Dates count in days.
+"""
+
+from __future__ import annotations
+
+import datetime
+import operator
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from typing import Annotated, Any
+
+from pydantic import AfterValidator, ValidationInfo
+
+from vgd_kernel.features.tables.nodes._columns import looks_like_numbers
+from vgd_kernel.features.tables.nodes._expression_functions import call, is_empty
+from vgd_kernel.features.tables.nodes._expression_parser import Span, Syntax, parse
+from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, Value, constant
+from vgd_kernel.features.tables.nodes._integers import bound_of, fitting, operand
+from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.model import UNDEFINED
+from vgd_kernel.model.fields import Text, has_environment, tolerant
+
+_LONGEST_CODE = 50_000
+"""Some functions write an argument twice, so that nesting them doubles the code each time."""
+
+_ARITHMETIC: dict[str, tuple[Binding, Callable[[Any, Any], Any]]] = {
+    "+": (Binding.SUM, operator.add), "-": (Binding.SUM, operator.sub),
+    "*": (Binding.PRODUCT, operator.mul), "/": (Binding.PRODUCT, operator.truediv),
+    "//": (Binding.PRODUCT, operator.floordiv), "%": (Binding.PRODUCT, operator.mod),
+    "**": (Binding.POWER, operator.pow),
+}  # fmt: skip
+_BOUNDS: dict[str, Callable[[int, int], int]] = {
+    "+": operator.add, "-": operator.add, "*": operator.mul, "//": max, "%": max,
+    "**": lambda base, _: max(base, 1) ** 2,
+}  # fmt: skip
+"""How large a result of integers can be, by how large the operands can be."""
+
+_MIRRORED = {"<": ">", "<=": ">=", ">": "<", ">=": "<=", "==": "==", "!=": "!="}
+
+
+def _well_formed(text: str, info: ValidationInfo) -> str:
+    if text.strip() and not (tolerant(info) or has_environment(text)):
+        try:
+            parse(text)
+        except FieldError as error:
+            raise ValueError(str(error)) from None
+    return text
+
+
+ExpressionText = Annotated[Text, AfterValidator(_well_formed)]
+"""The type of a field with an expression: wrong syntax is a finding before the flow starts."""
+
+
+def value_of(scope: Scope, syntax: Syntax) -> Value:
+    """Return the code of an expression.
+
+    Raises:
+        FieldError: It does not suit the table; with the place.
+    """
+    if syntax.form == "constant":
+        return constant(syntax.value, syntax.span)
+    if syntax.form == "column":
+        return scope.column(syntax.value, syntax.span)
+    parts = [value_of(scope, part) for part in syntax.parts]
+    if syntax.form == "call":
+        value = call(scope, syntax.value, parts, syntax.span)
+    else:
+        value = operate(scope, syntax.value, parts, syntax.span)
+    if len(value.code) > _LONGEST_CODE:
+        rest = "a simpler one. Split it over several nodes."
+        raise scope.wrong("the expression is too involved", rest, syntax.span)
+    return replace(value, span=syntax.span)
+
+
+def operate(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None = None) -> Value:
+    """Return the code of an operator.
+
+    Raises:
+        FieldError: The operands do not suit it.
+    """
+    if sign in ("and", "or"):
+        binding, joint = (Binding.AND, " & ") if sign == "and" else (Binding.OR, " | ")
+        least = Binding.SUM  # brackets around "a & b" in "a & b | c" help the reader
+        claims = [condition(scope, part) for part in parts]
+        codes = [
+            claim.code if claim.binding == binding else claim.within(least) for claim in claims
+        ]
+        return Value(joint.join(codes), "boolean", binding) if len(claims) > 1 else claims[0]
+    if sign == "not":
+        return Value(f"~{condition(scope, parts[0]).within()}", "boolean", Binding.SIGN)
+    if sign == "negative":
+        number = operand(scope, parts[0])
+        if number.constant is not UNDEFINED:
+            return constant(-number.constant)
+        bound = bound_of(scope, number) if number.is_whole else 0
+        number = fitting(scope, number, bound, _negated)
+        return replace(number, code=_negated(number), binding=Binding.SIGN, column=None, array="")
+    if sign == "in":
+        return _among(scope, parts[0], parts[1:])
+    left, right = parts
+    if sign in _MIRRORED:
+        return _compare(scope, sign, left, right)
+    if sign in "+-" and "date" in (left.kind, right.kind):
+        return _shift(scope, sign, left, right)
+    if sign == "+" and _joins_texts(scope, left, right):
+        return call(scope, "concat", parts, span)
+    return _calculate(scope, sign, operand(scope, left), operand(scope, right), span)
+
+
+def condition(scope: Scope, value: Value) -> Value:
+    """Return a value as true or false for each row.
+
+    Raises:
+        FieldError: It is something else.
+    """
+    return scope.series(scope.to("boolean", value))
+
+
+def _joins_texts(scope: Scope, *values: Value) -> bool:
+    """Tell whether ``+`` stands between texts, and not between numbers that came as texts."""
+    return any(
+        value.kind == "text"
+        and (value.column is None or not looks_like_numbers(scope.table, value.column))
+        for value in values
+    ) and all(value.kind != "number" or value.column is not None for value in values)
+
+
+def _negated(number: Value) -> str:
+    return f"-{number.within(Binding.POWER)}"
+
+
+def _calculate(scope: Scope, sign: str, left: Value, right: Value, span: Span | None) -> Value:
+    binding, work = _ARITHMETIC[sign]
+    if sign in ("/", "//", "%") and right.constant == 0:
+        raise scope.wrong("saw a division by zero", "another number. Change it.", right.span)
+    fixed: Any = UNDEFINED
+    if left.constant is not UNDEFINED and right.constant is not UNDEFINED:
+        try:  # in floats first: 9 ^ 9 ^ 9 in integers takes hours
+            fixed = float(work(float(left.constant), float(right.constant)))
+        except (ArithmeticError, TypeError):
+            fixed = float("inf")
+        if not abs(fixed) < float("inf"):
+            raise scope.wrong("this gives no number", "smaller or other values.", span)
+        if abs(fixed) >= 2**62:
+            return constant(fixed)
+        fixed = work(left.constant, right.constant)
+        left = replace(left, is_whole=isinstance(fixed, int))  # 2 ^ -1 is not
+    elif sign == "**" and right.constant not in (0, 1, 2):  # integers overflow, or refuse -1
+        if right.constant is UNDEFINED:
+            right = Value(f'{scope.series(right).within()}.astype("float64")', "number")
+        else:
+            right = constant(float(right.constant))
+    before, behind = (Binding.ATOM, Binding.SIGN) if sign == "**" else (binding, binding + 1)
+
+    def write(first: Value) -> str:
+        return f"{first.within(before)} {sign} {right.within(behind)}"
+
+    bound = None
+    if left.is_whole and right.is_whole and sign != "/":
+        if fixed is UNDEFINED:
+            bound = _BOUNDS[sign](bound_of(scope, left), bound_of(scope, right))
+            left = fitting(scope, left, bound, write)
+        else:
+            bound = abs(fixed)
+    return Value(
+        write(left),
+        "number",
+        binding,
+        is_single=left.is_single and right.is_single,
+        constant=fixed,
+        is_whole=bound is not None and left.is_whole,
+        bound=bound,
+    )
+
+
+def _shift(scope: Scope, sign: str, left: Value, right: Value) -> Value:
+    """Return a date so many days later or earlier, or the days between two dates."""
+    if sign == "+" and left.kind != "date":
+        left, right = right, left
+    is_single = left.is_single and right.is_single
+    if sign == "-" and right.kind in ("date", "text"):
+        left, right = scope.alike(scope.to("date", left), scope.to("date", right))
+        code = f"({left.within(Binding.SUM)} - {right.within()}) / pd.Timedelta(days=1)"
+        return Value(code, "number", Binding.PRODUCT, is_single=left.is_single and right.is_single)
+    date = scope.to("date", left)
+    span = right.within()
+    if right.kind != "other":  # which may be a duration already
+        span = f'pd.to_timedelta({scope.to("number", right).code}, unit="D")'
+    code = f"{date.within(Binding.SUM)} {sign} {span}"
+    return Value(code, "date", Binding.SUM, is_single=is_single, has_zone=date.has_zone)
+
+
+def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
+    if left.is_single and not right.is_single:
+        left, right, sign = right, left, _MIRRORED[sign]
+    if right.constant is None and sign in ("==", "!="):
+        empty = is_empty(scope, [left])
+        return empty if sign == "==" else operate(scope, "not", [empty])
+    if left.kind == "boolean" and left.column is not None and right.kind in ("boolean", "text"):
+        right = scope.to("boolean", right)  # and a missing truth is neither true nor false
+        if sign in ("==", "!=") and right.is_single:
+            among = Value(f"{left.code}.isin([{right.code}])", "boolean")
+            return among if sign == "==" else operate(scope, "not", [among])
+    left, right = scope.alike(left, right)
+    left = scope.series(left)
+    if type(right.constant) is datetime.date:  # a day stands for all of its hours
+        day = right.constant
+        if sign in ("==", "!="):
+            left = Value(f"{left.within()}.dt.normalize()", "date")
+        elif sign in ("<=", ">") and day < datetime.date.max:
+            sign, day = "<" if sign == "<=" else ">=", day + datetime.timedelta(days=1)
+        right = constant(day.isoformat())
+    code = f"{left.within(Binding.SUM)} {sign} {right.within(Binding.SUM)}"
+    if scope.may_be_na:
+        return Value(f"({code}).fillna({sign == '!='})", "boolean")
+    return Value(code, "boolean", Binding.COMPARISON)
+
+
+def _among(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
+    for item in items:
+        if item.constant is UNDEFINED:
+            rest = 'fixed values. Compare with columns by "=" and "or".'
+            raise scope.wrong("the list has a value that is calculated", rest, item.span)
+    filled = [item for item in items if item.constant is not None]
+    if value.kind == "boolean" and value.column is not None:
+        subject, filled = value, [scope.to("boolean", item) for item in filled]
+    else:
+        subject, *filled = scope.alike(value, *filled)
+    code = scope.series(subject).within()
+    if filled and all(type(item.constant) is datetime.date for item in filled):
+        code += ".dt.normalize()"
+    among = Value(f"{code}.isin([{', '.join(item.code for item in filled)}])", "boolean")
+    if len(filled) == len(items):
+        return among
+    return operate(scope, "or", [among, is_empty(scope, [value])])
+
+
+__all__ = ("ExpressionText", "condition", "operate", "value_of")

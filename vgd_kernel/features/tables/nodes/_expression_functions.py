@@ -1,0 +1,307 @@
+"""The functions of expressions: what they take, what they give, and their pandas code."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from difflib import get_close_matches
+
+from vgd_kernel.features.tables.nodes._expression_parser import WORDS, Span, wrong
+from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, Value, constant
+from vgd_kernel.features.tables.nodes._integers import bound_of, fitting, operand
+from vgd_kernel.features.tables.nodes._table import Kind, literal
+from vgd_kernel.features.tables.preview import Term
+from vgd_kernel.model import UNDEFINED
+
+_LARGEST_COUNT = 10_000
+_ATOM = r"(?:\\.|\[[^\]]*\]|[^\\()\[|])"
+_NESTED_REPETITION = re.compile(rf"(?<!\\)\((?:\?:)?{_ATOM}[+*](?:{_ATOM}[?*])*\)[+*]")
+"""``(a+)+`` and ``(\\w+ ?)*``: the slow patterns that people write by accident."""
+
+_KINDS: dict[str, Kind] = {"number": "number", "text": "text", "date": "date"}
+_COUNTS = ("count", "digits", "start")
+_GROWING = ("abs", "round", "running_sum", "sum")
+"""Functions that make integers of integers, and larger ones."""
+
+_OTHER_NAMES = {
+    "avg": "mean", "average": "mean", "len": "length", "strip": "trim", "isnull": "is_empty",
+    "isna": "is_empty", "isblank": "is_empty", "ifnull": "coalesce", "fillna": "coalesce",
+    "mid": "substring", "where": "if", "iif": "if", "ln": "log", "str": "text", "float": "number",
+    "int": "floor", "lag": "previous", "cumsum": "running_sum",
+}  # fmt: skip
+"""What other tools call them, for the hint at an unknown function."""
+
+Write = Callable[[Scope, Sequence[Value]], Value]
+
+
+@dataclass(frozen=True, slots=True)
+class Function:
+    """A function of expressions.
+
+    Attributes:
+        signature: ``round(number, digits=0)``. For a template the names are the types: the first
+            is a ``number``, ``text``, ``date`` or any ``value``; the others are constants, whole
+            numbers (`_COUNTS`) or texts. ``…`` stands for any more.
+        help: One sentence.
+        kind: Of the result; ``unknown`` for that of the first argument.
+        code: A template with ``{0}``, ``{1}`` and ``{table}``, or what writes the code.
+        is_single: The result is one value for all rows.
+    """
+
+    signature: str
+    help: str
+    kind: Kind
+    code: str | Write
+    is_single: bool = False
+
+    @property
+    def parameters(self) -> list[str]:
+        """The parts between the brackets of the signature."""
+        return re.findall(r"[^\s,]+", self.signature.partition("(")[2].removesuffix(")"))
+
+
+def call(scope: Scope, name: str, arguments: Sequence[Value], span: Span | None) -> Value:
+    """Return the code of a call.
+
+    Raises:
+        FieldError: No such function, or arguments that it does not take.
+    """
+    function = FUNCTIONS.get(name)
+    if function is None:
+        near = _OTHER_NAMES.get(name) or next(iter(get_close_matches(name, FUNCTIONS, n=1)), "")
+        advice = f"Did you mean {near}?" if near else "The node's help lists them."
+        place = span and (span[0], span[0] + len(name))
+        raise scope.wrong(f"there is no function {name}", f"a known one. {advice}", place)
+    parameters = function.parameters
+    least = sum("=" not in parameter and parameter != "…" for parameter in parameters)
+    if len(arguments) < least or (len(arguments) > len(parameters) and "…" not in parameters):
+        seen = f"{name} has {len(arguments)} argument{'s' * (len(arguments) != 1)}"
+        raise scope.wrong(seen, f"{function.signature}. Add or remove some.", span)
+    if not isinstance(function.code, str):
+        return function.code(scope, arguments)
+    kind, codes, has_zone = function.kind, [], False
+    if arguments:
+        first = arguments[0]
+        if name in _GROWING:
+            first = operand(scope, first, keeps_arrow=True)
+        elif parameters[0] in _KINDS:
+            first = scope.to(_KINDS[parameters[0]], first)
+        codes.append(scope.series(first).within())
+        if kind == "unknown":
+            (first,) = scope.alike(first)
+            codes[0], kind, has_zone = scope.series(first).within(), first.kind, first.has_zone
+    for at, parameter in enumerate(parameters[1:], 1):
+        role, _, default = parameter.partition("=")
+        codes.append(_fixed(scope, role, arguments[at]) if at < len(arguments) else default)
+    template = function.code
+    if name in _GROWING and first.is_whole and scope.table.frame is not None:
+        bound = bound_of(scope, first) * max(len(scope.table.frame), 10)
+        first = fitting(
+            scope,
+            first,
+            bound,
+            lambda each: template.format(scope.series(each).within(), *codes[1:]),
+        )
+        codes[0] = scope.series(first).within()
+    code = template.format(*codes, table=scope.table)
+    return Value(code, kind, is_single=function.is_single, has_zone=has_zone)
+
+
+def check_pattern(pattern: str, field: str, span: Span | None = None) -> re.Pattern[str]:
+    """Return a regular expression.
+
+    Raises:
+        FieldError: It is none.
+    """
+    if nested := _NESTED_REPETITION.search(pattern):
+        rest = "one repetition, as this can take hours on a single text. Remove the outer one."
+        raise wrong(f"the pattern repeats a repetition in {nested[0]}", rest, field, span)
+    try:
+        return re.compile(pattern)
+    except (re.error, OverflowError, RecursionError) as error:
+        rest = "a regular expression. Put a backslash before a sign that means itself."
+        raise wrong(f"the pattern is wrong ({error})", rest, field, span) from None
+
+
+def _fixed(scope: Scope, role: str, value: Value) -> str:
+    """Return the code of an argument that has to be the same for all rows."""
+    fixed = value.constant
+    if role in _COUNTS:
+        least = {"digits": -15, "start": 1, "count": 1}[role]
+        most = 15 if role == "digits" else _LARGEST_COUNT
+        if type(fixed) is not int or not least <= fixed <= most:
+            rest = f"a whole number from {least} to {most:,}. Write one."
+            raise scope.wrong(f"the argument {role} is wrong", rest, value.span)
+        return str(fixed)
+    if fixed is UNDEFINED or fixed is None:
+        raise scope.wrong(f"the argument {role} is no fixed text", "one in quotes.", value.span)
+    return literal(str(fixed).lower() if role in ("beginning", "ending") else str(fixed))
+
+
+def _if(scope: Scope, arguments: Sequence[Value]) -> Value:
+    condition = scope.series(scope.to("boolean", arguments[0])).code
+    then, otherwise = arguments[1:]
+    if then.constant is None or otherwise.constant is None:
+        method, value = ("mask", otherwise) if then.constant is None else ("where", then)
+        (value,) = scope.alike(value)
+        code = scope.series(value).within()
+        if value.kind == "boolean":
+            raise scope.wrong("saw null beside true or false", "false. Write that.", value.span)
+        return Value(f"{code}.{method}({condition})", value.kind, has_zone=value.has_zone)
+    then, otherwise = _mixable(scope, then, otherwise)
+    if then.is_single and otherwise.is_single and then.kind != "date":
+        array = f"np.where({condition}, {then.code}, {otherwise.code})"
+        return Value(f"pd.Series({array}, index={scope.table}.index)", then.kind, array=array)
+    code = f"{scope.series(then).within()}.where({condition}, {otherwise.code})"
+    return Value(code, then.kind, has_zone=then.has_zone)
+
+
+def _mixable(scope: Scope, *values: Value) -> list[Value]:
+    """Return values in one kind; a text that is meant as one makes texts of the others."""
+    if any(value.kind == "text" and value.column is None for value in values):
+        is_date = any(value.kind == "date" for value in values)
+        values = values if is_date else tuple(scope.to("text", value) for value in values)
+    same = scope.alike(*values)
+    if same[0].kind == "number" and scope.may_be_na and not same[0].is_single:
+        are_whole = all(operand(scope, value).is_whole for value in same)
+        dtype = "Int64" if are_whole else "Float64"  # the first takes no 0.5, the second no long id
+        same[0] = Value(f"{same[0].within()}.astype({literal(dtype)})", "number")
+    return same
+
+
+def _coalesce(scope: Scope, arguments: Sequence[Value]) -> Value:
+    if arguments[0].kind == "boolean" and arguments[0].column is not None:
+        first = Value(f'{arguments[0].code}.astype("boolean")', "boolean")
+        others = [scope.to("boolean", value) for value in arguments[1:]]
+    else:
+        first, *others = _mixable(scope, *arguments)
+    code = scope.series(first).within() + "".join(f".fillna({other.code})" for other in others)
+    return Value(code, first.kind, has_zone=first.has_zone)
+
+
+def _concat(scope: Scope, arguments: Sequence[Value]) -> Value:
+    parts = [scope.to("text", value) for value in arguments]
+    if all(isinstance(part.constant, str) for part in parts):
+        return constant("".join(part.constant for part in parts))
+    codes = [
+        part.code if isinstance(part.constant, str) else f'{scope.series(part).within()}.fillna("")'
+        for part in parts
+    ]
+    return Value(" + ".join(codes), "text", Binding.SUM)
+
+
+def _matches(scope: Scope, arguments: Sequence[Value]) -> Value:
+    code = scope.series(scope.to("text", arguments[0])).within()
+    pattern = _fixed(scope, "pattern", arguments[1])
+    compiled = check_pattern(str(arguments[1].constant), scope.field, arguments[1].span)
+    if re.search(r"\\[bwBW]", compiled.pattern):  # for Arrow, ö is no letter
+        code += '.astype("string[python]")'
+    if compiled.groups:  # contains() would warn of them
+        return Value(f"{code}.str.count({pattern}).fillna(0) > 0", "boolean", Binding.COMPARISON)
+    return Value(f"{code}.str.contains({pattern}, na=False)", "boolean")
+
+
+def _extreme(name: str) -> Write:
+    def write(scope: Scope, arguments: Sequence[Value]) -> Value:
+        is_date = any(value.kind == "date" for value in arguments)
+        same = scope.alike(*(scope.to("date" if is_date else "number", v) for v in arguments))
+        first = scope.series(same[0])
+        if len(same) == 1:
+            code = f"{first.within()}.{name}()"
+            return Value(code, first.kind, is_single=True, has_zone=first.has_zone)
+        columns = ", ".join(scope.series(value).code for value in same)
+        code = f"pd.concat([{columns}], axis=1).{name}(axis=1)"
+        return Value(code, first.kind, has_zone=first.has_zone)
+
+    return write
+
+
+def is_empty(scope: Scope, arguments: Sequence[Value]) -> Value:
+    """Return whether a value is missing or a text without characters."""
+    value = scope.series(arguments[0])
+    if value.kind != "text":
+        return Value(f"{value.within()}.isna()", "boolean")
+    code = f'{value.within()}.isna() | ({value.within(Binding.SUM)} == "")'
+    return Value(code, "boolean", Binding.OR)
+
+
+def _converter(kind: Kind, template: str) -> Write:
+    def write(scope: Scope, arguments: Sequence[Value]) -> Value:
+        (value,) = arguments
+        if value.kind == "text" and value.column is None and not value.is_single:
+            return Value(template.format(value.code), kind)
+        return replace(scope.to(kind, value), column=None)
+
+    return write
+
+
+_TO_NUMBER = _converter("number", 'pd.to_numeric({}, errors="coerce")')
+_TO_DATE = _converter("date", 'pd.to_datetime({}, format="ISO8601", errors="coerce")')
+_CONTAINS = "{0}.str.contains({1}, case=False, regex=False, na=False)"
+_REPLACE = "{0}.str.replace({1}, {2}, regex=False)"
+_F = Function
+
+FUNCTIONS = {function.signature.partition("(")[0]: function for function in (
+    _F("if(condition, then, otherwise)", "One of two values.", "unknown", _if),
+    _F("coalesce(value, value, …)", "The first that is not missing.", "unknown", _coalesce),
+    _F("is_empty(value)", "Whether it is missing or an empty text.", "boolean", is_empty),
+    _F("number(text)", "A text as a number.", "number", _TO_NUMBER),
+    _F("text(value)", "Any value as a text.", "text", _converter("text", "{}")),
+    _F("date(text)", 'A text such as "2024-01-31" as a date.', "date", _TO_DATE),
+    _F("round(number, digits=0)", "Rounds; a half goes to the even side.", "number",
+       "{0}.round({1})"),
+    _F("floor(number)", "Rounds down.", "number", "np.floor({0})"),
+    _F("ceil(number)", "Rounds up.", "number", "np.ceil({0})"),
+    _F("abs(number)", "The number without its sign.", "number", "{0}.abs()"),
+    _F("sqrt(number)", "The square root.", "number", "np.sqrt({0})"),
+    _F("exp(number)", "e to the power of the number.", "number", "np.exp({0})"),
+    _F("log(number)", "The natural logarithm.", "number", "np.log({0})"),
+    _F("log10(number)", "The logarithm to base 10.", "number", "np.log10({0})"),
+    _F("min(value, …)", "The smallest of several values, or of a column.", "unknown",
+       _extreme("min")),
+    _F("max(value, …)", "The largest of several values, or of a column.", "unknown",
+       _extreme("max")),
+    _F("sum(number)", "The sum of the whole column.", "number", "{0}.sum()", True),
+    _F("mean(number)", "The average of the whole column.", "number", "{0}.mean()", True),
+    _F("median(number)", "The median of the whole column.", "number", "{0}.median()", True),
+    _F("std(number)", "The column's standard deviation.", "number", "{0}.std()", True),
+    _F("running_sum(number)", "The sum up to this row.", "number", "{0}.cumsum()"),
+    _F("rank(number)", "1 for the largest.", "number", '{0}.rank(method="min", ascending=False)'),
+    _F("previous(value, count=1)", "The value of an earlier row.", "unknown", "{0}.shift({1})"),
+    _F("row_number()", "1 for the first row.", "number",
+       "pd.Series(1, index={table}.index).cumsum()"),
+    _F("concat(value, value, …)", "Joins values to one text.", "text", _concat),
+    _F("lower(text)", "In small letters.", "text", "{0}.str.lower()"),
+    _F("upper(text)", "In capital letters.", "text", "{0}.str.upper()"),
+    _F("trim(text)", "Without spaces at its ends.", "text", "{0}.str.strip()"),
+    _F("length(text)", "The number of characters.", "number", "{0}.str.len()"),
+    _F("left(text, count)", "The first characters.", "text", "{0}.str.slice(0, {1})"),
+    _F("right(text, count)", "The last characters.", "text", "{0}.str.slice(-{1})"),
+    _F("substring(text, start, count)", "Some characters; the first is 1.", "text",
+       "{0}.str.slice({1} - 1, {1} - 1 + {2})"),
+    _F("replace(text, old, new)", "Replaces a part wherever it stands.", "text", _REPLACE),
+    _F("contains(text, part)", "Whether it has the part, in any case.", "boolean", _CONTAINS),
+    _F("starts_with(text, beginning)", "Whether it begins so, in any case.", "boolean",
+       "{0}.str.lower().str.startswith({1}, na=False)"),
+    _F("ends_with(text, ending)", "Whether it ends so, in any case.", "boolean",
+       "{0}.str.lower().str.endswith({1}, na=False)"),
+    _F("matches(text, pattern)", "Whether a regular expression occurs in it.", "boolean",
+       _matches),
+    _F("year(date)", "The year.", "number", "{0}.dt.year"),
+    _F("quarter(date)", "The quarter, 1 to 4.", "number", "{0}.dt.quarter"),
+    _F("month(date)", "The month, 1 to 12.", "number", "{0}.dt.month"),
+    _F("day(date)", "The day of the month.", "number", "{0}.dt.day"),
+    _F("weekday(date)", "1 for Monday to 7 for Sunday.", "number", "({0}.dt.day_of_week + 1)"),
+    _F("hour(date)", "The hour, 0 to 23.", "number", "{0}.dt.hour"),
+    _F("today()", "Today's date; today() - 7 is a week ago.", "date",
+       "pd.Timestamp.now().normalize()", True),
+)}  # fmt: skip
+
+TERMS = (
+    *(Term(name, function.signature, function.help) for name, function in FUNCTIONS.items()),
+    *(Term(word) for word in WORDS),
+)
+"""What the form completes."""
+
+__all__ = ("FUNCTIONS", "TERMS", "call", "check_pattern", "is_empty")

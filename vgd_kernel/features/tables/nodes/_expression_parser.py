@@ -1,0 +1,231 @@
+"""The syntax of expressions in "filter rows" and "add column".
+
+::
+
+    expression = either {"or" either}          sum     = product {("+" | "-") product}
+    either     = claim {"and" claim}           product = signed {("*" | "/" | "//" | "%") signed}
+    claim      = "not" claim | comparison      signed  = "-" signed | atom [("^" | "**") signed]
+    comparison = sum {("=" | "!=" | "<" | …) sum} | sum ["not"] "in" "(" list ")"
+    atom       = 1.5 | "text" | 'text' | true | false | null | column | `any column`
+               | function "(" list ")" | "(" expression ")"
+
+A quote inside a text or a name is written twice. A backslash means nothing, so that patterns read
+as they are. Words and functions may be written in any case.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import Any, Literal, NamedTuple
+
+from vgd_kernel.features.tables.nodes._columns import read_number
+from vgd_kernel.features.tables.preview import FieldError
+
+Span = tuple[int, int]
+
+MOST_CHARACTERS = 4000
+MOST_TOKENS = 400
+MOST_LEVELS = 20
+"""With these the deepest expression stays far below Python's limit of recursion."""
+
+WORDS = ("and", "or", "not", "in", "true", "false", "null")
+
+_TOKEN = re.compile(
+    r"""(?P<number>(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]+)?)
+    |(?P<text>"(?:[^"]|"")*+"|'(?:[^']|'')*+')
+    |(?P<column>`(?:[^`]|``)*+`)
+    |(?P<name>[^\W\d]\w*)
+    |(?P<sign>\*\*|//|==|!=|<>|<=|>=|[-+*/%^<>=(),])
+    |(?P<stray>\S)""",
+    re.VERBOSE,
+)
+_SPELLINGS = {"=": "==", "<>": "!=", "^": "**"}
+_COMPARISONS = ("==", "!=", "<", "<=", ">", ">=")
+_CONSTANTS = {"true": True, "false": False, "null": None}
+_BACKTICKS = "Put a name with spaces or signs in backticks: `unit price`."
+_STRAYS = {
+    "&": 'Write "and", or join texts by concat(a, b).',
+    "|": 'Write "or".',
+    "!": 'Write "not".',
+    "~": 'Write "not".',
+    ";": "Separate arguments by commas.",
+    "[": "Write a list as (1, 2), and a column as `unit price`.",
+    ".": "Write a function before its value: lower(name).",
+    **dict.fromkeys("\"'`", "Close it with the same sign."),
+    **dict.fromkeys("“”„", 'Use straight quotes: "text".'),
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Syntax:
+    """One part of an expression.
+
+    Attributes:
+        form: What it is.
+        value: The constant, the name of the column or function, or the operator.
+        parts: Operands or arguments.
+        span: Its first character and the one behind it; None when a form made it, not a text.
+    """
+
+    form: Literal["constant", "column", "operator", "call"]
+    value: Any
+    parts: tuple[Syntax, ...] = ()
+    span: Span | None = None
+
+
+class _Token(NamedTuple):
+    kind: str
+    text: str
+    span: Span
+
+
+def wrong(seen: str, rest: str, field: str, span: Span | None) -> FieldError:
+    """Return the error for a part of an expression; ``rest`` follows the word "expected"."""
+    place = f" at character {span[0] + 1}" if span else ""
+    return FieldError(f"{seen}{place}; expected {rest}", field=field, span=span)
+
+
+@lru_cache(maxsize=256)
+def parse(text: str, field: str = "expression") -> Syntax:
+    """Return the syntax of an expression.
+
+    Raises:
+        FieldError: It is wrong or too large; with the place.
+    """
+    if len(text) > MOST_CHARACTERS:
+        rest = f"at most {MOST_CHARACTERS:,} characters. Split it over several nodes."
+        raise wrong("the expression goes on", rest, field, (MOST_CHARACTERS, len(text)))
+    return _Parser(text, field).whole()
+
+
+def _tokens(text: str, field: str) -> Iterator[_Token]:
+    for count, match in enumerate(_TOKEN.finditer(text)):
+        kind, word = str(match.lastgroup), match[0]
+        if count == MOST_TOKENS:
+            rest = f"at most {MOST_TOKENS} names, values and signs. Split it over several nodes."
+            raise wrong("the expression goes on", rest, field, (match.start(), len(text)))
+        if kind == "stray":
+            seen = f"{word} is never closed" if word in "\"'`" else f"saw {word!r}"
+            rest = f"a value or an operator. {_STRAYS.get(word, _BACKTICKS)}"
+            raise wrong(seen, rest, field, match.span())
+        if kind == "name" and word.lower() in WORDS:
+            kind, word = "sign", word.lower()
+        yield _Token(kind, _SPELLINGS.get(word, word), match.span())
+    end = len(text.rstrip())
+    yield _Token("end", "", (max(0, end - 1), end))
+
+
+def _joined(operator: str, *parts: Syntax, start: Span | None = None) -> Syntax:
+    first, last = start or parts[0].span, parts[-1].span
+    return Syntax("operator", operator, parts, first and last and (first[0], last[1]))
+
+
+class _Parser:
+    """Recursive descent, a method for each rule in the module's grammar."""
+
+    def __init__(self, text: str, field: str) -> None:
+        self._field = field
+        self._tokens = list(_tokens(text, field))[::-1]
+        self._level = 0
+
+    def whole(self) -> Syntax:
+        syntax = self._expression()
+        if self._next.kind == "end":
+            return syntax
+        advice = {",": "Write decimals with a point: 1.5.", ")": "Remove it, or add its (."}
+        other = _BACKTICKS if self._next.kind == "name" else "Add one."
+        raise self._unexpected(f"an operator. {advice.get(self._next.text, other)}")
+
+    @property
+    def _next(self) -> _Token:
+        return self._tokens[-1]
+
+    def _take(self, *signs: str) -> _Token | None:
+        is_next = self._next.kind == "sign" and self._next.text in signs
+        return self._tokens.pop() if is_next else None
+
+    def _unexpected(self, rest: str) -> FieldError:
+        token = self._next
+        seen = "the expression ends" if token.kind == "end" else f"saw {token.text[:40]}"
+        return wrong(seen, rest, self._field, token.span)
+
+    def _deeper(self, rule: Callable[[], Syntax]) -> Syntax:
+        self._level += 1
+        if self._level > MOST_LEVELS:
+            raise self._unexpected(f"at most {MOST_LEVELS} levels. Split it over several nodes.")
+        syntax = rule()
+        self._level -= 1
+        return syntax
+
+    def _chain(self, rule: Callable[[], Syntax], *signs: str) -> Syntax:
+        left = rule()
+        while sign := self._take(*signs):
+            left = _joined(sign.text, left, rule())
+        return left
+
+    def _expression(self) -> Syntax:
+        return self._chain(lambda: self._chain(self._claim, "and"), "or")
+
+    def _claim(self) -> Syntax:
+        if word := self._take("not"):
+            return _joined("not", self._deeper(self._claim), start=word.span)
+        left = self._sum()
+        if word := self._take("in", "not"):
+            if (word.text == "not" and not self._take("in")) or not self._take("("):
+                raise self._unexpected('a list. Write it as in ("a", "b").')
+            items, closing = self._list()
+            among = Syntax("operator", "in", (left, *items), (word.span[0], closing[1]))
+            return among if word.text == "in" else _joined("not", among)
+        claim = None
+        while sign := self._take(*_COMPARISONS):  # 1 < x < 5 means what it does on paper
+            right = self._sum()
+            link, left = _joined(sign.text, left, right), right
+            claim = _joined("and", claim, link) if claim else link
+        return claim or left
+
+    def _sum(self) -> Syntax:
+        return self._chain(lambda: self._chain(self._signed, "*", "/", "//", "%"), "+", "-")
+
+    def _signed(self) -> Syntax:
+        if sign := self._take("-"):
+            return _joined("negative", self._deeper(self._signed), start=sign.span)
+        base = self._atom()
+        return _joined("**", base, self._deeper(self._signed)) if self._take("**") else base
+
+    def _atom(self) -> Syntax:
+        if word := self._take(*_CONSTANTS):
+            return Syntax("constant", _CONSTANTS[word.text], span=word.span)
+        if self._take("("):
+            inner = self._deeper(self._expression)
+            if not self._take(")"):
+                raise self._unexpected("an operator or ). Close the bracket.")
+            return inner
+        if self._next.kind in ("sign", "end"):
+            raise self._unexpected("a column, a number, a text or a function. Add one.")
+        kind, text, span = self._tokens.pop()
+        if kind == "number":
+            if (number := read_number(text)) is None:
+                raise wrong("the number is too large", "a smaller one.", self._field, span)
+            return Syntax("constant", number, span=span)
+        if kind != "name":
+            content = text[1:-1].replace(text[0] * 2, text[0])
+            return Syntax("constant" if kind == "text" else "column", content, span=span)
+        if not self._take("("):
+            return Syntax("column", text, span=span)
+        items, closing = self._list()
+        return Syntax("call", text.lower(), items, (span[0], closing[1]))
+
+    def _list(self) -> tuple[tuple[Syntax, ...], Span]:
+        """Return the items behind an opening bracket, and the place of the closing one."""
+        items: list[Syntax] = []
+        while not (closing := self._take(")")):
+            if items and not self._take(","):
+                raise self._unexpected("a comma or ). Close the bracket.")
+            items.append(self._deeper(self._expression))
+        return tuple(items), closing.span
+
+
+__all__ = ("MOST_CHARACTERS", "MOST_LEVELS", "WORDS", "Span", "Syntax", "parse", "wrong")

@@ -1,0 +1,247 @@
+"""Parts of an expression as pandas code, and the conversions between their types."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from enum import IntEnum
+from typing import Any
+
+from vgd_kernel.features.tables.nodes import _columns
+from vgd_kernel.features.tables.nodes._expression_parser import Span, wrong
+from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._table import Kind, Table, literal
+from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.model import UNDEFINED
+
+_NOUNS: dict[Kind, str] = {
+    "number": "a number", "text": "a text", "date": "a date", "boolean": "true or false",
+    "other": "a value of another type", "unknown": "an empty value",
+}  # fmt: skip
+_ADVICE: dict[Kind, str] = {
+    "number": "Write it as 1234.5.",
+    "date": "Write it as 2024-01-31, or 2024-01-31 08:30.",
+    "boolean": "Compare it with something: price > 5.",
+    "text": "Convert it by text(…).",
+}
+
+
+class Binding(IntEnum):
+    """How tightly Python binds the outermost operator of some code."""
+
+    COMPARISON = 1
+    OR = 2
+    AND = 3
+    SUM = 4
+    PRODUCT = 5
+    SIGN = 6
+    POWER = 7
+    ATOM = 8
+
+
+@dataclass(frozen=True, slots=True)
+class Value:
+    """The code of a part of an expression.
+
+    Attributes:
+        code: Gives a Series, or with ``is_single`` one value for all rows.
+        kind: What it holds. A ``boolean`` that is no bare column is never missing.
+        binding: Of the code, for brackets around it.
+        is_single: See ``code``.
+        constant: The value where it does not depend on the table, else UNDEFINED.
+        column: The name, where it is a bare column.
+        has_zone: Its dates have a time zone.
+        array: Shorter code that gives an array, which will do for a whole new column.
+        span: Its place in the text.
+        is_whole: It holds integers of 64 bits; None where nobody has looked.
+        bound: No absolute value of these is larger; None where nobody has looked.
+    """
+
+    code: str
+    kind: Kind
+    binding: Binding = Binding.ATOM
+    is_single: bool = False
+    constant: Any = UNDEFINED
+    column: str | None = None
+    has_zone: bool = False
+    array: str = ""
+    span: Span | None = None
+    is_whole: bool | None = None
+    bound: int | None = None
+
+    def within(self, binding: int = Binding.ATOM) -> str:
+        """Return the code as an operand of something that binds so tightly."""
+        return self.code if self.binding >= binding else f"({self.code})"
+
+
+def constant(value: Any, span: Span | None = None) -> Value:
+    """Return a number, a text, a truth or None as a value."""
+    kinds: dict[type, Kind] = {bool: "boolean", int: "number", float: "number", str: "text"}
+    code = "np.nan" if value is None else literal(value)
+    binding = Binding.SIGN if code.startswith("-") else Binding.ATOM
+    kind = kinds.get(type(value), "unknown")
+    return Value(code, kind, binding, is_single=True, constant=value, span=span)
+
+
+class Scope:
+    """The table and the field that an expression is written for.
+
+    Attributes:
+        may_be_na: Something in the expression has one of pandas' types with ``pd.NA``, whose
+            comparisons are missing too, not false.
+    """
+
+    def __init__(self, table: Table, field: str) -> None:
+        """Take the table, and the field that errors name."""
+        self.table = table
+        self.field = field
+        self.may_be_na = False
+
+    def wrong(self, seen: str, rest: str, span: Span | None) -> FieldError:
+        """Return the error for a part of the expression."""
+        return wrong(seen, rest, self.field, span)
+
+    def placed(self, error: FieldError, span: Span | None) -> FieldError:
+        """Return an error about a column with its place in the expression."""
+        seen, _, rest = str(error).partition("; expected ")
+        return self.wrong(f"{seen}, used" if span else seen, rest, span)
+
+    def column(self, name: str, span: Span | None) -> Value:
+        """Return a column.
+
+        Raises:
+            FieldError: It is not there.
+        """
+        import pandas as pd
+
+        table = self.table
+        try:
+            table.need([name], self.field)
+        except FieldError as error:
+            raise self.placed(error, span) from None
+        dtype = None if table.frame is None else table.frame[name].dtype
+        self.may_be_na |= getattr(dtype, "na_value", None) is pd.NA
+        return Value(table.column(name), table.kind(name), column=name, span=span)
+
+    def series(self, value: Value) -> Value:
+        """Return a value as one that has a cell for each row."""
+        if not value.is_single:
+            return value
+        code = f"pd.Series({value.code}, index={self.table}.index)"
+        return Value(code, value.kind, has_zone=value.has_zone, span=value.span)
+
+    def to(self, kind: Kind, value: Value) -> Value:
+        """Return a value as one of a kind, converted where people would expect that.
+
+        Raises:
+            FieldError: It cannot be one.
+        """
+        if value.column is not None:
+            try:
+                return self._column_to(kind, value, value.column)
+            except FieldError as error:
+                raise (error if error.span else self.placed(error, value.span)) from None
+        if value.constant is None:
+            return self._missing(kind, value)
+        if value.kind == kind or value.kind in ("unknown", "other"):
+            return value
+        if isinstance(value.constant, str):
+            return self._text_to(kind, value)
+        if kind == "text":
+            if value.constant is not UNDEFINED:
+                return constant(str(value.constant), value.span)
+            self.may_be_na = True
+            return Value(f'{self.series(value).within()}.astype("string")', kind, span=value.span)
+        if kind == "number" and value.kind == "boolean":
+            return Value(f'{self.series(value).within()}.astype("int64")', kind, span=value.span)
+        raise self._unsuited(kind, value)
+
+    def alike(self, *values: Value) -> list[Value]:
+        """Return values in the one kind in which they can be compared or mixed.
+
+        Raises:
+            FieldError: There is none.
+        """
+        kinds = {value.kind for value in values}
+        order: tuple[Kind, ...] = ("other", "date", "number", "boolean", "text", "unknown")
+        kind = next(kind for kind in order if kind in kinds)
+        if kind in ("other", "unknown"):
+            return list(values)
+        same = [self.to(kind, value) for value in values]
+        if len({value.has_zone for value in same}) > 1:  # then both are read off the wall clock
+            same = [self._without_zone(value) for value in same]
+        return same
+
+    def _without_zone(self, value: Value) -> Value:
+        if not value.has_zone:
+            return value
+        code = f"{self.series(value).within()}.dt.tz_localize(None)"
+        return Value(code, "date", span=value.span)
+
+    def _missing(self, kind: Kind, value: Value) -> Value:
+        if kind == "boolean":
+            return constant(False, value.span)
+        if kind == "text":
+            self.may_be_na = True
+            code = f'pd.Series(None, index={self.table}.index, dtype="string")'
+            return Value(code, kind, span=value.span)
+        return Value(
+            "pd.NaT" if kind == "date" else "np.nan", kind, is_single=True, span=value.span
+        )
+
+    def _column_to(self, kind: Kind, value: Value, name: str) -> Value:
+        table, code, has_zone = self.table, value.code, False
+        if table.frame is None:
+            return Value(
+                f"pd.to_datetime({code})" if kind == "date" else code, kind, span=value.span
+            )
+        dtype = table.frame[name].dtype
+        if kind == "number":
+            code = _columns.numbers(table, name, self.field)
+            if value.kind == "boolean":
+                code += '.astype("int64")' if dtype.name == "bool" else '.astype("float64")'
+        elif kind == "date":
+            code = _columns.dates(table, name, self.field)
+            has_zone = work_out(code, {table.name: table.frame}).dt.tz is not None
+        elif kind == "text":
+            code = _columns.texts(table, name)
+            self.may_be_na |= code != value.code
+        elif value.kind not in ("boolean", "unknown"):
+            raise self._unsuited(kind, value)
+        elif dtype.name != "bool":
+            code += '.astype("boolean").fillna(False)'
+        return Value(code, kind, has_zone=has_zone, span=value.span)
+
+    def _text_to(self, kind: Kind, value: Value) -> Value:
+        text = value.constant
+        if kind == "date" and (moment := _columns.read_date(text)) is not None:
+            is_day = len(text.strip()) <= len("2024-01-31")
+            written = moment.date().isoformat() if is_day else moment.isoformat(" ")
+            return Value(
+                f"pd.Timestamp({literal(written)})",
+                kind,
+                is_single=True,
+                constant=moment.date() if is_day else moment,
+                has_zone=moment.tzinfo is not None,
+                span=value.span,
+            )
+        read = _columns.read_number(text) if kind == "number" else _columns.read_truth(text)
+        if kind == "date" or read is None:
+            raise self._unsuited(kind, replace(value, kind="text"))
+        return constant(read, value.span)
+
+    def _unsuited(self, kind: Kind, value: Value) -> FieldError:
+        seen, advice, frame = _NOUNS[value.kind], _ADVICE[kind], self.table.frame
+        if isinstance(value.constant, str):
+            seen = f'the text "{value.constant[:40]}"'
+            if value.span and frame is not None and value.constant in frame.columns:
+                advice = f"For the column, write `{value.constant}`."
+            elif kind == "boolean":
+                advice = "Write true or false."
+        elif value.kind == "text" and kind != "boolean":
+            advice = f"Convert it by {kind}(…)."
+        elif value.kind == "date" and kind == "number":
+            advice = "Take a part of it, such as year(…)."
+        return self.wrong(f"saw {seen}", f"{_NOUNS[kind]}. {advice}", value.span)
+
+
+__all__ = ("Binding", "Scope", "Value", "constant")

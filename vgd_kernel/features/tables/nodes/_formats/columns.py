@@ -1,0 +1,325 @@
+"""Gives each column its type, by all of its cells, and names the cells that do not fit it."""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from collections.abc import Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+import pandas as pd
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Cells, Column, text_of
+from vgd_kernel.features.tables.nodes._formats.dates import (
+    MixedDatesError,
+    looks_like_date,
+    read_dates,
+)
+from vgd_kernel.features.tables.nodes._formats.numbers import (
+    NotNumbersError,
+    count,
+    looks_like_number,
+    matches,
+    read_numbers,
+    whole_numbers,
+)
+from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading, Rule, quoted
+
+NOTHING = frozenset({"na", "nan", "nat", "null", "none", "\\n", "<na>", "-", "–", "—", "."})
+"""What programs and statisticians write for no value. Among texts it is a text: NA is Namibia."""
+
+EXCUSES = frozenset({
+    "n/a", "n.a.", "k.a.", "?", "..", "...", "--", "#n/a", "#nv", "#div/0!", "#value!", "#wert!",
+    "#ref!", "#num!", "#name?",
+})  # fmt: skip
+"""Likewise, but somebody should know of them."""
+
+TRUE = ("true", "wahr", "vrai", "verdadero", "vero", "waar")
+FALSE = ("false", "falsch", "faux", "falso", "onwaar")
+_YES, _NO = ("yes", "y", "ja", "oui", "sí", "si", "1", "x"), ("no", "n", "nein", "non", "nee", "0")
+
+TRIM = (r"^\s+|\s+$", "")
+NARROW = ("NFKC", "")
+"""The step that makes plain digits of the wide ones of East Asian keyboards."""
+
+UNGUARD = (r"^'('*[=+\-@\t\r])", r"\1")
+"""The step that takes back the apostrophe by which a CSV file keeps a cell from being a formula."""
+
+_FAR_YEAR = 2040
+"""From here on, a year of two digits is as likely one of birth, a century earlier."""
+
+_NAMED_CELLS = 5
+_EXCEL_DAY_0 = pd.Timestamp("1899-12-30")
+_DATE_NAME = re.compile(r"(?i)(^|[\W_])(date|day|fecha)$|datum$")
+_ADVICE = {
+    "decimal": "{} could have a decimal mark or a thousands mark. Choose the decimal mark",
+    "dateOrder": "{} could begin with the day or the month. Choose the order of dates",
+}
+
+
+@dataclass(slots=True)
+class Typed:
+    """A column with its type.
+
+    Attributes:
+        values: An array of Arrow, or a list of Python's objects.
+        rule: How they were made.
+        misfits: Position and text of the first cells that did not fit.
+        misfit_count: How many there are.
+        remark: Why it stays text although it looks like more.
+    """
+
+    values: Any
+    rule: Rule
+    misfits: list[tuple[int, str]] = field(default_factory=list)
+    misfit_count: int = 0
+    remark: str = ""
+
+
+def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, Typed]:
+    """Return the columns with their types; a doubt in one is settled by the others if they agree.
+
+    Raises:
+        TableError: A cell does not fit, and the reading is strict.
+    """
+    typed = {column.name: type_column(column, options) for column in cells.columns}
+    for name, rule in reading.rules.items():  # of columns that the reader has converted itself
+        typed[name].rule = rule
+    marks = {each.rule.decimal for each in typed.values()} - {""}
+    orders = {each.rule.order for each in typed.values()} - {""}
+    settled = replace(
+        options,
+        decimal=options.decimal or (next(iter(marks)) if len(marks) == 1 else ""),
+        date_order=options.date_order or (next(iter(orders)) if len(orders) == 1 else ""),
+    )
+    for column in cells.columns:
+        if typed[column.name].rule.doubt:
+            is_usual = cells.decimal and not marks and not count(matches(column.texts, ","))
+            usual = replace(settled, decimal=cells.decimal) if is_usual else settled
+            typed[column.name] = type_column(column, usual)
+        is_open = column.name not in options.types and _DATE_NAME.search(column.name)
+        if is_open and typed[column.name].rule.kind != "date" and _serial_days(column):
+            reading.warnings.append(
+                f"column {quoted(column.name)} is read as numbers, which may be Excel's count of "
+                "days. Set its type to date, or to number."
+            )
+        _report(column.name, typed[column.name], cells.rows, options, reading)
+    for key, values in (
+        ("decimal", {each.rule.decimal for each in typed.values()}),
+        ("dateOrder", {each.rule.order for each in typed.values()}),
+    ):
+        if len(values := values - {""}) == 1:
+            reading.guesses.setdefault(key, values.pop())
+    return typed
+
+
+def _report(
+    name: str, typed: Typed, rows: Sequence[int], options: Options, reading: Reading
+) -> None:
+    reading.rules[name] = typed.rule
+    expected = {"boolean": "true or false"}.get(typed.rule.kind, f"a {typed.rule.kind}")
+    for at, text in typed.misfits:
+        seen = f"row {rows[at]}, column {quoted(name)}: {quoted(text)} is not {expected}"
+        reading.misfit(options, seen, "the cell is left empty")
+    if more := typed.misfit_count - len(typed.misfits):
+        reading.warnings.append(f"column {quoted(name)}: {more:,} more cells are not {expected}.")
+    if typed.remark:
+        reading.warnings.append(f"column {quoted(name)} stays text: {typed.remark}.")
+    if typed.rule.is_percent:
+        reading.notes.append(f"Column {quoted(name)} has percentages: 50 % is read as 0.5.")
+    if any("%y" in format for format in typed.rule.formats):
+        year = pc.max(pc.year(typed.values)).as_py() or 0
+        if _FAR_YEAR <= year <= 2068:  # strptime reads 69 as 1969
+            reading.warnings.append(
+                f"column {quoted(name)} has years of two digits, and {year % 100} is read as "
+                f"{year}. If {year - 100} is meant, save the file with years of four digits."
+            )
+
+
+def type_column(column: Column, options: Options) -> Typed:
+    """Return one column with the type that the person has set, or that most of its cells have."""
+    forced = options.types.get(column.name, "")
+    own_kind = _kind_of(column.values)
+    if column.texts is None and column.values is None:
+        return Typed(column.objects, Rule("native"))
+    if forced == "date" and (serials := _serial_days(column)) is not None:
+        days = pd.to_timedelta(serials.values.cast(pa.float64()).to_numpy(), unit="D").round("s")
+        values = pa.array((_EXCEL_DAY_0 + days).as_unit("us"))
+        return replace(serials, values=values, rule=Rule("date", is_mixed=True))
+    if forced and own_kind not in ("", forced):
+        typed = type_column(Column(column.name, _all_texts(column)), options)
+        typed.rule.has_own_values, typed.rule.is_mixed = True, forced != "text"
+        return typed
+    if column.texts is None or (own_kind and column.texts.null_count == len(column.texts)):
+        return Typed(column.values, Rule("native"))
+    sample = _sample(column.texts)
+    kind = forced or own_kind or _likely_kind(sample)
+    if kind == "text":
+        return _as_text(column, sample)
+    if kind == "number" and not own_kind and (whole := whole_numbers(column.texts)) is not None:
+        return Typed(whole, Rule("number"))
+    try:
+        return _converted(column, kind, options, sample)
+    except (NotNumbersError, MixedDatesError) as reason:
+        return replace(_as_text(column, sample), remark=str(reason))
+
+
+def _serial_days(column: Column) -> Typed | None:
+    """Return a column as numbers if they can be the days by which Excel counts: 1927 to 2118."""
+    typed = type_column(column, Options())
+    if typed.rule.kind == "text" or _kind_of(typed.values) != "number":
+        return None
+    ends = pc.min_max(typed.values).as_py()
+    return typed if ends["min"] and 10_000 <= ends["min"] <= ends["max"] < 80_000 else None
+
+
+def _converted(column: Column, kind: str, options: Options, sample: list[str]) -> Typed:
+    is_forced = bool(options.types.get(column.name))
+    texts = pc.utf8_trim_whitespace(column.texts)
+    is_trimmed = not texts.equals(column.texts)
+    is_wide = holds(texts, b"\xef\xbc") and bool(count(matches(texts, "[０-９]")))
+    texts = pc.utf8_normalize(texts, "NFKC") if is_wide else texts
+    if kind == "number":
+        values, rule = read_numbers(texts, options.decimal, is_forced=is_forced)
+    elif kind == "date":
+        values, rule = read_dates(texts, options.date_order, is_forced=is_forced)
+    else:
+        values, rule = _booleans(texts, is_forced=is_forced)
+    if values is None:
+        example = texts.filter(matches(texts, r"\d[-/.,]\d"))[:1].to_pylist() or sample
+        text = _as_text(column, sample)
+        text.rule.doubt, text.remark = rule.doubt, _ADVICE[rule.doubt].format(quoted(example[0]))
+        return text
+    rule.steps[:0] = [TRIM] * is_trimmed + [NARROW] * is_wide
+    is_left_out = pc.and_(values.is_null(), texts.is_valid())
+    places = pc.indices_nonzero(is_left_out)
+    left_out = texts.filter(is_left_out)
+    rule.blanks = pc.unique(left_out).to_pylist()
+    is_misfit = pc.invert(_is_among(left_out, NOTHING | {""}))
+    strangers = left_out.filter(pc.and_not(is_misfit, _is_among(left_out, EXCUSES)))
+    fitting = len(values) - values.null_count
+    rule.has_own_values = column.values is not None
+    rule.is_mixed = rule.has_own_values and fitting > 0
+    if column.values is not None:
+        if fitting and values.type != column.values.type and kind == "date":
+            raise MixedDatesError("only some of its times have a time zone")
+        own = column.values
+        if fitting and values.type != own.type:  # whole numbers beside fractions
+            own, values = (each.cast(pa.float64(), safe=False) for each in (own, values))
+        values = pc.coalesce(own, values) if fitting else own
+        fitting = len(values) - values.null_count
+    with_digits = count(matches(strangers, r"\d"))
+    are_codes = kind == "number" and with_digits > max(1, fitting / 20)  # 12, 14, 14a, 16b
+    if not is_forced and (len(strangers) >= max(fitting, 1) or are_codes or not fitting):
+        text = _as_text(column, sample)
+        if fitting >= len(strangers) > 0:
+            text.remark = (
+                f"it has cells such as {quoted(strangers[0])}. Set its type to change that"
+            )
+        return text
+    first = zip(
+        places.filter(is_misfit)[:_NAMED_CELLS].to_pylist(),
+        left_out.filter(is_misfit)[:_NAMED_CELLS].to_pylist(),
+        strict=True,
+    )
+    return Typed(values, rule, list(first), count(is_misfit))
+
+
+def _kind_of(values: Any) -> str:
+    if values is None or isinstance(values, Sequence):
+        return ""
+    if pa.types.is_boolean(values.type):
+        return "boolean"
+    return "date" if pa.types.is_temporal(values.type) else "number"
+
+
+def _sample(texts: Any) -> list[str]:
+    """Return some cells from all parts of a column."""
+    if len(texts) <= 400:
+        return list(texts.drop_null().to_pylist())
+    starts = range(0, len(texts), len(texts) // 8)
+    sample = [cell for at in starts for cell in texts[at : at + 50].drop_null().to_pylist()]
+    return sample if len(sample) > 50 or not texts.null_count else _sample(texts.drop_null())
+
+
+def _likely_kind(sample: list[str]) -> str:
+    cells = [unicodedata.normalize("NFKC", cell).strip() for cell in sample]
+    cells = [cell for cell in cells if cell and cell.lower() not in NOTHING | EXCUSES]
+    if cells and all(cell.lower() in TRUE + FALSE for cell in cells):
+        return "boolean"
+    cells = cells[:: len(cells) // 60 + 1]
+    for kind, fits in (("date", looks_like_date), ("number", looks_like_number)):
+        if 2 * sum(map(fits, cells)) >= len(cells) > 0:
+            return kind
+    return "text" if cells or not sample else "number"  # its values may stand further down
+
+
+def _booleans(texts: Any, *, is_forced: bool) -> tuple[Any, Rule]:
+    meanings = dict.fromkeys(TRUE + _YES * is_forced, True)
+    meanings |= dict.fromkeys(FALSE + _NO * is_forced, False)
+    small = pc.utf8_lower(texts)
+    places = pc.index_in(small, value_set=pa.array(list(meanings), TEXT))
+    used = set(pc.unique(small).to_pylist())
+    words = {word: meaning for word, meaning in meanings.items() if word in used}
+    return pa.array(list(meanings.values())).take(places), Rule("boolean", words=words)
+
+
+def _is_among(texts: Any, words: Any) -> Any:
+    return pc.is_in(pc.utf8_lower(texts), value_set=pa.array(list(words), TEXT))
+
+
+def _all_texts(column: Column) -> Any:
+    if column.values is None:
+        return column.texts
+    own = pa.array([text_of(value) or None for value in column.values.to_pylist()], TEXT)
+    return pa.chunked_array([own]) if column.texts is None else pc.coalesce(column.texts, own)
+
+
+def _as_text(column: Column, sample: list[str]) -> Typed:
+    rule = Rule(has_own_values=column.values is not None)
+    if column.objects is not None and column.values is None:
+        exact = [None if cell is None else text_of(cell) for cell in column.objects]
+        return Typed(pa.array(exact, TEXT), rule)
+    texts = _all_texts(column)
+    if any(cell != cell.strip() for cell in sample):
+        texts = pc.utf8_trim_whitespace(texts)
+        texts = pc.if_else(pc.equal(texts, ""), None, texts)
+        rule.steps.append(TRIM)
+    if holds(texts, b"'") and count(matches(texts, UNGUARD[0])):
+        texts = pc.replace_substring_regex(texts, *UNGUARD)
+        rule.steps.append(UNGUARD)
+    return Typed(texts, rule)
+
+
+def holds(texts: Any, sought: bytes) -> bool:
+    """Tell whether some bytes may be in a column; it looks at gigabytes a second."""
+    buffers = (chunk.buffers()[2] for chunk in texts.chunks)
+    return any(buffer is not None and sought in bytes(buffer) for buffer in buffers)
+
+
+def to_series(values: Any) -> pd.Series[Any]:
+    """Return typed values for pandas; whole numbers and booleans stay such beside empty cells."""
+    if isinstance(values, Sequence):
+        return pd.Series(values, dtype=object)
+    with_gaps = {pa.int64(): pd.Int64Dtype(), pa.bool_(): pd.BooleanDtype()}
+    series: pd.Series[Any] = values.to_pandas(
+        types_mapper=with_gaps.get if values.null_count else None
+    )
+    return series
+
+
+__all__ = (
+    "EXCUSES",
+    "NARROW",
+    "NOTHING",
+    "TRIM",
+    "UNGUARD",
+    "Typed",
+    "holds",
+    "to_series",
+    "type_column",
+    "type_columns",
+)

@@ -1,0 +1,206 @@
+"""Dates as they are written anywhere: ``31.01.2024``, ``1/31/24 2:30 PM``, ``31 janv. 2024``."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+import pandas as pd
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from vgd_kernel.features.tables.nodes._formats.terms import DateOrder, Rule
+
+MOST_FORMATS = 8
+"""Ways of writing that one column may have."""
+
+_MONTH_NAMES = (
+    "january januar jänner janvier enero gennaio januari janeiro",
+    "february februar février febrero febbraio februari fevereiro",
+    "march märz mrz mars marzo maart mrt março",
+    "april avril abril aprile",
+    "may mai mayo maggio mei maio maj",
+    "june juni juin junio giugno junho",
+    "july juli juillet julio luglio julho",
+    "august août agosto augustus augusti",
+    "september septembre septiembre settembre setembro",
+    "october oktober octobre octubre ottobre outubro",
+    "november novembre noviembre novembro",
+    "december dezember décembre diciembre dicembre dezembro",
+)
+"""English, German, French, Spanish, Italian, Dutch, Portuguese and Swedish."""
+
+_MONTHS = {
+    name[:length]: names.split()[0]
+    for names in _MONTH_NAMES
+    for name in names.split()
+    for length in (3, 4, len(name))
+    if name[:length] != "jui"  # June or July
+}
+_WEEKDAYS = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
+
+_TIME = re.compile(
+    r"(?P<gap>T|,? +)\d{1,2}:\d\d(?P<seconds>:\d\d(?:(?P<mark>[.,])\d{1,9})?)?"
+    r"(?P<half> ?[AaPp][Mm])?(?P<zone> ?(?:Z|UTC|GMT|[-+]\d\d(?::?\d\d)?))?$"
+)
+_YEAR_FIRST = re.compile(r"\d{4}([-/.年] ?)\d{1,2}([-/.月] ?)\d{1,2}([.日]?)")
+_YEAR_LAST = re.compile(
+    r"\d{1,2}([-/]|\. ?)\d{1,2}\1(\d{4})|\d{1,2}([-/])\d{1,2}\3\d\d|\d\d(\.)\d\d\.\d\d"
+)
+_ROUGHLY = re.compile(r"(?=.{6,59}$)(?!\d*[.,]?\d*$)\D*\d+\D+\d")
+_WORD = re.compile(r"[^\W\d_]+")
+_ORDINAL = r"(\d)(?:st|nd|rd|th|er)\b"
+
+
+class MixedDatesError(Exception):
+    """The dates of a column contradict each other; the argument says how."""
+
+
+def looks_like_date(text: str) -> bool:
+    """Tell whether a cell is written like a date."""
+    return bool(_ROUGHLY.match(text)) and bool(_format_of(re.sub(_ORDINAL, r"\1", text), "dmy"))
+
+
+def read_dates(texts: Any, order: DateOrder, *, is_forced: bool) -> tuple[Any, Rule]:
+    """Return the dates of a column, with nothing where a cell is none; with zones they are UTC.
+
+    Args:
+        texts: The cells, trimmed.
+        order: Of day and month; empty: the one in which all cells are dates.
+        is_forced: The person has said that these are dates, so ``20240131`` is one.
+
+    Returns:
+        The values, or None when several orders fit (`Rule.doubt`); and how they were read.
+
+    Raises:
+        MixedDatesError: No order fits all cells, or only some have a time zone.
+    """
+    if (days := _plain_days(texts)) is not None:
+        return days, Rule("date", formats=["%Y-%m-%d"])
+    distinct = pc.unique(texts).drop_null()
+    cells = pd.Series(distinct.to_pylist(), dtype=object)
+    steps = _to_english(cells)
+    for pattern, replacement in steps:
+        cells = cells.str.replace(pattern, replacement, regex=True)
+    first = order or "dmy"
+    tries = {first: _parse(cells, first, is_forced=is_forced)}
+    formats = " ".join(tries[first][1])
+    has_order = bool(re.search(r"%[dm]\W+%[dm]\W+%[yY]|%y\W%m", formats))
+    if has_order and not order:
+        tries["mdy"] = _parse(cells, "mdy", is_forced=is_forced)
+        if "%m-%y" in formats:
+            tries["ymd"] = _parse(cells, "ymd", is_forced=is_forced)
+        first = _choose(cells, {each: dates for each, (dates, _) in tries.items()}, formats)
+        if not first:
+            return None, Rule(doubt="dateOrder")
+    dates, used = tries[first]
+    values = pa.array(dates).take(pc.index_in(texts, value_set=distinct))
+    return values, Rule("date", steps, formats=used, order=first if has_order else "")
+
+
+def _plain_days(texts: Any) -> Any:
+    """Return a column of nothing but days such as ``2024-01-31``, else None; it is fast."""
+    if not pc.all(pc.match_substring_regex(texts, r"^[1-9]\d{3}-\d\d-\d\d$")).as_py():
+        return None
+    try:
+        return texts.cast(pa.timestamp("us"))
+    except pa.ArrowInvalid:
+        return None
+
+
+def _choose(cells: pd.Series[Any], tries: dict[Any, pd.Series[Any]], formats: str) -> Any:
+    """Return the order that makes dates of most cells; empty when several do, differently."""
+    best = max(tries, key=lambda order: tries[order].count())
+    for order, dates in tries.items():
+        left_over = cells[dates.notna() & tries[best].isna()]
+        if len(left_over) and order != "ymd" and best != "ymd":
+            example = cells[dates.isna() & tries[best].notna()].iloc[0]
+            raise MixedDatesError(
+                f'"{example}" and "{left_over.iloc[0]}" have day and month in different orders'
+            )
+    rivals = [dates for dates in tries.values() if dates.count() == tries[best].count()]
+    is_dotted = not re.search(r"%m[-/]%[yY]", formats)  # no country writes month.day.year
+    return best if is_dotted or all(dates.equals(tries[best]) for dates in rivals) else ""
+
+
+def _parse(
+    cells: pd.Series[Any], order: DateOrder, *, is_forced: bool
+) -> tuple[pd.Series[Any], list[str]]:
+    """Return the dates of the cells, and the formats that it took."""
+    formats: list[str] = []
+    parts = []
+    rest = cells[~cells.isin(("now", "today"))]  # pandas takes them for dates in any format
+    while len(formats) < MOST_FORMATS:
+        candidates = (_format_of(cell, order, is_forced=is_forced) for cell in rest.iloc[:1000])
+        format = next((each for each in candidates if each and each not in formats), "")
+        if not format:
+            break
+        formats.append(format)
+        is_utc = format.endswith(("%z", "UTC", "GMT"))
+        dates = pd.to_datetime(rest, format=format, errors="coerce", utc=is_utc)
+        dates = dates[dates.dt.year >= 1000]  # %Y takes a year of two digits, too
+        if len(dates):
+            parts.append(dates.dt.as_unit("us"))
+            rest = rest.drop(dates.index)
+    if len({part.dt.tz is None for part in parts}) > 1:
+        raise MixedDatesError("only some of its times have a time zone")
+    parsed = pd.concat(parts) if parts else pd.Series([], dtype="datetime64[us]")
+    return parsed.reindex(cells.index), formats
+
+
+def _format_of(text: str, order: DateOrder, *, is_forced: bool = False) -> str:
+    """Return the format that a cell is written in; empty when it is no date."""
+    clock = ""
+    if len(text) > 60:
+        return ""
+    if time := _TIME.search(text):
+        text, half, zone = text[: time.start()], time["half"] or "", time["zone"] or ""
+        clock = f"{time['gap']}{'%I' if half else '%H'}:%M{':%S' if time['seconds'] else ''}"
+        clock += f"{time['mark']}%f" if time["mark"] else ""
+        clock += re.sub(r"\w+", "%p", half) + re.sub(r"Z|[-+].*", "%z", zone)
+    if match := _YEAR_FIRST.fullmatch(text):
+        return f"%Y{match[1]}%m{match[2]}%d{match[3]}{clock}"
+    if match := _YEAR_LAST.fullmatch(text):
+        parts = ("%d", "%m") if order != "mdy" else ("%m", "%d")
+        parts_with_year = (*parts, "%Y" if match[2] else "%y")
+        is_reversed = order == "ymd" and not match[2]
+        mark = match[1] or match[3] or match[4]
+        return mark.join(parts_with_year[:: -1 if is_reversed else 1]) + clock
+    if is_forced and text.isdigit():
+        return {8: "%Y%m%d", 14: "%Y%m%d%H%M%S", 4: "%Y"}.get(len(text), "")
+    if is_forced and re.fullmatch(r"\d{4}-\d\d", text):
+        return "%Y-%m"
+    named = _named_format(text)
+    return named and named + clock
+
+
+def _named_format(text: str) -> str:
+    """Return the format of a date whose month is a word."""
+    tokens = re.findall(r"\d+|[^\W\d_]+|[ ,./-]+|.", text)
+    for at, token in enumerate(tokens):
+        word = token.lower()
+        if word.isdigit():
+            tokens[at] = {4: "%Y", 1: "%d", 2: "%y" if "%d" in tokens else "%d"}.get(len(word), "?")
+        elif word in _MONTHS:
+            tokens[at] = "%b" if len(word) == 3 else "%B"
+        elif any(word in (day, day[:3]) for day in _WEEKDAYS):
+            tokens[at] = "%a" if len(word) == 3 else "%A"
+        elif word != "de" and word.strip(" ,./-"):
+            return ""
+    fields = sorted(token.lower() for token in tokens if token[0] in "%?")
+    is_date = fields in (["%b", "%d", "%y"], ["%a", "%b", "%d", "%y"])
+    return "".join(tokens) if is_date else ""
+
+
+def _to_english(cells: pd.Series[Any]) -> list[tuple[str, str]]:
+    """Return the replacements after which ``strptime`` knows the words of the cells."""
+    text = "\n".join(cells)
+    steps = [(_ORDINAL, r"\1")] if re.search(_ORDINAL, text) else []
+    for word in sorted(set(_WORD.findall(text)), key=lambda word: (-len(word), word)):
+        month = _MONTHS.get(word.lower(), "")
+        if month and word.lower() not in (month, month[:3]):
+            steps.append((rf"(^|[\d\W]){word}($|[\d\W])", rf"\1{month[:3].title()}\2"))
+    return steps
+
+
+__all__ = ("MixedDatesError", "looks_like_date", "read_dates")

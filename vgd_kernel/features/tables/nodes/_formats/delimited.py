@@ -1,0 +1,314 @@
+"""CSV and its relatives. Arrow reads a large file; where it objects, Python's reader does."""
+
+from __future__ import annotations
+
+import contextlib
+import copy
+import re
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import fields
+from pathlib import Path
+from typing import Any
+
+import pyarrow as pa
+import pyarrow.compute as pc
+from pyarrow import csv
+
+from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Cells, Column, column_of
+from vgd_kernel.features.tables.nodes._formats.columns import holds, type_column
+from vgd_kernel.features.tables.nodes._formats.encodings import decoded, encoding_of
+from vgd_kernel.features.tables.nodes._formats.grid import cells_of, describe
+from vgd_kernel.features.tables.nodes._formats.layout import (
+    END_ROWS,
+    Header,
+    column_names,
+    filled,
+    find_footer,
+    find_header,
+)
+from vgd_kernel.features.tables.nodes._formats.numbers import count, whole_numbers
+from vgd_kernel.features.tables.nodes._formats.separators import (
+    Dialect,
+    dialect_of,
+    first_rows,
+    split,
+)
+from vgd_kernel.features.tables.nodes._formats.terms import (
+    Options,
+    Reading,
+    Rule,
+    TableError,
+    quoted,
+)
+
+SAMPLE_BYTES = 128 * 1024
+"""So much of a file shows its layout; a file up to this size is not handed to Arrow."""
+
+TAIL_BYTES = 32 * 1024
+"""So much of its end shows its footer."""
+
+PIECE_BYTES = 4 * 2**20
+"""Arrow gets so much at a time: it holds several times what it is reading."""
+
+MOST_COLUMNS = 16_384
+"""As in Excel."""
+
+_DIGITS = pa.large_binary()
+"""What becomes a number or is read again need not be checked for UTF-8."""
+
+_MOST_THREADS = 8
+_CONTROLS = re.compile(r"[\0\x02-\x08\x0e-\x19\x1c-\x1d]")
+_ISO = re.compile(r"%Y-%m-%d([T ]%H:%M(:%S)?)?")
+
+
+def read_delimited(path: Path, options: Options, reading: Reading) -> Cells:
+    """Return the cells of a text file.
+
+    Raises:
+        TableError: It is no table.
+    """
+    cells = None
+    if path.stat().st_size > SAMPLE_BYTES:
+        attempt = Reading(guesses=copy.copy(reading.guesses))
+        with contextlib.suppress(pa.ArrowInvalid, TableError):
+            cells = _read_large(path, options, attempt)
+        for each in fields(Reading)[1:] if cells else ():
+            setattr(reading, each.name, getattr(attempt, each.name))
+    if cells is None:
+        data = path.read_bytes()
+        encoding = encoding_of(data, options.encoding, is_whole=True)
+        if encoding not in ("utf-16", "utf-32") and not encoding.startswith("utf-16"):
+            _refuse_binary(data[:8192].decode("latin-1").rstrip("\0"))
+        text = decoded(data, encoding)
+        _refuse_binary(text[:8192])
+        rows, dialect = split(text, dialect_of(text, options))
+        header = _header(rows, dialect, encoding, options, reading)
+        cells = cells_of(rows, header, options, reading)
+    cells.decimal = "" if reading.guesses["separator"] == ";" else "."
+    return cells
+
+
+def _refuse_binary(text: str) -> None:
+    if len(_CONTROLS.findall(text)) > min(2, len(text) / 20):
+        raise TableError("it holds binary data; expected a table as text. Check the format.")
+
+
+def _header(
+    rows: list[list[str]], dialect: Dialect, encoding: str, options: Options, reading: Reading
+) -> Header:
+    if max(map(len, rows[:END_ROWS]), default=0) > MOST_COLUMNS:
+        raise TableError(f"a row has more than {MOST_COLUMNS:,} cells; expected a table.")
+    header = find_header(rows, options, reading)
+    is_set = options.separator or options.header_row is not None
+    first = rows[header.start]
+    words = [len(cell.split()) for cell in first]
+    is_prose = len(first) < 4 and sum(words) > 5 and first[-1].rstrip().endswith((".", "!"))
+    if not is_set and (is_prose or (len(first) == 1 and words[0] > 6)):
+        raise TableError(
+            f"it begins with {quoted(dialect.separator.join(first))}, which reads like running "
+            "text; expected a table. If it is one, set the separator or the header row."
+        )
+    reading.guesses |= {"encoding": encoding, "separator": dialect.separator}
+    if not encoding.startswith("utf") and not options.encoding:
+        reading.notes.append(f"It is not UTF-8 and is read as {encoding}; check its letters.")
+    arguments = {
+        "sep": dialect.separator if dialect.separator != " " else r"\s+",
+        "encoding": encoding,
+        "quotechar": dialect.quote or '"',
+        "quoting": 0 if dialect.quote else 3,
+        "escapechar": dialect.escape,
+        "skipinitialspace": dialect.is_padded and dialect.separator != " ",
+    }
+    defaults = (",", "utf-8", '"', "", False)
+    reading.arguments |= {key: value for key, value in arguments.items() if value not in defaults}
+    return header
+
+
+def _read_large(path: Path, options: Options, reading: Reading) -> Cells | None:
+    """Return the cells by Arrow's reader; None for a file that is not regular enough for it."""
+    with pa.OSFile(str(path)) as file:
+        head = file.read(SAMPLE_BYTES)
+        encoding = encoding_of(head, options.encoding, is_whole=False)
+        if encoding in ("utf-8", "utf-8-sig"):
+            return _read_utf8(file, encoding, options, reading)
+    data = path.read_bytes()
+    encoding = encoding_of(data, options.encoding, is_whole=True)
+    return _read_utf8(pa.BufferReader(decoded(data, encoding).encode()), encoding, options, reading)
+
+
+def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> Cells | None:
+    size, head = file.size(), file.read_at(SAMPLE_BYTES, 0)
+    text = decoded(head, "utf-8", is_whole=False)
+    _refuse_binary(text[:8192])
+    dialect = dialect_of(text, options)
+    rows, lines = first_rows(text, dialect, (options.header_row or 0) + 3 * END_ROWS)
+    if dialect.is_padded or not dialect.separator.isascii() or '\\"' in text or len(rows) < 5:
+        return None
+    header = _header(rows[:-1], dialect, encoding, options, reading)
+    body = rows[header.end : -1]
+    if not body:
+        return None
+    start = sum(map(len, head.splitlines(True)[: lines[header.end - 1] if header.end else 0]))
+    tail_start = max(start, size - TAIL_BYTES)
+    tail = file.read_at(size - tail_start, tail_start).splitlines(True)[1:][-END_ROWS:]
+    if len(tail) < 5 + 2 * (options.footer_rows or 0):
+        return None
+    last = [(first_rows(line.decode(errors="replace"), dialect, 1)[0] or [[]])[0] for line in tail]
+    footer, is_in_doubt = find_footer(last, body, options, reading)
+    end = size - sum(map(len, tail[len(tail) - footer :]))
+    most = (options.most_rows or size) * len(head) // len(head.splitlines())
+    if end - start > most:
+        rest = file.read_at(min(SAMPLE_BYTES, end - start - most), start + most)
+        end, is_in_doubt, reading.is_cut = start + most + len(rest.splitlines(True)[0]), False, True
+    names = column_names(header, reading)
+    arrays = _parse(file, (start, end), dialect, names, body, options, reading)
+    columns = [
+        Column(name, texts=cells) if cells.type == TEXT else Column(name, values=cells)
+        for name, cells in zip(names, arrays, strict=True)
+    ]
+    if not _is_regular(columns, rows[header.start : header.end], body):
+        return None
+    describe(header, names, [*rows, *last], footer, reading)
+    cells = Cells(columns, range(header.end + 1, header.end + 1 + len(arrays[0])))
+    if is_in_doubt:
+        cells.total = (header.end + 1 + len(arrays[0]), last[len(last) - footer])
+    _drop_empty_rows(cells, reading)
+    return cells
+
+
+def _parse(
+    file: Any,
+    span: tuple[int, int],
+    dialect: Dialect,
+    names: list[str],
+    body: list[list[str]],
+    options: Options,
+    reading: Reading,
+) -> list[Any]:
+    """Return the columns; those that the sample shows to be plain have their types at once."""
+    sample = [row for row in body if len(row) == len(names) and filled(row)]
+    rules: dict[str, Rule] = {}
+    types = {}
+    for name, cells in zip(names, zip(*sample, strict=True), strict=False):
+        typed = type_column(column_of(name, cells), options)
+        marks = {rule.decimal for rule in (*rules.values(), typed.rule)} - {""}
+        if _is_plain(typed.rule) and len(marks) < 2:
+            rules[name], types[name] = typed.rule, typed.values.type
+    decimal = next((rule.decimal for rule in rules.values() if rule.decimal), ".")
+    has_lines = any("\n" in cell or "\r" in cell for row in body for cell in row)
+    spans = [span] if has_lines else list(_pieces(file, *span))
+    parsing = csv.ParseOptions(
+        delimiter=dialect.separator,
+        quote_char=dialect.quote or False,
+        newlines_in_values=has_lines,  # a later one is read right, or Arrow objects
+        ignore_empty_lines=False,  # so that rows keep their numbers
+    )
+    try:
+        columns = _columns(file, spans, dict.fromkeys(names, TEXT) | types, parsing, decimal)
+    except pa.ArrowInvalid as error:
+        if "conversion error to" not in str(error) or "UTF8" in str(error):
+            raise
+        # a cell that the sample did not show
+        return _columns(file, spans, dict.fromkeys(names, TEXT), parsing, decimal)
+    reading.rules |= rules
+    return columns
+
+
+def _pieces(file: Any, start: int, end: int) -> Iterator[tuple[int, int]]:
+    """Yield stretches of whole lines."""
+    while start < end:
+        cut = start + PIECE_BYTES
+        rest = file.read_at(min(TAIL_BYTES, end - cut), cut).find(b"\n") if cut < end else -1
+        cut = cut + rest + 1 if rest >= 0 else end
+        yield start, cut
+        start = cut
+
+
+def _columns(
+    file: Any, spans: list[tuple[int, int]], types: dict[str, Any], parsing: Any, decimal: str
+) -> list[Any]:
+    """Return the columns in these types; whole numbers come as texts, which show their zeros.
+
+    Raises:
+        ArrowInvalid: A cell is not of its type, or a row not as wide as the others.
+    """
+    converting = csv.ConvertOptions(
+        column_types={
+            name: _DIGITS if kind == pa.int64() else kind for name, kind in types.items()
+        },
+        null_values=[""],
+        strings_can_be_null=True,
+        decimal_point=decimal,
+    )
+    naming = csv.ReadOptions(column_names=[*types], use_threads=len(spans) == 1)
+
+    def read(span: tuple[int, int]) -> list[Any]:
+        table = csv.read_csv(
+            file.get_stream(span[0], span[1] - span[0]), naming, parsing, converting
+        )
+        columns = [whole_numbers(table[n]) if types[n] == pa.int64() else table[n] for n in types]
+        if any(column is None for column in columns):
+            raise pa.ArrowInvalid("conversion error to a plain whole number")
+        return columns
+
+    with ThreadPoolExecutor(min(pa.cpu_count(), _MOST_THREADS)) as threads:
+        pieces = list(threads.map(read, spans))  # an error cancels those that wait
+    return [
+        pa.chunked_array([chunk for piece in pieces for chunk in piece[at].chunks], kind)
+        for at, kind in enumerate(types.values())
+    ]
+
+
+def _is_plain(rule: Rule) -> bool:
+    """Tell whether Arrow can only read such cells as we do, or object to them."""
+    if rule.steps or rule.blanks or rule.thousands or rule.is_mixed:
+        return False
+    return rule.kind == "number" or bool(rule.formats and all(map(_ISO.fullmatch, rule.formats)))
+
+
+def _is_regular(columns: list[Column], header: list[list[str]], body: list[list[str]]) -> bool:
+    """Tell whether nothing is there that Arrow passes over: an open quote, a second header."""
+    last = columns[-1].texts
+    has_lines = any("\n" in cell for row in body for cell in row[-1:])
+    if last is not None and not has_lines and holds(last, b"\n"):
+        return False
+    return not any(_has_row(columns, row) for row in header if filled(row))
+
+
+def _has_row(columns: list[Column], row: list[str]) -> bool:
+    """Tell whether some row may have been written with these cells; ``2024`` fits among numbers."""
+    pairs = []
+    for column, cell in zip(columns, row, strict=False):
+        if cell and column.texts is not None:
+            pairs.append((column.texts, cell))
+        elif cell:
+            try:
+                value = pa.scalar(cell.strip().replace(",", ".")).cast(column.values.type)
+            except pa.ArrowInvalid:
+                return False
+            pairs.append((column.values, value))
+    is_equal = None
+    for cells, value in pairs:
+        here = pc.equal(cells, value)
+        is_equal = here if is_equal is None else pc.and_(is_equal, here)
+        if not count(is_equal):
+            return False
+    return True
+
+
+def _drop_empty_rows(cells: Cells, reading: Reading) -> None:
+    arrays = [each.values if each.texts is None else each.texts for each in cells.columns]
+    if not all(array.null_count for array in arrays):
+        return
+    is_filled = arrays[0].is_valid()
+    for array in arrays[1:]:
+        is_filled = pc.or_(is_filled, array.is_valid())
+    if count(is_filled) < len(is_filled):
+        reading.has_empty_rows = True
+        cells.rows = pc.indices_nonzero(is_filled).to_numpy() + cells.rows[0]
+        for column, array in zip(cells.columns, arrays, strict=True):
+            setattr(column, "values" if column.texts is None else "texts", array.filter(is_filled))
+
+
+__all__ = ("MOST_COLUMNS", "SAMPLE_BYTES", "read_delimited")

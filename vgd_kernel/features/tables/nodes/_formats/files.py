@@ -1,0 +1,179 @@
+"""One file as a table, in the format that its first bytes show."""
+
+from __future__ import annotations
+
+import math
+import re
+from dataclasses import replace
+from typing import Any
+
+import pandas as pd
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from vgd_kernel.features.tables.nodes._formats.cells import Cells, column_of, text_of
+from vgd_kernel.features.tables.nodes._formats.columns import (
+    Typed,
+    to_series,
+    type_column,
+    type_columns,
+)
+from vgd_kernel.features.tables.nodes._formats.delimited import read_delimited
+from vgd_kernel.features.tables.nodes._formats.layout import MEAN, TOTAL, filled
+from vgd_kernel.features.tables.nodes._formats.records import read_database, read_json
+from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES, Source, suffix_of
+from vgd_kernel.features.tables.nodes._formats.terms import (
+    Format,
+    Options,
+    Reading,
+    TableError,
+    quoted,
+)
+from vgd_kernel.features.tables.nodes._formats.workbooks import read_workbook
+
+_MARKS: dict[bytes, Format] = {
+    b"PK\x03\x04": "excel", b"\xd0\xcf\x11\xe0": "excel", b"PAR1\x15": "parquet",
+    b"ARROW1\0": "feather", b"FEA1": "feather", b"SQLite format 3\0": "sqlite",
+}  # fmt: skip
+_OTHERS = {
+    rb"%PDF-": "a PDF",
+    rb"\x89PNG|\xff\xd8\xff|GIF8[79]a": "a picture",
+    rb"(?i)\s*<(!doctype html|html|head|body|table)\b": "a web page",
+    rb"\s*<\?xml": "XML",
+    rb"version https://git-lfs": "a pointer of Git LFS",
+}
+_READERS = {
+    "csv": read_delimited, "excel": read_workbook, "json": read_json, "jsonl": read_json,
+    "sqlite": read_database,
+}  # fmt: skip
+_SEARCHED_ROWS = 200_000
+"""Up to so many rows, labels of subtotals are looked for."""
+
+
+def read_file(source: Source, options: Options) -> Reading:
+    """Return the table of a file.
+
+    Raises:
+        TableError: It holds none; the text goes on from "FILE: ".
+        OSError: It cannot be read.
+    """
+    format = _format_of(source, options)
+    reading = Reading(guesses={"format": format}, files=[source.name])
+    if format in ("parquet", "feather"):
+        reading.frame = _read_arrow(source, format, options, reading)
+        return reading
+    cells = _READERS[format](source.path, options, reading)
+    typed = type_columns(cells, options, reading)
+    if cells.total is not None:
+        number, row = cells.total
+        label = text_of(row[filled(row)[0]]).strip()
+        if _adds_up(cells, typed, label, options):
+            reading.notes.append(f"Row {number} is a total and is left out.")
+        else:
+            footer_rows = int(reading.guesses["footerRows"]) - 1
+            reading = read_file(source, replace(options, footer_rows=footer_rows))
+            if re.match(TOTAL, label):
+                reading.warnings.append(_subtotal(number, label))
+            return reading
+    if format in ("csv", "excel") and options.footer_rows is None:
+        _warn_of_subtotals(cells, typed, reading)
+    cells.columns.clear()  # each column's memory is free as soon as pandas has it
+    series = {}
+    for at, name in enumerate(list(typed), 1):
+        values = typed.pop(name).values
+        if name != f"column {at}" or getattr(values, "null_count", 0) < max(len(values), 1):
+            series[name] = to_series(values)  # else a margin, or a separator at the end of rows
+        if len(cells.rows) > _SEARCHED_ROWS:
+            del values
+            pa.default_memory_pool().release_unused()
+    reading.frame = pd.DataFrame(series, copy=False)
+    return reading
+
+
+def _format_of(source: Source, options: Options) -> Format:
+    with source.path.open("rb") as file:
+        start = file.read(4096)
+    text = start.lstrip(b"\xef\xbb\xbf\xff\xfe\0").replace(b"\0", b"")
+    if not text.strip() and len(start) < 4096:
+        raise TableError("it is empty; expected a table. Check what has written it.")
+    if options.format:
+        return options.format
+    for mark, format in _MARKS.items():
+        if start.startswith(mark):
+            return format
+    for pattern, what in _OTHERS.items():
+        if re.match(pattern, start) or re.match(pattern, text):
+            raise TableError(f"it is {what}; expected a table. Save or export it as CSV or Excel.")
+    named = SUFFIXES.get(suffix_of(source.name), "")
+    if named in ("json", "jsonl", "parquet", "feather"):
+        return named
+    return "json" if re.match(rb'\s*(\[\s*[\[{\]]|\{\s*["}])', text) else "csv"
+
+
+def _read_arrow(source: Source, format: str, options: Options, reading: Reading) -> pd.DataFrame:
+    """Return the table of a file that knows its types; only those that are set are changed."""
+    from pyarrow import parquet
+
+    try:
+        if format == "feather":
+            frame = pd.read_feather(source.path)
+        elif options.most_rows and parquet.read_metadata(source.path).num_rows > options.most_rows:
+            with parquet.ParquetFile(source.path) as file:
+                frame = next(file.iter_batches(options.most_rows)).to_pandas()
+            reading.is_cut = True
+        else:
+            frame = pd.read_parquet(source.path)
+    except (pa.ArrowException, OSError, ValueError, TypeError, KeyError) as error:
+        raise TableError(f"it is not a whole {format.title()} file ({error}).") from None
+    if any(name is not None for name in frame.index.names):
+        reading.arguments["has_index"] = True
+        frame = frame.reset_index(drop=bool(set(frame.index.names) & set(frame.columns)))
+    if names := [name for name, kind in options.types.items() if kind and name in frame.columns]:
+        reading.irregularity = "the types of its columns are changed"
+        columns = [column_of(name, pa.array(frame[name]).to_pylist()) for name in names]
+        cells = Cells(columns, range(1, len(frame) + 1), decimal=".")
+        for name, typed in type_columns(cells, options, reading).items():
+            frame[name] = to_series(typed.values).set_axis(frame.index)
+    return frame
+
+
+def _adds_up(cells: Cells, typed: dict[str, Typed], label: str, options: Options) -> bool:
+    """Tell whether the row that was held back sums up its columns; with a label, one will do."""
+    assert cells.total is not None, "only then there is a question"
+    summary = pc.mean if re.match(MEAN, label) else pc.sum
+    is_labelled = summary is pc.mean or bool(re.match(TOTAL, label))
+    tolerance = 1e-3 if is_labelled else 1e-6  # the rows may be rounded
+    verdicts = []
+    for cell, column in zip(cells.total[1], typed.values(), strict=False):
+        number = _number(cell, replace(options, decimal=column.rule.decimal or options.decimal))
+        is_numeric = getattr(column.values, "type", None) in (pa.int64(), pa.float64())
+        if is_numeric and isinstance(number, int | float):
+            figure = summary(column.values.cast(pa.float64(), safe=False)).as_py() or 0
+            verdicts.append(math.isclose(figure, number, rel_tol=tolerance))
+    return any(verdicts) if is_labelled else len(cells.rows) > 1 and {*verdicts} == {True}
+
+
+def _number(cell: Any, options: Options) -> Any:
+    values = type_column(column_of("", [cell]), replace(options, types={})).values
+    return None if isinstance(values, list) else values[0].as_py()
+
+
+def _warn_of_subtotals(cells: Cells, typed: dict[str, Typed], reading: Reading) -> None:
+    texts = [each.values for each in typed.values() if each.rule.kind == "text"]
+    if len(texts) == len(typed) or len(cells.rows) > _SEARCHED_ROWS:
+        return
+    for column in texts[:2]:
+        at = pc.index(pc.match_substring_regex(column, TOTAL), True).as_py()
+        if at >= 0:
+            reading.warnings.append(_subtotal(cells.rows[at], column[at].as_py()))
+            return
+
+
+def _subtotal(number: int, label: str) -> str:
+    return (
+        f"row {number} ({quoted(label)}) may be a total or subtotal, but is read as data, so sums "
+        'may count twice. Leave it out with "Rows below the table" or a filter.'
+    )
+
+
+__all__ = ("read_file",)

@@ -1,0 +1,83 @@
+"""The table in rows that are all at hand: a sheet, or a text that is small or irregular."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from vgd_kernel.features.tables.nodes._formats.cells import Cells, column_of
+from vgd_kernel.features.tables.nodes._formats.layout import (
+    END_ROWS,
+    Header,
+    Row,
+    column_names,
+    filled,
+    find_footer,
+)
+from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading, TableError
+
+_NAMED_ROWS = 5
+
+
+def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Reading) -> Cells:
+    """Return the cells between the header and the footer.
+
+    Raises:
+        TableError: Many rows are wider than the header, or one is and the reading is strict.
+    """
+    body, width = rows[header.end :], len(header.names)
+    last = body[-END_ROWS - 2 * (options.footer_rows or 0) :]
+    footer, is_in_doubt = find_footer(last, body[:END_ROWS], options, reading)
+    end = len(rows) - footer
+    numbers, data, long, short = [], [], [], []
+    repeated = list(map(list, rows[header.start : header.end])) if width > 1 else []
+    for number, row in enumerate(body[: len(body) - footer], header.end + 1):
+        if not (row and row[0] != "" and not str(row[0]).isspace()) and not filled(row):
+            reading.has_empty_rows = True
+        elif row in repeated:
+            reading.notes.append(f"Row {number} repeats the header and is left out.")
+            reading.irregularity = "its header is repeated"
+        elif len(row) > width and filled(row[width:]):
+            long.append(number)
+        else:
+            if len(row) < width and any(header.names[len(row) :] if header.height else "?"):
+                short.append(number)
+            numbers.append(number)
+            data.append(row if len(row) == width else [*row, *[""] * width][:width])
+    if len(long) > max(1, len(data) / 4) or (long and not data):
+        raise TableError(
+            f"row {long[0]} has {len(rows[long[0] - 1])} cells, and {len(long) - 1:,} more rows "
+            f"have too many; expected a table of {width} columns. Check the separator and the "
+            "header row; a cell that holds the separator needs quotation marks.",
+            field="separator",
+        )
+    for wrong, outcome in ((long, "it is left out"), (short, "the last ones are left empty")):
+        for number in wrong[:_NAMED_ROWS]:
+            seen = f"row {number} has {len(rows[number - 1])} cells, not {width}"
+            reading.misfit(options, seen, outcome)
+        if wrong[_NAMED_ROWS:]:
+            reading.warnings.append(f"{len(wrong) - _NAMED_ROWS:,} more rows are like that.")
+    if long:
+        reading.irregularity = "some of its rows have too many cells"
+    names = column_names(header, reading)
+    by_column = zip(*data, strict=True) if data else [()] * width
+    columns = [column_of(name, cells) for name, cells in zip(names, by_column, strict=True)]
+    describe(header, names, rows, footer, reading)
+    return Cells(columns, numbers, total=(end + 1, rows[end]) if is_in_doubt else None)
+
+
+def describe(
+    header: Header, names: list[str], rows: Sequence[Row], footer: int, reading: Reading
+) -> None:
+    """Note the layout as the arguments that pandas has for it; `rows` ends as the file does."""
+    is_plain = header.height == 1 and list(rows[header.start]) == names
+    if skipped := header.start if is_plain else header.end:
+        reading.arguments["skiprows"] = skipped
+    if not is_plain:
+        reading.arguments |= {"header": None, "names": names}
+    if any(map(filled, rows[len(rows) - footer :])):
+        reading.arguments["skipfooter"] = footer
+    elif footer and any(rows[len(rows) - footer :]):
+        reading.has_empty_rows = True
+
+
+__all__ = ("cells_of", "describe")

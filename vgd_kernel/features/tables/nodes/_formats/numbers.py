@@ -1,0 +1,175 @@
+"""Numbers as they are written anywhere: ``1.234,5``, ``1 234.5``, ``(12)``, ``3 €``, ``4 %``."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from vgd_kernel.features.tables.nodes._formats.terms import Rule, quoted
+
+_SPACES = " \xa0\u202f\u2009"
+_UNIT = r"R\$|US\$|[€$£¥₹₽₺₩%]|CHF|EUR|USD|GBP|PLN|SEK|NOK|DKK|kr\.?|zł|Kč"
+_STEPS = (
+    (rf"[{_SPACES}]*(?:{_UNIT})[{_SPACES}]*", ""),
+    ("[−–]", "-"),
+    (r"^\((.*\d)\)$", r"-\1"),  # as accountants write it
+    (r"^(.*\d)-$", r"-\1"),  # as SAP does
+)
+_GROUPING = f"'’{_SPACES}"
+_SHAPE = re.compile(
+    rf"[(+\-−–]?(?:(?:{_UNIT})[{_SPACES}]*[(\-−]?)?[.,]?\d[\d.,{_GROUPING}]*(?:[eE][-+]?\d+)?"
+    rf"[-)]?[{_SPACES}]*(?:{_UNIT})?[-)]?|[-+]?[iI]nf(?:inity)?"
+)
+_CODE = r"^-?0\d+$|^\+\d{8,}$"
+"""Digits that are no number: a postcode, a telephone."""
+
+_BARE_EXPONENT = r"^\d+[eE]\d+$"
+"""``12E3`` may be a code. Programs write a sign or a fraction: ``1.2E4``, ``12E+03``."""
+
+
+class NotNumbersError(Exception):
+    """A column of digits has to stay text; the argument says why, unless that is plain."""
+
+
+def looks_like_number(text: str) -> bool:
+    """Tell whether a cell could be a number in some country."""
+    return len(text) < 60 and _SHAPE.fullmatch(text) is not None
+
+
+def matches(texts: Any, pattern: str) -> Any:
+    """Return where a regular expression finds something; false in empty cells."""
+    return pc.match_substring_regex(texts, pattern).fill_null(False)
+
+
+def count(mask: Any) -> int:
+    """Return how many are true."""
+    return int(pc.sum(mask).as_py() or 0)
+
+
+def whole_numbers(texts: Any) -> Any:
+    """Return a column of nothing but plain whole numbers as such, else None; it is fast."""
+    try:
+        values = texts.cast(pa.int64())
+    except pa.ArrowInvalid:
+        return None
+    for chunk in (chunk for chunk in texts.chunks if chunk.null_count < len(chunk)):
+        _, offsets, data = chunk.buffers()
+        starts = np.frombuffer(offsets, np.int64, len(chunk) + 1, chunk.offset * 8)
+        first = np.frombuffer(data, np.uint8).take(starts[:-1], mode="clip")
+        unusual = np.flatnonzero(first <= ord("0"))  # begin with 0 or a sign
+        unusual = unusual[starts[unusual + 1] - starts[unusual] > 1]
+        if len(unusual) and count(matches(chunk.take(unusual), r"^-?0.|^\+")):
+            return None
+    return values
+
+
+def read_numbers(texts: Any, decimal: str, *, is_forced: bool) -> tuple[Any, Rule]:
+    """Return the numbers of a column, with nothing where a cell is none.
+
+    Args:
+        texts: The cells, trimmed.
+        decimal: The decimal mark; empty: the one that more cells need.
+        is_forced: The person has said that these are numbers.
+
+    Returns:
+        The values, or None when the cells fit both marks (`Rule.doubt`); and how they were read.
+
+    Raises:
+        NotNumbersError: They are codes, too long, or in different units.
+    """
+    rule = Rule("number")
+    if count(matches(texts, r"[^-+\d.,]|\d-$")):
+        texts = _bare(texts, rule)
+    fits = {mark: matches(texts, _pattern(mark)) for mark in ".,"}
+    if not decimal:
+        only = {mark: count(pc.and_not(fits[mark], fits[_other(mark)])) for mark in ".,"}
+        if only["."] == only[","] and count(
+            pc.and_(pc.or_(*fits.values()), matches(texts, "[.,]"))
+        ):
+            return None, Rule(doubt="decimal")
+        decimal = max(only, key=only.__getitem__)
+    fitting = pc.if_else(fits[decimal], texts, None)
+    has_fractions = bool(count(matches(fitting, f"[{decimal}eEiI]")))
+    if has_fractions and fitting.null_count > texts.null_count:  # among these, "1." is no ordinal
+        fitting = pc.if_else(matches(texts, rf"^[-+]?\d+[{decimal}]$"), texts, fitting)
+    texts = fitting
+    if not is_forced:
+        _refuse_codes(texts, has_fractions=has_fractions)
+    marks = _other(decimal) + _GROUPING
+    if count(matches(texts, f"[{marks}]")):
+        rule.thousands = "".join(mark for mark in marks if count(pc.match_substring(texts, mark)))
+    if has_fractions or _other(decimal) in rule.thousands:
+        rule.decimal = decimal
+    for mark in rule.thousands:
+        texts = pc.replace_substring(texts, mark, "")
+    if decimal == ",":
+        texts = pc.replace_substring(texts, ",", ".")
+    texts = pc.utf8_ltrim(texts, "+")
+    if not has_fractions and not rule.is_percent:
+        try:
+            return texts.cast(pa.int64()), rule
+        except pa.ArrowInvalid:
+            if not is_forced:
+                raise NotNumbersError("") from None  # an identifier: a float would lose digits
+    values = texts.cast(pa.float64())
+    return pc.divide(values, 100.0) if rule.is_percent else values, rule
+
+
+def _refuse_codes(texts: Any, *, has_fractions: bool) -> None:
+    """Raise where the cells may be codes, and none of them can only be a number."""
+    if not has_fractions:
+        if count(matches(texts, _CODE)):
+            raise NotNumbersError("")
+    elif not count(matches(texts, r"[^\deE]")):
+        example = texts.filter(matches(texts, _BARE_EXPONENT))[0].as_py()
+        raise NotNumbersError(
+            f"{quoted(example)} could be a code or a number with an exponent. Set its type to "
+            "text, or to number"
+        )
+
+
+def _bare(texts: Any, rule: Rule) -> Any:
+    """Return the cells without their unit and with a plain minus in front."""
+    numbers = texts.filter(matches(texts, f"^(?:{_SHAPE.pattern})$"))
+    with_unit = numbers.filter(matches(numbers, _UNIT))
+    if len(with_unit):
+        units = pc.unique(pc.replace_substring_regex(with_unit, f"^.*?({_UNIT}).*$", r"\1"))
+        rule.is_percent = units[0].as_py() == "%"
+        without = numbers.filter(pc.invert(matches(numbers, _UNIT)))
+        if len(units) > 1:
+            raise NotNumbersError(f"it has different units ({', '.join(units.to_pylist())})")
+        if rule.is_percent and count(matches(without, "[1-9]")):
+            raise NotNumbersError("only some of its numbers have a percent sign")
+    for pattern, replacement in _STEPS:
+        if count(matches(numbers, pattern)):
+            rule.steps.append((pattern, replacement))
+            numbers = pc.replace_substring_regex(numbers, pattern, replacement)
+            texts = pc.replace_substring_regex(texts, pattern, replacement)
+    return texts
+
+
+def _other(mark: str) -> str:
+    return "," if mark == "." else "."
+
+
+def _pattern(decimal: str) -> str:
+    groups = [rf"[1-9]\d{{0,2}}(?:[{mark}]\d{{3}})+" for mark in (_other(decimal), _GROUPING)]
+    if decimal == ".":
+        groups.append(r"[1-9]\d?(?:,\d\d)+,\d{3}")  # India
+    whole = "|".join((r"\d+", *groups))
+    number = rf"(?:(?:{whole})(?:[{decimal}]\d+)?|[{decimal}]\d+)(?:[eE][-+]?\d{{1,3}})?"
+    return rf"^[-+]?(?:{number}|[iI]nf(?:inity)?)$"
+
+
+__all__ = (
+    "NotNumbersError",
+    "count",
+    "looks_like_number",
+    "matches",
+    "read_numbers",
+    "whole_numbers",
+)

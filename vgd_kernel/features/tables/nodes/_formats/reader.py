@@ -1,0 +1,161 @@
+"""All files behind a name as one table."""
+
+from __future__ import annotations
+
+import tempfile
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pandas as pd
+
+from vgd_kernel.features.tables.nodes._formats.files import read_file
+from vgd_kernel.features.tables.nodes._formats.sources import Source, sources_of, without_secrets
+from vgd_kernel.features.tables.nodes._formats.terms import (
+    Options,
+    Reading,
+    TableError,
+    listed,
+    quoted,
+)
+from vgd_kernel.features.tables.nodes._table import kind_of, no_column
+
+_MOST_REMARKS = 30
+
+Part = tuple[Source, Reading]
+
+
+def read_table(location: str | bytes, options: Options) -> Reading:
+    """Return the table of a file, or the rows of several files one after the other.
+
+    Raises:
+        FieldError: It cannot be read, or lacks a column whose type is set.
+    """
+    return joined(read_parts(location, options), options)
+
+
+def read_parts(location: str | bytes, options: Options) -> list[Part]:
+    """Return the table of each file; what one leaves in doubt, the others may settle.
+
+    Raises:
+        TableError: One cannot be read.
+    """
+    parts: list[Part] = []
+    try:
+        with tempfile.TemporaryDirectory(prefix="vgd-table-") as scratch:
+            for source in sources_of(location, Path(scratch), options):
+                if options.most_rows and sum(len(p.frame) for _, p in parts) >= options.most_rows:
+                    parts[0][1].is_cut = True
+                    break
+                options.progress(f"reading {source.name}")
+                parts.append((source, _read(source, options)))
+            return _in_accord(parts, options) if parts[1:] else parts
+    except (OSError, ValueError) as error:  # the second: a name with a NUL in it
+        if not isinstance(error, OSError) and "null" not in str(error):
+            raise
+        name = getattr(error, "filename", "") or without_secrets(str(location[:200]))
+        reason = getattr(error, "strerror", "") or error
+        raise TableError(f"{name} cannot be read: {reason}.") from None
+    except MemoryError:
+        raise TableError("the table does not fit into this machine's memory. Split it.") from None
+
+
+def _read(source: Source, options: Options) -> Reading:
+    try:
+        return read_file(source, options)
+    except TableError as error:
+        raise TableError(f"{source.name}: {error}", field=error.field) from None
+
+
+def _in_accord(parts: list[Part], options: Options) -> list[Part]:
+    """Read those files again whose columns would have other types than in the other files."""
+    settled: dict[str, Any] = {}
+    for key, name in (("decimal", "decimal"), ("dateOrder", "date_order")):
+        if len(guesses := {part.guesses.get(key) for _, part in parts} - {None}) == 1:
+            settled[name] = guesses.pop()
+    options_of = {}
+    for at, (source, part) in enumerate(parts):
+        if settled and any(rule.doubt for rule in part.rules.values()):
+            options_of[at] = replace(options, **settled)
+            parts[at] = source, _read(source, options_of[at])
+    kinds: dict[str, dict[str, str]] = {}
+    for source, part in parts:
+        for label, column in part.frame.items():
+            if column.count():
+                kinds.setdefault(_folded(label), {}).setdefault(kind_of(column), source.name)
+    torn = {name: files for name, files in kinds.items() if len(files) > 1}
+    for at, (source, part) in enumerate(parts):
+        names = [name for name in part.frame.columns if _folded(name) in torn]
+        if any(kind_of(part.frame[name]) != "text" for name in names):
+            types: dict[str, Any] = {**options.types, **dict.fromkeys(names, "text")}
+            parts[at] = source, _read(source, replace(options_of.get(at, options), types=types))
+    for name, files in torn.items():
+        places = " and ".join(f"{kind} in {file}" for kind, file in files.items())
+        parts[0][1].warnings.append(f"column {quoted(name)} stays text: it is {places}.")
+    return parts
+
+
+def joined(parts: list[Part], options: Options) -> Reading:
+    """Return the tables as one, with the guesses for the first.
+
+    Raises:
+        FieldError: They have different columns, or lack one whose type is set.
+    """
+    first, whole = parts[0][0], replace(parts[0][1], notes=[], warnings=[], files=[])
+    names = list(parts[0][1].frame.columns)
+    spellings = {_folded(name): name for name in names}
+    frames = []
+    for source, part in parts:
+        frame = part.frame
+        if parts[1:] and len({_folded(name) for name in frame.columns}) == len(frame.columns):
+            frame = frame.rename(columns=lambda name: spellings.get(_folded(name), name))
+        if set(frame.columns) != set(names) and not options.joins_columns:
+            raise _different(source, list(frame.columns), first, names)
+        if options.file_column:
+            if options.file_column in frame.columns:
+                text = f"{source.name} has a column {quoted(options.file_column)} already."
+                raise TableError(text, field="fileColumn")
+            frame = frame.assign(**{options.file_column: source.name})
+        frames.append(frame)
+        whole.notes += [f"{source.name}: {note}" if parts[1:] else note for note in part.notes]
+        whole.warnings += [f"{source.name}, {warning}" for warning in part.warnings]
+        whole.files.append(source.name)
+        whole.is_cut |= part.is_cut
+    whole.frame = _one_below_the_other(frames) if frames[1:] else frames[0]
+    for at, name in enumerate(options.types):
+        if name not in whole.frame.columns:
+            raise no_column(name, whole.frame.columns, field=f"types.{at}.column")
+    for remarks in (whole.notes, whole.warnings):
+        if remarks[_MOST_REMARKS + 1 :]:
+            remarks[_MOST_REMARKS:] = [f"And {len(remarks) - _MOST_REMARKS:,} more."]
+    return whole
+
+
+def _folded(name: Any) -> str:
+    return str(name).casefold()
+
+
+def _one_below_the_other(frames: list[pd.DataFrame]) -> pd.DataFrame:
+    """Return all rows; a column that is empty in one file has the type of the others."""
+    names = list(dict.fromkeys(name for frame in frames for name in frame.columns))
+    in_use = {name for frame in frames for name in frame.columns[frame.count() > 0]}
+    frames = [
+        frame.drop(columns=[name for name in in_use if name in frame and not frame[name].count()])
+        for frame in frames
+    ]
+    return pd.concat(frames, ignore_index=True)[names]
+
+
+def _different(source: Source, own: list[str], first: Source, names: list[str]) -> TableError:
+    lacks = [name for name in names if name not in own]
+    has = [name for name in own if name not in names]
+    seen = [f"{verb} {listed(each)}" for verb, each in (("lacks", lacks), ("has", has)) if each]
+    return TableError(
+        f"{source.name} {' and '.join(seen)}, unlike {first.name}; expected the same columns in "
+        'all files. Narrow the files by a pattern such as sales-*.csv, or tick "Files may have '
+        'different columns".',
+        field="joinColumns",
+    )
+
+
+__all__ = ("Part", "joined", "read_parts", "read_table")

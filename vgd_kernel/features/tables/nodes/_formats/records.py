@@ -1,0 +1,200 @@
+"""Files that name their columns themselves: JSON, JSON Lines and SQLite."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import sqlite3
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.features.tables.nodes._formats.cells import Cells, column_of, text_of, unique_names
+from vgd_kernel.features.tables.nodes._formats.delimited import MOST_COLUMNS
+from vgd_kernel.features.tables.nodes._formats.encodings import decoded, encoding_of
+from vgd_kernel.features.tables.nodes._formats.grid import cells_of
+from vgd_kernel.features.tables.nodes._formats.layout import find_header
+from vgd_kernel.features.tables.nodes._formats.terms import (
+    Options,
+    Reading,
+    TableError,
+    listed,
+    quoted,
+)
+from vgd_kernel.features.tables.nodes._formats.workbooks import choose
+
+_SHAPES = "a list of objects, an object of lists, or a list of lists"
+
+
+def read_json(path: Path, options: Options, reading: Reading) -> Cells:
+    """Return the rows of a JSON text, or of one with a row on each line.
+
+    Objects within a row become columns such as ``address.city``.
+
+    Raises:
+        TableError: It is no JSON, or holds no table.
+    """
+    data = path.read_bytes()
+    encoding = encoding_of(data, options.encoding, is_whole=True)
+    reading.guesses["encoding"] = reading.arguments["encoding"] = encoding
+    text = decoded(data, encoding)
+    try:
+        if reading.guesses["format"] != "jsonl" or text.lstrip().startswith("["):
+            reading.guesses["format"] = "json"
+            try:
+                return _cells(json.loads(text), options, reading)
+            except json.JSONDecodeError as error:
+                if error.msg != "Extra data" or text.lstrip()[0] != "{":
+                    raise TableError(
+                        f"line {error.lineno}, column {error.colno} is not JSON ({error.msg}). "
+                        "Mend the file."
+                    ) from None
+        reading.guesses["format"] = "jsonl"
+        lines = dict(_lines(text, options, reading))
+        if not lines:
+            raise TableError("no line is a JSON object; expected one row on each.")
+        return _of_objects(list(lines.values()), list(lines))
+    except (RecursionError, ValueError) as error:  # a number of thousands of digits
+        raise TableError(f"it is too deep or too long ({error}); expected {_SHAPES}.") from None
+
+
+def _lines(text: str, options: Options, reading: Reading) -> Iterator[tuple[int, Any]]:
+    broken = []
+    for number, line in enumerate(text.split("\n" if "\n" in text else "\r"), 1):
+        if line.strip():
+            try:
+                row = json.loads(line)
+            except json.JSONDecodeError:
+                row = None
+            if isinstance(row, dict):
+                yield number, row
+            else:
+                broken.append(number)
+    if broken:
+        more = f", nor are {len(broken) - 1:,} more" if broken[1:] else ""
+        reading.irregularity = "some of its lines are broken"
+        reading.misfit(options, f"line {broken[0]} is not a JSON object{more}", "left out")
+
+
+def _cells(value: Any, options: Options, reading: Reading) -> Cells:
+    if isinstance(value, dict) and isinstance(value.get("columns"), list) and "data" in value:
+        rows = value["data"]  # pandas's "split"
+        if isinstance(rows, list) and all(isinstance(row, list) for row in rows):
+            reading.irregularity = "it has its names apart from its rows"
+            names = unique_names([text_of(name) for name in value["columns"]])
+            value = [dict(zip(names, row, strict=False)) for row in rows]
+    if isinstance(value, dict) and (tables := dict(_tables(value))):
+        reading.sheets = list(tables)
+        longest = max(tables, key=lambda key: len(tables[key][1]))
+        key = choose(options.sheet, reading.sheets, "list") if options.sheet else longest
+        reading.guesses["sheet"] = key
+        reading.notes.append(f"The rows are those of {quoted(key)}.")
+        reading.arguments["keys"], value = tables[key]
+    if isinstance(value, dict):
+        value = _rows_of(value, reading)
+    if not isinstance(value, list) or not value:
+        raise TableError(f"it holds {quoted(json.dumps(value)[:80])}; expected {_SHAPES}.")
+    if all(isinstance(row, dict) for row in value):
+        return _of_objects(value, range(1, len(value) + 1))
+    reading.irregularity = "its rows are lists"
+    if all(isinstance(row, list) for row in value):
+        rows = [["" if cell is None else cell for cell in row] for row in value]
+        return cells_of(rows, find_header(rows, options, reading), options, reading)
+    shape = type(value[0]) if isinstance(value[0], dict | list) else dict
+    at = next(at for at, row in enumerate(value) if not isinstance(row, shape))
+    raise TableError(f"item {at + 1} of its list is {quoted(value[at])}; expected {_SHAPES}.")
+
+
+def _tables(value: Mapping[str, Any], above: tuple[str, ...] = ()) -> Iterator[tuple[str, Any]]:
+    """Yield the lists of objects in an object, as answers of web services have them."""
+    for key, item in value.items():
+        if isinstance(item, list) and item and isinstance(item[0], dict):
+            yield ".".join((*above, key)), ((*above, key), item)
+        elif isinstance(item, dict) and len(above) < 3:
+            yield from _tables(item, (*above, key))
+
+
+def _rows_of(value: dict[str, Any], reading: Reading) -> list[Any]:
+    """Return the rows of an object of columns, or of one that is a row itself."""
+    items = list(value.values())
+    if items and all(isinstance(item, dict) for item in items):
+        reading.irregularity = "it is an object of objects"
+        if all(key.isdigit() for key in items[0]):  # what pandas writes by default
+            keys = dict.fromkeys(key for item in items for key in item)
+            return [{name: cells.get(key) for name, cells in value.items()} for key in keys]
+        return [{"key": key, **row} for key, row in value.items()]
+    reading.irregularity = "it is no list of rows"
+    if items and all(isinstance(item, list) for item in items):
+        if len(lengths := {len(item) for item in items}) > 1:
+            raise TableError(
+                f"its lists have {min(lengths)} to {max(lengths)} items; expected columns of one "
+                "length."
+            )
+        return [dict(zip(value, row, strict=True)) for row in zip(*items, strict=True)]
+    return [value] if value else []
+
+
+def _of_objects(rows: list[dict[str, Any]], numbers: Sequence[int]) -> Cells:
+    flat = [dict(_flat(row)) if dict in map(type, row.values()) else row for row in rows]
+    keys = list(dict.fromkeys(key for row in flat for key in row))
+    if not 0 < len(keys) <= MOST_COLUMNS:
+        raise TableError(f"its rows have {len(keys):,} keys; expected 1 to {MOST_COLUMNS:,}.")
+    columns = [
+        column_of(name, [row.get(key) for row in flat], is_exact=True)
+        for key, name in zip(keys, unique_names(keys), strict=True)
+    ]
+    return Cells(columns, numbers, decimal=".")
+
+
+def _flat(row: dict[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
+    """Yield the cells of a row; those of its objects come last, as in ``json_normalize``."""
+    for key, cell in row.items():
+        if not isinstance(cell, dict):
+            yield prefix + key, cell
+        elif prefix:
+            yield from _flat(cell, f"{prefix}{key}.")
+    for key, cell in row.items():
+        if isinstance(cell, dict) and not prefix:
+            yield from _flat(cell, f"{key}.")
+
+
+def read_database(path: Path, options: Options, reading: Reading) -> Cells:
+    """Return the table or view of an SQLite file that is set, else its first table.
+
+    Raises:
+        TableError: It has no such table, or is damaged.
+    """
+    try:
+        address = f"{path.absolute().as_uri()}?mode=ro"
+        with contextlib.closing(sqlite3.connect(address, uri=True)) as database:
+            listing = database.execute(
+                "SELECT name FROM sqlite_master WHERE type IN ('table', 'view') "
+                "AND name NOT LIKE 'sqlite!_%' ESCAPE '!' ORDER BY type, rowid"
+            )
+            reading.sheets = [name for (name,) in listing]
+            if not reading.sheets:
+                raise TableError("it is a database without tables; expected one.")
+            table = choose(options.sheet or reading.sheets[0], reading.sheets, "table")
+            query = f"SELECT * FROM {sql_name(table)}"  # noqa: S608 - the name is quoted
+            cursor = database.execute(query)
+            rows = cursor.fetchmany(options.most_rows) if options.most_rows else cursor.fetchall()
+            reading.is_cut = cursor.fetchone() is not None
+            names = unique_names([column[0] for column in cursor.description])
+    except sqlite3.Error as error:
+        raise TableError(f"SQLite cannot read it ({error}); expected a whole database.") from None
+    reading.guesses["sheet"], reading.arguments["query"] = table, query
+    if not options.sheet and reading.sheets[1:]:
+        reading.notes.append(
+            f"Table {quoted(table)} is read; there is also {listed(reading.sheets[1:])}."
+        )
+    by_column = zip(*rows, strict=True) if rows else [()] * len(names)
+    columns = [column_of(*each, is_exact=True) for each in zip(names, by_column, strict=True)]
+    return Cells(columns, range(1, len(rows) + 1), decimal=".")
+
+
+def sql_name(name: str) -> str:
+    """Return the name of a table as SQL quotes it."""
+    return '"' + name.replace('"', '""') + '"'
+
+
+__all__ = ("read_database", "read_json", "sql_name")

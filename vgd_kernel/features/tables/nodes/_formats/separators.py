@@ -1,0 +1,155 @@
+"""Splits a text into rows, by the separator that makes a table of it."""
+
+from __future__ import annotations
+
+import csv
+import io
+import itertools
+import re
+from collections import Counter
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from vgd_kernel.features.tables.nodes._formats.layout import END_ROWS, is_value
+from vgd_kernel.features.tables.nodes._formats.numbers import looks_like_number
+from vgd_kernel.features.tables.nodes._formats.terms import Options, TableError
+
+if TYPE_CHECKING:
+    from _csv import Reader
+
+USUAL = "\t;|,"
+"""Where several fit, the earlier one is the less likely to be part of a cell."""
+
+RARE = "\x1f\x01¦~^: "
+"""These count only where every row has the same number of them."""
+
+_DECLARATION = re.compile(r'(?i)"?sep=(.)"?[;,\t]*(?=[\r\n])')
+
+
+@dataclass(frozen=True, slots=True)
+class Dialect:
+    """How cells are written.
+
+    Attributes:
+        separator: Between them.
+        quote: Around those that hold a separator; empty: nothing.
+        escape: Before a quotation mark within a cell; empty: that is doubled.
+        is_padded: Spaces follow the separator.
+    """
+
+    separator: str
+    quote: str = '"'
+    escape: str = ""
+    is_padded: bool = False
+
+
+def dialect_of(text: str, options: Options) -> Dialect:
+    """Return the dialect of a text; Excel's line ``sep=;`` is taken at its word."""
+    sample = text[: 256 * 1024]
+    quote = '"' if options.is_quoted else ""
+    if quote and '"' not in sample and re.search(r"(?m)^'[^'\n]*'[,;\t|]'", sample):
+        quote = "'"
+    declared = _DECLARATION.match(text)
+    separator = options.separator or (declared[1] if declared else _separator(sample, quote))
+    is_padded = separator == " " or (bool(quote) and f"{separator} {quote}" in sample)
+    return Dialect(separator, quote, is_padded=is_padded)
+
+
+def _separator(sample: str, quote: str) -> str:
+    lines = [line for line in sample.splitlines()[:END_ROWS] if line.strip()]
+    if lines[1:] and "," not in lines[0] and not is_value(lines[0]):
+        are_numbers = all(looks_like_number(line.strip()) for line in lines[1:])
+        if are_numbers and any("," in line for line in lines):
+            return ";"  # one column with decimal commas
+    scores = {}
+    for separator in (each for each in USUAL + RARE if each in sample):
+        dialect = Dialect(separator, quote, is_padded=True)
+        try:
+            rows = [row for row in itertools.islice(_reader(sample, dialect), END_ROWS) if row]
+        except csv.Error:
+            continue
+        rows = rows[:-1] if rows[3:] else rows  # the sample may end within it
+        widths = Counter(len(row) for row in rows if len(row) > 1)
+        if not widths:
+            continue
+        share = widths.most_common(1)[0][1] / len(rows)
+        has_values = any(is_value(cell) for row in rows[1:6] for cell in row)
+        is_named = len(rows[0]) > 1 and not any(map(is_value, rows[0]))
+        if separator in USUAL and (share >= 0.5 or is_named or has_values):
+            scores[separator] = share + 0.1 * is_named * (len(rows[0]) in widths and share > 0.5)
+        elif share == 1 and is_named and rows[1:] and (has_values or separator not in ": "):
+            scores[separator] = 0.4
+    unused = next((each for each in ",;\t|" if each not in sample), "\x1f")
+    return max(scores, key=scores.__getitem__, default=unused)
+
+
+def _reader(text: str, dialect: Dialect, *, is_strict: bool = False) -> Reader:
+    if dialect.separator == " ":
+        text = re.sub(r"(?m) +(?=\r?$)", "", text)
+    return csv.reader(
+        io.StringIO(text, newline=""),
+        delimiter=dialect.separator,
+        quotechar=dialect.quote or None,
+        quoting=csv.QUOTE_MINIMAL if dialect.quote else csv.QUOTE_NONE,
+        escapechar=dialect.escape or None,
+        skipinitialspace=dialect.is_padded,
+        strict=is_strict,
+    )
+
+
+def split(text: str, dialect: Dialect) -> tuple[list[list[str]], Dialect]:
+    """Return all rows, and the dialect that it took.
+
+    Raises:
+        TableError: A quotation mark is not closed, so that a cell would swallow the rows below.
+    """
+    rows, line, reason = _split(text, dialect, is_strict=True)
+    if reason and f"\\{dialect.quote}" in text:
+        escaped = replace(dialect, escape="\\")
+        rows, _, still = _split(text, escaped, is_strict=True)
+        dialect, reason = (dialect, reason) if still else (escaped, "")
+    if "limit" in reason:
+        raise TableError(
+            f"a cell from line {line} on has more than {csv.field_size_limit():,} characters; "
+            "expected a table. Look for a quotation mark that is not closed there."
+        )
+    if reason:  # `"Big" Joe` does no harm as long as each row stays on its line
+        rows, _, still = _split(text, dialect, is_strict=False)
+        if still or any("\n" in cell or "\r" in cell for row in rows for cell in row):
+            raise TableError(
+                f"line {line} has a quotation mark that is not closed; expected a second one at "
+                'the end of its cell. Mend the file, or switch off "Cells may be quoted".',
+                field="quoted",
+            )
+    if _DECLARATION.match(text):
+        rows[0] = []
+    return rows, dialect
+
+
+def _split(text: str, dialect: Dialect, *, is_strict: bool) -> tuple[list[list[str]], int, str]:
+    """Return the rows up to an error, the line at which the next begins, and the error."""
+    reader, rows, line = _reader(text, dialect, is_strict=is_strict), [], 0
+    try:
+        for row in reader:
+            rows.append(row)
+            line = reader.line_num
+    except csv.Error as error:
+        return rows, line + 1, str(error)
+    return rows, line + 1, ""
+
+
+def first_rows(text: str, dialect: Dialect, most: int) -> tuple[list[list[str]], list[int]]:
+    """Return the rows of the beginning of a text, and how many lines lie above the end of each."""
+    reader, rows, lines = _reader(text, dialect), [], []
+    try:
+        for row in itertools.islice(reader, most):
+            rows.append(row)
+            lines.append(reader.line_num)
+    except csv.Error:
+        return [], []
+    if _DECLARATION.match(text):
+        rows[0] = []
+    return rows, lines
+
+
+__all__ = ("Dialect", "dialect_of", "first_rows", "split")

@@ -1,0 +1,265 @@
+"""The files behind a name: one file, a folder, a pattern, an address, an archive."""
+
+from __future__ import annotations
+
+import bz2
+import glob
+import gzip
+import lzma
+import re
+import zipfile
+import zlib
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from difflib import get_close_matches
+from functools import partial
+from pathlib import Path, PurePosixPath
+from typing import IO, Any
+from urllib.parse import unquote, urlsplit
+
+from vgd_kernel.features.tables.nodes._formats.terms import Format, Options, TableError, listed
+from vgd_kernel.model.folders import current
+
+SUFFIXES: dict[str, Format] = {
+    **dict.fromkeys((".csv", ".tsv", ".tab", ".txt"), "csv"),
+    **dict.fromkeys((".xlsx", ".xlsm", ".xlsb", ".xls", ".ods"), "excel"),
+    **dict.fromkeys((".sqlite", ".sqlite3", ".db"), "sqlite"),
+    ".parquet": "parquet", ".pq": "parquet", ".feather": "feather", ".arrow": "feather",
+    ".json": "json", ".jsonl": "jsonl", ".ndjson": "jsonl",
+}  # fmt: skip
+
+MOST_BYTES = 4 * 2**30
+"""Of a file that is fetched or unpacked."""
+
+MOST_FILES = 10_000
+TIMEOUT_S = 60
+
+_PIECE_BYTES = 2**20
+_PACKED = {b"\x1f\x8b\x08": gzip.open, b"BZh91AY": bz2.open, b"\xfd7zXZ\0": lzma.open}
+_PACKED_SUFFIX = re.compile(r"(?i)\.(gz|bz2|xz|zip)$")
+_ADDRESS = re.compile(r"(?i)([a-z][a-z0-9+]+)://")
+
+
+@dataclass(frozen=True, slots=True)
+class Source:
+    """A file to read.
+
+    Attributes:
+        name: As people know it.
+        path: Where its bytes are on this machine, unpacked.
+        origin: Its path or address, as pandas would be given it.
+    """
+
+    name: str
+    path: Path
+    origin: str
+
+
+def suffix_of(name: str) -> str:
+    """Return how a name ends, apart from the suffix of a packer: ``.csv`` for ``A.CSV.gz``."""
+    return PurePosixPath(_PACKED_SUFFIX.sub("", name)).suffix.lower()
+
+
+def without_secrets(location: str) -> str:
+    """Return an address without its password and its query, which may hold a token."""
+    return re.sub(r"(?<=://)[^/]*@|\?.*", "", location) if _ADDRESS.match(location) else location
+
+
+def sources_of(location: str | bytes, scratch: Path, options: Options) -> Iterator[Source]:
+    """Yield the files in the order of their names; each is fetched when it is asked for.
+
+    Args:
+        location: Their name, or the content of one.
+        scratch: An empty folder for what is fetched or unpacked.
+        options: Say how S3 is reached, and hear of the progress.
+
+    Raises:
+        TableError: There is none, or it cannot be had.
+        OSError: It cannot be read.
+    """
+    if isinstance(location, bytes):
+        files: Iterable[Source] = [_saved("the message", "", [location], scratch, options)]
+    elif not (address := _ADDRESS.match(location)):
+        files = _local(location)
+    elif address[1].lower() in ("http", "https"):
+        files = [_download(location, scratch, options)]
+    else:
+        files = _remote(location, address[1].lower(), scratch, options)
+    for file in files:
+        yield from _unpacked(file, scratch, options)
+
+
+def _local(location: str) -> list[Source]:
+    path = Path(location).expanduser()
+    if path.is_file():
+        return [Source(path.name, path, location)]
+    if path.is_dir():
+        names = _tables(str(each) for each in path.iterdir() if each.is_file())
+    elif path.exists():
+        raise TableError(f"{location} is a device or a pipe; expected a file or a folder.")
+    else:
+        # the name of the flow's folder is no pattern, whatever characters it has
+        base = next((parent for parent in path.parents if parent.is_dir()), Path())
+        pattern = Path(glob.escape(str(base)), path.relative_to(base))
+        matches = glob.iglob(str(pattern), recursive=True)  # noqa: PTH207 - the pattern is absolute
+        names = _in_order(name for name in matches if Path(name).is_file())
+    if not names:
+        raise _nothing_at(location, path)
+    return [Source(Path(name).name, Path(name), name) for name in names]
+
+
+def _nothing_at(location: str, path: Path) -> TableError:
+    if path.is_absolute() and path.parent.is_relative_to(folder := current.folder.path):
+        location = str(path.relative_to(folder))  # as it was typed
+    if path.is_dir():
+        return TableError(
+            f"the folder {location} has no table; expected files such as .csv, .xlsx or .parquet."
+        )
+    others = [each.name for each in path.parent.glob("*")] if path.parent.is_dir() else []
+    folded = {name.casefold(): name for name in others}
+    near = [folded[name] for name in get_close_matches(path.name.casefold(), folded, 3)]
+    action = (
+        f"Did you mean {listed(near)}?"
+        if near
+        else f"It was looked for in {path.absolute().parent}."
+    )
+    return TableError(f"there is no file {location}. {action}")
+
+
+def _tables(names: Iterable[str]) -> list[str]:
+    """Return those of a folder's files that are tables; a .txt beside others is a note."""
+    tables = [
+        name
+        for name in _in_order(names)
+        if suffix_of(name) in SUFFIXES and not name.endswith(".flow.json")
+    ]
+    return [name for name in tables if suffix_of(name) != ".txt"] or tables
+
+
+def _in_order(names: Iterable[str]) -> list[str]:
+    """Return names as people count, 2 before 10, without hidden files and Excel's locks."""
+    shown = [name for name in names if not Path(name).name.startswith((".", "~$", "_"))]
+    if len(shown) > MOST_FILES:
+        raise TableError(f"these are {len(shown):,} files; expected at most {MOST_FILES:,}.")
+    return sorted(shown, key=lambda name: re.sub(r"\d+", lambda n: n[0].zfill(20), name))
+
+
+def _download(url: str, scratch: Path, options: Options) -> Source:
+    import httpx
+
+    shown = without_secrets(url)
+    try:
+        with httpx.stream("GET", url, follow_redirects=True, timeout=TIMEOUT_S) as answer:
+            if not answer.is_success:
+                raise TableError(
+                    f"{shown} answered {answer.status_code} {answer.reason_phrase}; expected a "
+                    "file. Check the address, and that it needs no log-in."
+                )
+            name = PurePosixPath(unquote(urlsplit(url).path)).name or shown
+            return _saved(name, url, answer.iter_bytes(_PIECE_BYTES), scratch, options)
+    except (httpx.HTTPError, httpx.InvalidURL, ValueError) as error:
+        reason = str(error).replace(url, shown) or type(error).__name__
+        raise TableError(f"{shown} cannot be fetched ({reason}). Check the address.") from None
+
+
+def file_system(url: str, protocol: str, options: Options) -> tuple[Any, str]:
+    """Return fsspec's file system for an address, and the path in it.
+
+    Raises:
+        TableError: The package for this kind of address is not installed.
+    """
+    import fsspec
+
+    arguments = dict(options.storage) if protocol in ("s3", "s3a") else {}
+    if "::" in url:
+        raise TableError(f"{without_secrets(url)} is a chain of addresses; expected one.")
+    try:
+        system, path = fsspec.core.url_to_fs(url, skip_instance_cache=True, **arguments)
+    except (ImportError, ValueError) as error:
+        action = "pip install s3fs brings that" if arguments else str(error).rstrip(".")
+        raise TableError(f"this Python cannot open {protocol}:// addresses; {action}.") from None
+    return system, path
+
+
+def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterator[Source]:
+    shown = without_secrets(url)
+    try:
+        system, path = file_system(url, protocol, options)
+        if glob.has_magic(path):
+            names = _in_order(system.glob(path))
+        elif system.info(path)["type"] == "directory":
+            names = _tables(system.find(path, maxdepth=1))
+        else:
+            names = [path]
+        if not names:
+            raise FileNotFoundError(path)
+        for name in names:
+            with system.open(name, "rb") as file:
+                origin = system.unstrip_protocol(name)
+                source = _saved(PurePosixPath(name).name, origin, _pieces(file), scratch, options)
+            yield source
+    except TableError:
+        raise
+    except FileNotFoundError:
+        raise TableError(f"there is no table at {shown}. Check the address.") from None
+    except Exception as error:  # each file system has errors of its own
+        raise TableError(
+            f"{shown} cannot be read ({error}). Check the address, the endpoint and the keys."
+        ) from error
+
+
+def _pieces(file: IO[bytes] | Any) -> Iterator[bytes]:
+    return iter(partial(file.read, _PIECE_BYTES), b"")
+
+
+def _saved(
+    name: str, origin: str, pieces: Iterable[bytes], scratch: Path, options: Options
+) -> Source:
+    path, size = scratch / str(len(list(scratch.iterdir()))), 0
+    with path.open("wb") as file:
+        for piece in pieces:
+            size += file.write(piece)
+            if size > MOST_BYTES:
+                raise TableError(f"{name} has more than {MOST_BYTES // 2**30} GiB. Split it.")
+            options.progress(f"{name}: {size / 1e6:,.0f} MB")
+    return Source(name, path, origin)
+
+
+def _unpacked(source: Source, scratch: Path, options: Options) -> Iterator[Source]:
+    with source.path.open("rb") as file:
+        start = file.read(8)
+    opener: Any = next((each for mark, each in _PACKED.items() if start.startswith(mark)), None)
+    try:
+        if opener is not None:
+            with opener(source.path) as file:
+                source = _saved(source.name, source.origin, _pieces(file), scratch, options)
+        elif start.startswith(b"PK\x03\x04"):
+            with zipfile.ZipFile(source.path) as archive:
+                if sum(each.file_size for each in archive.infolist()) > MOST_BYTES:
+                    raise TableError(
+                        f"{source.name} unpacks to more than {MOST_BYTES // 2**30} GiB."
+                    )
+                inside = archive.namelist()
+                names = [] if {"[Content_Types].xml", "mimetype"} & set(inside) else _tables(inside)
+                for name in names:
+                    with archive.open(name) as member:
+                        origin = source.origin if len(inside) == 1 else ""
+                        yield _saved(name, origin, _pieces(member), scratch, options)
+                if names:
+                    return
+    except (
+        EOFError,
+        OSError,
+        RuntimeError,
+        ValueError,
+        lzma.LZMAError,
+        zipfile.BadZipFile,
+        zlib.error,
+    ) as error:
+        raise TableError(
+            f"{source.name} cannot be unpacked ({error}); expected a whole file without a password."
+        ) from None
+    yield source
+
+
+__all__ = ("SUFFIXES", "Source", "file_system", "sources_of", "suffix_of", "without_secrets")

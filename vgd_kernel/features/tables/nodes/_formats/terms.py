@@ -1,0 +1,168 @@
+"""What is asked of a reading, and what comes of it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, Literal
+
+from vgd_kernel.features.tables.preview import FieldError
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+Format = Literal["", "csv", "excel", "parquet", "feather", "json", "jsonl", "sqlite"]
+ColumnType = Literal["", "text", "number", "date", "boolean"]
+DateOrder = Literal["", "dmy", "mdy", "ymd"]
+
+_QUOTED_CHARACTERS = 40
+
+
+class TableError(FieldError):
+    """A file cannot be read as a table, or a table not be written."""
+
+    def __init__(self, text: str, *, field: str = "path") -> None:
+        """Keep the text, and the field of the form that can mend it."""
+        super().__init__(text, field=field)
+
+
+@dataclass(frozen=True, slots=True)
+class Options:
+    """What a person has set; what is empty or None is guessed.
+
+    Attributes:
+        format: Of the files.
+        encoding: Of text files; a byte order mark counts before it.
+        separator: One character; a space stands for any run of spaces.
+        is_quoted: Quotation marks enclose cells, and are no part of them.
+        decimal: The decimal mark; every other mark between digits groups thousands.
+        date_order: Of day, month and year in a date that does not begin with four digits.
+        header_row: Number of the first row of the header, from 1; 0: there is none.
+        header_rows: How many rows the header has.
+        footer_rows: How many rows at the end are left out, empty ones not counted.
+        sheet: Sheet of a workbook, table of a database, or key of a JSON object.
+        types: By column.
+        is_strict: A cell or row that does not fit is an error, not a warning.
+        joins_columns: Files may have different columns.
+        file_column: Name of a column that gets the name of each row's file.
+        most_rows: A preview may stop after so many.
+        storage: Arguments of fsspec's file system for S3.
+        progress: Gets what is going on, for people; what it raises ends the reading.
+    """
+
+    format: Format = ""
+    encoding: str = ""
+    separator: str = ""
+    is_quoted: bool = True
+    decimal: str = ""
+    date_order: DateOrder = ""
+    header_row: int | None = None
+    header_rows: int | None = None
+    footer_rows: int | None = None
+    sheet: str = ""
+    types: Mapping[str, ColumnType] = field(default_factory=dict)
+    is_strict: bool = False
+    joins_columns: bool = False
+    file_column: str = ""
+    most_rows: int | None = None
+    storage: Mapping[str, Any] = field(default_factory=dict, repr=False)
+    progress: Callable[[str], None] = lambda text: None
+
+
+@dataclass(slots=True)
+class Rule:
+    """How the cells of a column became its values.
+
+    Attributes:
+        kind: What it holds; ``native``: the file has said so itself.
+        steps: Regular expressions with their replacements, applied to the texts first.
+        decimal: The decimal mark, where a cell has one or groups its digits.
+        thousands: The marks that group digits.
+        is_percent: The numbers were divided by 100.
+        formats: Of dates, as ``strptime`` takes them.
+        order: Of day and month, where the formats have an order that could be another.
+        blanks: Texts that were left out as no value.
+        words: Of booleans, in small letters.
+        has_own_values: Some cells were numbers, dates or booleans of the file's own.
+        is_mixed: Values had to be made of those, or of texts beside them.
+        doubt: The field that has to be set before the column can be more than text.
+    """
+
+    kind: Literal["text", "number", "date", "boolean", "native"] = "text"
+    steps: list[tuple[str, str]] = field(default_factory=list)
+    decimal: str = ""
+    thousands: str = ""
+    is_percent: bool = False
+    formats: list[str] = field(default_factory=list)
+    order: DateOrder = ""
+    blanks: list[str] = field(default_factory=list)
+    words: dict[str, bool] = field(default_factory=dict)
+    has_own_values: bool = False
+    is_mixed: bool = False
+    doubt: Literal["", "decimal", "dateOrder"] = ""
+
+
+@dataclass(slots=True)
+class Reading:
+    """What was found in a file, filled in while it is read.
+
+    Attributes:
+        frame: The table, at the end.
+        guesses: By field of the form, what was taken for it.
+        sheets: What else could be read of the file.
+        notes: What was left out or changed on purpose, a sentence each.
+        warnings: What did not fit or could not be told, a sentence each.
+        rules: By column.
+        arguments: For pandas's own reader of the format.
+        irregularity: Why no plain call of pandas gives the same table; empty when one does.
+        has_empty_rows: Rows of empty cells were left out between the others.
+        is_cut: It has stopped at `Options.most_rows`.
+        files: Names of the files that were read.
+    """
+
+    frame: pd.DataFrame = field(init=False)
+    guesses: dict[str, str] = field(default_factory=dict)
+    sheets: list[str] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+    rules: dict[str, Rule] = field(default_factory=dict)
+    arguments: dict[str, Any] = field(default_factory=dict)
+    irregularity: str = ""
+    has_empty_rows: bool = False
+    is_cut: bool = False
+    files: list[str] = field(default_factory=list)
+
+    def misfit(self, options: Options, seen: str, outcome: str) -> None:
+        """Warn of a cell or row that does not fit, and say what became of it.
+
+        Raises:
+            TableError: The reading is strict.
+        """
+        if options.is_strict:
+            raise TableError(f"{seen}. Mend the file, or let the node go on.", field="onMisfit")
+        self.warnings.append(f"{seen}; {outcome}.")
+
+
+def quoted(value: object) -> str:
+    """Return a cell or a name for a message: on one line, short, in quotation marks."""
+    text = " ".join(str(value)[: 4 * _QUOTED_CHARACTERS].split())
+    return f'"{text[:_QUOTED_CHARACTERS]}{"…" if text[_QUOTED_CHARACTERS:] else ""}"'
+
+
+def listed(names: list[str], most: int = 8) -> str:
+    """Return the first names for a message."""
+    more = f" and {len(names) - most:,} more" if names[most:] else ""
+    return ", ".join(map(quoted, names[:most])) + more
+
+
+__all__ = (
+    "ColumnType",
+    "DateOrder",
+    "Format",
+    "Options",
+    "Reading",
+    "Rule",
+    "TableError",
+    "listed",
+    "quoted",
+)

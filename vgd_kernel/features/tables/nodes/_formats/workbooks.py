@@ -1,0 +1,157 @@
+"""Sheets of Excel (xlsx, xlsm, xlsb, xls) and of LibreOffice (ods), read by calamine."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import zipfile
+from pathlib import Path
+from typing import Any
+
+import pyarrow as pa
+
+from vgd_kernel.features.tables.nodes._formats.cells import Cells
+from vgd_kernel.features.tables.nodes._formats.grid import cells_of
+from vgd_kernel.features.tables.nodes._formats.layout import find_header
+from vgd_kernel.features.tables.nodes._formats.terms import (
+    Options,
+    Reading,
+    TableError,
+    listed,
+    quoted,
+)
+
+MOST_CELLS = 50_000_000
+"""Of a sheet's area; each becomes an object of Python."""
+
+_PASSED_OVER = {
+    "error": re.compile(rb' t="e"'),
+    "zeros": re.compile(rb'formatCode="00+"'),
+    "formula": re.compile(
+        rb'<c r="\w+"(?: s="\d+")?(?: t="n")?><f>[^<]*</f>(?:</c>|<v ?/>|<v></v>)'
+    ),
+}
+
+
+def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
+    """Return the cells of the sheet that is set, else of the first one that holds a table.
+
+    Raises:
+        TableError: It is no workbook, or has no such sheet.
+    """
+    try:
+        from python_calamine import CalamineError, CalamineWorkbook, SheetVisibleEnum
+    except ImportError:
+        raise TableError(
+            'this Python cannot read workbooks; pip install "visualgriddev[tables]" brings that.'
+        ) from None
+    try:
+        with path.open("rb") as file, CalamineWorkbook.from_filelike(file) as book:
+            reading.sheets = list(book.sheet_names)
+            shown = [s.name for s in book.sheets_metadata if s.visible == SheetVisibleEnum.Visible]
+            names = [choose(options.sheet, reading.sheets, "sheet")] if options.sheet else shown
+            sheet = _first_table(book, names or reading.sheets)
+            if (sheet.total_height + 1) * (sheet.total_width + 1) > MOST_CELLS:
+                raise TableError(f"its sheet spans more than {MOST_CELLS:,} cells. Save it as CSV.")
+            rows, merges = sheet.to_python(skip_empty_area=False), sheet.merged_cell_ranges or []
+    except TableError:
+        raise
+    except BaseException as error:  # a panic of Rust is no Exception
+        if not isinstance(error, CalamineError | OSError) and "Panic" not in type(error).__name__:
+            raise
+        raise TableError(
+            f"it cannot be opened ({error}); expected a workbook that is whole and has no password."
+        ) from None
+    reading.guesses["sheet"] = reading.arguments["sheet_name"] = sheet.name
+    if not options.sheet and len(shown) > 1:
+        others = [name for name in shown if name != sheet.name]
+        reading.notes.append(f"Sheet {quoted(sheet.name)} is read; there is also {listed(others)}.")
+    _restore(path, sheet.name, rows, reading)
+    header = find_header(rows, options, reading, merges)
+    for (top, left), (bottom, _) in merges:
+        for below in rows[top + 1 : bottom + 1] if top >= header.end else ():
+            if left < len(below):  # a cell that spans rows is the value of each
+                below[left] = rows[top][left]
+                reading.irregularity = "it has cells that span rows"
+    cells = cells_of(rows, header, options, reading)
+    for column in cells.columns:
+        if column.values is not None and column.values.type == pa.float64():
+            column.values = _whole_if_possible(column.values)
+    cells.decimal = "."
+    return cells
+
+
+def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> None:
+    """Put into the rows of an xlsx sheet what calamine passes over; few files need the slow look.
+
+    That is errors such as ``#DIV/0!``, and the zeros that a format puts before a postcode.
+    """
+    marks: set[str] = set()
+    with contextlib.suppress(zipfile.BadZipFile), zipfile.ZipFile(path) as archive:
+        for part in archive.namelist():
+            if re.fullmatch(r"xl/(styles|worksheets/[^/]*)\.xml", part):
+                xml = archive.read(part)
+                marks |= {mark for mark, pattern in _PASSED_OVER.items() if pattern.search(xml)}
+    if "formula" in marks:
+        reading.warnings.append(
+            "the workbook has formulas that were never calculated; their cells are empty. Open and "
+            "save it in a spreadsheet program."
+        )
+    if not marks - {"formula"}:
+        return
+    from openpyxl import load_workbook
+
+    with (
+        path.open("rb") as file,
+        contextlib.closing(load_workbook(file, read_only=True, data_only=True)) as book,
+    ):
+        book[name].reset_dimensions()  # some programs state them wrongly
+        for row, cells in zip(rows, book[name].iter_rows(), strict=False):
+            for at, cell in enumerate(cells[: len(row)]):
+                if cell.data_type == "e":
+                    row[at] = cell.value
+                elif type(cell.value) is int and re.fullmatch("00+", cell.number_format):
+                    row[at] = str(cell.value).zfill(len(cell.number_format))
+                else:
+                    continue
+                reading.irregularity = "it has errors, or zeros that only a format shows"
+
+
+def _first_table(book: Any, names: list[str]) -> Any:
+    """Return the first sheet that is more than a cover."""
+    sheets = []
+    for name in names:
+        sheets.append(sheet := book.get_sheet_by_name(name))
+        if sheet.width > 1 and sheet.height > 1:
+            return sheet
+    if not sheets:
+        raise TableError("it has no sheets; expected a table.")
+    return max(sheets, key=lambda sheet: sheet.height)
+
+
+def _whole_if_possible(values: Any) -> Any:
+    """Return numbers without fractions as integers; a workbook has only floats."""
+    try:
+        return values.cast(pa.int64())
+    except pa.ArrowInvalid:
+        return values
+
+
+def choose(name: str, names: list[str], noun: str) -> str:
+    """Return the sheet or table that a person means: by its name in any case, or by its number.
+
+    Raises:
+        TableError: There is none.
+    """
+    by_name = {str(at): each for at, each in enumerate(names, 1)}
+    by_name |= {each.casefold().strip(): each for each in names}
+    if name in names:
+        return name
+    if name.casefold().strip() in by_name:
+        return by_name[name.casefold().strip()]
+    raise TableError(
+        f"it has no {noun} {quoted(name)}; expected one of {listed(names)}.", field="sheet"
+    )
+
+
+__all__ = ("MOST_CELLS", "choose", "read_workbook")

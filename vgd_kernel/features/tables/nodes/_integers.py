@@ -1,0 +1,147 @@
+"""Keeps arithmetic with integers from wrapping around, which pandas does without a word.
+
+Small types are widened to 64 bits. Where even these do not hold a result, the code calculates in
+floats, as a spreadsheet does, and a warning says so. A bound on the values spares most tables the
+exact check, which calculates both ways.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any
+
+from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, constant
+from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._table import Table, literal
+from vgd_kernel.model import UNDEFINED
+
+LARGEST = 2**63 - 1
+
+_ROUNDING = 2**62
+"""Wrapping around changes a result by 2^64 or more; floats of that size are off by far less."""
+
+
+def magnitude(cells: Any) -> int:
+    """Return the largest absolute value in a column of integers, or that of one; else 0."""
+    import numpy as np
+
+    if isinstance(cells, int | np.integer):
+        return abs(int(cells))
+    if not _are_whole(cells) or not cells.count():
+        return 0
+    return max(int(cells.max()), -int(cells.min()))
+
+
+def operand(scope: Scope, value: Value, *, keeps_arrow: bool = False) -> Value:
+    """Return a value as a number in a type that is fit for arithmetic.
+
+    Args:
+        scope: Its table may get a warning.
+        value: The operand.
+        keeps_arrow: Arrow's integers stay such; pandas cannot ``cumsum`` them once converted.
+
+    Raises:
+        FieldError: It is no number.
+    """
+    number = scope.to("number", value)
+    if scope.table.frame is None or number.is_whole is not None:
+        return number
+    if number.constant is not UNDEFINED:
+        return replace(number, is_whole=isinstance(number.constant, int))
+    cells = _cells(scope.table, number.code)
+    dtype, is_whole = getattr(cells, "dtype", None), _are_whole(cells)
+    if dtype is None or dtype.name in ("int64", "Int64"):
+        return replace(number, is_whole=is_whole)
+    if dtype.kind == "u" and magnitude(cells) > LARGEST:
+        _warn(scope.table, "The expression")
+        return _as_floats(number)
+    if keeps_arrow and is_whole and dtype.name.endswith("[pyarrow]"):
+        wide = "int64[pyarrow]"
+    elif is_whole:
+        wide = "int64" if hasattr(dtype, "byteorder") else "Int64"  # NumPy's, or one with gaps
+    elif dtype.kind == "f" and dtype.name.endswith("[pyarrow]"):  # which has no remainder
+        wide = "float64"
+    else:
+        return replace(number, is_whole=False)
+    code = f"{number.within()}.astype({literal(wide)})"
+    return Value(code, "number", is_single=number.is_single, is_whole=is_whole, span=number.span)
+
+
+def bound_of(scope: Scope, number: Value) -> int:
+    """Return a number that no absolute value of a whole operand exceeds."""
+    return magnitude(_cells(scope.table, number.code)) if number.bound is None else number.bound
+
+
+def fitting(scope: Scope, number: Value, bound: int, write: Callable[[Value], str]) -> Value:
+    """Return a whole operand as it is, or in floats where a result would wrap around.
+
+    Args:
+        scope: Its table gets the warning.
+        number: What `operand` has returned.
+        bound: No result is larger.
+        write: Makes the code of the result from the operand.
+    """
+    if bound <= LARGEST or not _wraps(scope.table, write(number), write(_as_floats(number))):
+        return number
+    _warn(scope.table, "The expression")
+    return _as_floats(number)
+
+
+def summable(table: Table, name: str, code: str, groups: str) -> str:
+    """Return the code of a column of numbers, in floats where one of its sums would wrap around.
+
+    Args:
+        table: Gets the warning.
+        name: Of the column.
+        code: Of its numbers.
+        groups: The call that groups them; empty for one sum of all.
+    """
+    if table.frame is None or magnitude(_cells(table, code)) * len(table.frame) <= LARGEST:
+        return code
+    floats = f'{code}.astype("float64")'
+    if not _wraps(table, f"{code}{groups}.sum()", f"{floats}{groups}.sum()"):
+        return code
+    _warn(table, f'The sum of "{name}"')
+    return floats
+
+
+def _cells(table: Table, code: str) -> Any:
+    return work_out(code, {table.name: table.frame})
+
+
+def _are_whole(cells: Any) -> bool:
+    return isinstance(cells, int) or getattr(getattr(cells, "dtype", None), "kind", "") in (
+        "i",
+        "u",
+    )
+
+
+def _as_floats(number: Value) -> Value:
+    if number.constant is not UNDEFINED:
+        return replace(constant(float(number.constant)), is_whole=False)
+    code = f"float({number.code})" if number.is_single else f'{number.within()}.astype("float64")'
+    return Value(code, "number", is_single=number.is_single, is_whole=False, span=number.span)
+
+
+def _wraps(table: Table, in_integers: str, in_floats: str) -> bool:
+    import pandas as pd
+
+    try:
+        results = [_cells(table, code) for code in (in_integers, in_floats)]
+    except (OverflowError, ValueError):  # Arrow objects by itself
+        return True
+    if isinstance(results[0], int) and abs(results[0]) > LARGEST:  # no column takes Python's own
+        return True
+    exact, rough = (pd.Series(result).astype("float64") for result in results)
+    return bool(((exact - rough).abs() > _ROUNDING).any())
+
+
+def _warn(table: Table, subject: str) -> None:
+    table.warn(
+        f"{subject} comes to whole numbers beyond 9.2e18, which are too large to be kept exactly. "
+        "They are rounded to about 15 digits."
+    )
+
+
+__all__ = ("LARGEST", "bound_of", "fitting", "magnitude", "operand", "summable")

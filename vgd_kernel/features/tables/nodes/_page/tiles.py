@@ -1,0 +1,189 @@
+"""A part of a report as HTML: a figure, a table, a text or numbers. Data stays text."""
+
+from __future__ import annotations
+
+import math
+import numbers
+from dataclasses import dataclass
+from html import escape, unescape
+from typing import Any, Literal
+
+import pandas as pd
+from markdown_it import MarkdownIt
+
+from vgd_kernel.features.tables.nodes._formats.writing import plain
+from vgd_kernel.features.tables.nodes._frames import to_frame
+from vgd_kernel.features.tables.nodes._table import kind_of
+from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.serialise import to_jsonable
+
+MOST_COLUMNS = 30
+MOST_NUMBERS = 6
+"""A table of one row and up to so many numbers is shown as these numbers, in large type."""
+
+_NARROW_COLUMNS = 5
+_CELL_CHARACTERS = 300
+_MARKDOWN = MarkdownIt("commonmark", {"html": False}).enable("table").disable("image")
+
+
+@dataclass(frozen=True, slots=True)
+class Tile:
+    """A box of the page.
+
+    Attributes:
+        kind: Its class in the style sheet.
+        html: What is in it.
+        is_wide: It needs a row of its own.
+        figure: What the page's script draws into it.
+    """
+
+    kind: Literal["figure", "table", "text", "number"]
+    html: str
+    is_wide: bool = False
+    figure: dict[str, Any] | None = None
+
+
+def markdown(text: str) -> str:
+    """Return Markdown as HTML; tags in it stay text, and it loads no pictures."""
+    return str(_MARKDOWN.render(text))
+
+
+def tiles_of(value: Any, title: str, *, rows: int, decimal: str) -> list[Tile]:
+    """Return the tiles of a payload.
+
+    Args:
+        value: A figure, a table, Markdown or a number.
+        title: Stands above it unless a figure has its own.
+        rows: Of a table that are shown.
+        decimal: The decimal mark.
+
+    Raises:
+        ExpressionError: It is none of these.
+    """
+    heading = f"<h2>{escape(title)}</h2>" if title else ""
+    if hasattr(value, "to_plotly_json"):
+        value = value.to_plotly_json()
+    if (
+        isinstance(value, dict)
+        and isinstance(value.get("data"), list | tuple)
+        and "layout" in value
+    ):
+        return [_figure(value, title)]
+    if isinstance(value, str):
+        return [Tile("text", heading + markdown(value))]
+    if isinstance(value, numbers.Real):
+        return [_number(title, pd.Series([value]), decimal)]
+    try:
+        frame = plain(to_frame(value))
+    except ExpressionError:
+        raise ExpressionError(
+            f"the payload is a {type(value).__name__}; expected a figure, a table, a text or a "
+            "number for the report. Wire a plot or a table into it."
+        ) from None
+    columns = [frame.iloc[:rows, at] for at in range(min(frame.shape[1], MOST_COLUMNS))]
+    are_numbers = all(kind_of(column) == "number" for column in columns)
+    if len(frame) == 1 and are_numbers and 0 < len(columns) <= MOST_NUMBERS:
+        only = title if len(columns) == 1 else ""
+        return [_number(only or str(column.name), column, decimal) for column in columns]
+    html = heading + _table(columns, decimal) + _extent(frame.shape, rows, decimal)
+    return [
+        Tile("table", html, is_wide=len(columns) > _NARROW_COLUMNS or min(len(frame), rows) > 25)
+    ]
+
+
+def _figure(value: dict[str, Any], title: str) -> Tile:
+    figure = to_jsonable({"data": value["data"], "layout": value["layout"]})
+    layout = figure["layout"] = dict(figure["layout"])
+    own = layout.pop("title", None) or {}
+    own = own if isinstance(own, dict) else {"text": own}
+    for key in ("width", "height", "template"):  # these are the page's
+        layout.pop(key, None)
+    title = unescape(str(own.get("text") or "")) or title or _implied_title(layout)
+    remark = unescape(str((own.get("subtitle") or {}).get("text") or ""))
+    meta = layout.get("meta")
+    panel_rows = int(meta.get("panelRows", 0)) if isinstance(meta, dict) else 0
+    html = (
+        (f"<h2>{escape(title)}</h2>" if title else "")
+        + f'<div class="chart" style="--height:{max(290, 190 * panel_rows + 60)}px"></div>'
+        + f'<img alt="{escape(title)}">'
+        + (f'<p class="quiet">{escape(remark)}</p>' if remark else "")
+    )
+    return Tile("figure", html, is_wide=panel_rows > 0, figure=figure)
+
+
+def _implied_title(layout: dict[str, Any]) -> str:
+    """Return ``price by day`` from the titles of the axes."""
+    titles = [(layout.get(axis) or {}).get("title") for axis in ("yaxis", "xaxis")]
+    texts = [each.get("text") if isinstance(each, dict) else each for each in titles]
+    if texts[0] == "count" and texts[1]:
+        return f"Distribution of {unescape(str(texts[1]))}"
+    return unescape(" by ".join(str(text) for text in texts if text))
+
+
+def _number(title: str, column: pd.Series[Any], decimal: str) -> Tile:
+    return Tile(
+        "number", f"<h2>{escape(title)}</h2><p>{escape(_texts(column, decimal)[0] or '–')}</p>"
+    )
+
+
+def _table(columns: list[pd.Series[Any]], decimal: str) -> str:
+    classes = {"number": ' class="right"', "date": ' class="date"'}
+    marks = [classes.get(kind_of(column), "") for column in columns]
+    head = "".join(
+        f'<th scope="col"{mark}>{escape(str(column.name))}</th>'
+        for column, mark in zip(columns, marks, strict=True)
+    )
+    cells = [
+        [f"<td{mark}>{escape(text)}</td>" for text in _texts(column, decimal)]
+        for column, mark in zip(columns, marks, strict=True)
+    ]
+    body = "".join(f"<tr>{''.join(row)}</tr>\n" for row in zip(*cells, strict=True))
+    table = f"<table><thead><tr>{head}</tr></thead><tbody>{body}</tbody></table>"
+    return f'<div class="scrolled">{table}</div>'
+
+
+def _extent(shape: tuple[int, int], rows: int, decimal: str) -> str:
+    parts = [
+        f"{_marked(f'{shown:,}', decimal)} of {_marked(f'{total:,}', decimal)} {noun}"
+        for shown, total, noun in ((rows, shape[0], "rows"), (MOST_COLUMNS, shape[1], "columns"))
+        if total > shown
+    ]
+    text = f"The first {' and '.join(parts)}." if parts else "" if shape[0] else "No rows."
+    return text and f'<p class="quiet">{text}</p>'
+
+
+def _texts(column: pd.Series[Any], decimal: str) -> list[str]:
+    """Return the cells as people read them; a column's numbers all have the same decimals."""
+    cells = column.astype(object).where(column.notna(), None).tolist()
+    if kind_of(column) == "number":
+        pattern = _number_pattern(column.dropna().astype(float))
+        exact = pattern.replace(".0f", "d")  # a float would lose digits of a long integer
+        texts = [
+            "" if n is None else format(n, exact if type(n) is int else pattern) for n in cells
+        ]
+        return [_marked(text, decimal) for text in texts]
+    if column.dtype.kind == "M":
+        moments = column.dropna()
+        clock = " %H:%M:%S" if moments.dt.second.any() else " %H:%M"
+        clock = "" if moments.dt.normalize().equals(moments) else clock + " %Z"
+        return ["" if cell is None else cell.strftime(f"%Y-%m-%d{clock}").strip() for cell in cells]
+    texts = ["" if cell is None else str(cell) for cell in cells]
+    return [text[:_CELL_CHARACTERS] + "…" * (len(text) > _CELL_CHARACTERS) for text in texts]
+
+
+def _number_pattern(values: pd.Series[float]) -> str:
+    sizes = values[values.abs() < math.inf].abs()
+    if (sizes % 1 == 0).all():
+        return ".0f" if sizes.between(1800, 2200).all() else ",.0f"  # years have no thousands
+    needed = next((places for places in range(1, 5) if sizes.round(places).equals(sizes)), None)
+    small = sizes[sizes > 0].median()
+    if small < 1e-6:
+        return ".3g"
+    return f",.{needed or max(2, 2 - math.floor(math.log10(small)))}f"
+
+
+def _marked(text: str, decimal: str) -> str:
+    return text.translate({ord(","): ".", ord("."): ","}) if decimal == "," else text
+
+
+__all__ = ("Tile", "markdown", "tiles_of")

@@ -1,0 +1,195 @@
+"""The base of the nodes that change tables.
+
+A step is a pure function of its fields and its tables, and it is written once: as the pandas
+expressions that `TableStep.write` yields. A run, the preview in a form and ``flow.to_python()`` all
+take them from there.
+
+Why pandas: between nodes a table is a pandas DataFrame, and converting it for polars or DuckDB at
+each node costs more than they save (the benchmark's part ``tables``).
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from typing import TYPE_CHECKING, Annotated, Any
+
+from pydantic import BeforeValidator
+
+from vgd_kernel.features.tables.nodes._frames import names, to_frame
+from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._table import TABLE_COLOR, PandasCode, Table, counted, literal
+from vgd_kernel.features.tables.preview import Arrival, Preview
+from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
+from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.fields import Text
+from vgd_kernel.model.libraries import load_beside
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+_REFUSALS = (ValueError, TypeError, LookupError, ArithmeticError, AttributeError, RuntimeError)
+"""What pandas and Arrow raise about values that do not suit an operation."""
+
+
+_LARGE_CELLS = 1_000_000
+_LARGE_TABLES = ThreadPoolExecutor(1, thread_name_prefix="vgd-tables")
+"""Large tables take turns on one thread. Allocators keep freed memory for each thread, so steps
+that wander between the threads of a pool need half as much again."""
+
+
+def _listed(value: Any) -> Any:
+    return names(value) if isinstance(value, str) else value
+
+
+ColumnNames = Annotated[list[Text], BeforeValidator(_listed)]
+"""The type of a field with columns; code may write ``by="city"`` or ``by="city, day"``."""
+
+
+def step_spec(type: str, *, icon: str, tags: tuple[str, ...], **more: Any) -> NodeSpec:
+    """Return the spec of a step, with what all of them have in common."""
+    return NodeSpec(
+        type=type,
+        category="data",
+        color=TABLE_COLOR,
+        icon=icon,
+        accepts={"payload": ("table", "array", "object", "string", "buffer")},
+        gives={"payload": ("table",)},
+        keeps=True,
+        modules=("pandas",),
+        tags=(*tags, "table", "dataframe", "pandas"),
+        **more,
+    )
+
+
+class TableStep(Node):
+    """A node that makes a table of the one in ``msg.payload``."""
+
+    def write(self, table: Table) -> Iterator[str]:
+        """Yield pandas expressions, each for the whole next table.
+
+        After each one, ``table`` stands for its result. Fields that are not filled in yet are
+        passed over.
+
+        Raises:
+            FieldError: A field does not suit the table.
+        """
+        raise NotImplementedError(f"{type(self).__name__}.write")
+
+    def to_pandas(self, tables: Sequence[Table], result: str) -> PandasCode:
+        """Return the step as code; with known tables it is carried out, and they get its warnings.
+
+        Raises:
+            ExpressionError: The step does not suit the tables.
+        """
+        table, *others = (Table(each.name, each.frame, tables[0].warnings) for each in tables)
+        lines = []
+        try:
+            for each, name, code in self._assignments(table, others, result):
+                frames = {known.name: known.frame for known in (*others, table)}
+                is_known = all(frame is not None for frame in frames.values())
+                each.name, each.frame = name, work_out(code, frames) if is_known else None
+                lines.append(f"{name} = {code}")
+        except _REFUSALS as error:
+            raise ExpressionError(
+                f"this step does not work on the table ({error}); expected columns whose type "
+                'suits it. Check their types; "fill and clean" converts them.'
+            ) from error
+        return PandasCode(lines, table.frame, hands_on=table.name != result or not lines)
+
+    def _assignments(
+        self, table: Table, others: Sequence[Table], result: str
+    ) -> Iterator[tuple[Table, str, str]]:
+        """Yield a table, its next variable and the code of that."""
+        if table.frame is not None and table.frame.shape == (0, 0) and not others:
+            return  # an empty list of rows has no columns to miss
+        for each, name in (*((other, f"{other}_flat") for other in others), (table, result)):
+            if (code := _plain(each)) != each.name:
+                yield each, name, code
+        for code in self.write_with(table, others):
+            if code != table.name:
+                yield table, result, code
+
+    def write_with(self, table: Table, others: Sequence[Table]) -> Iterator[str]:
+        """As `write`, for a step that takes further tables."""
+        return self.write(table)
+
+    def apply(self, *values: Any) -> tuple[pd.DataFrame, list[str]]:
+        """Return the result and the warnings for tables, or for what `to_frame` makes tables of.
+
+        Raises:
+            ExpressionError: A value is no table, or the step does not suit it.
+        """
+        tables = [Table(f"table{at}", to_frame(value)) for at, value in enumerate(values)]
+        frame = self.to_pandas(tables, tables[0].name).frame
+        assert frame is not None, "known tables have a known result"
+        return frame.copy(deep=False) if frame is values[0] else frame, tables[0].warnings
+
+    def preview(self, arrivals: Sequence[Arrival]) -> Preview:
+        """Return what the step makes of the first table that arrives."""
+        frame, warnings = self.apply(arrivals[0].msg.get("payload") if arrivals else None)
+        return Preview(table=frame, notes=warnings)
+
+    def start(self, ctx: Context) -> Receive:
+        """Work on one table at a time."""
+        load_beside("pandas")
+        return ctx.parallel(lambda msg: self.carry_out(ctx, msg, msg.get("payload")), at_once=1)
+
+    async def carry_out(self, ctx: Context, msg: Message, *values: Any) -> Message:
+        """Return the message with the result, which a thread makes; tell how it went."""
+        is_large = any(getattr(value, "size", 0) > _LARGE_CELLS for value in values)
+        loop, thread = asyncio.get_running_loop(), _LARGE_TABLES if is_large else None
+        if is_large:
+            ctx.status("blue", "ring", "working")
+        try:
+            frame, warnings = await loop.run_in_executor(thread, self.apply, *values)
+        except ExpressionError as error:
+            ctx.status("red", "ring", str(error).partition("; expected")[0])
+            raise
+        for warning in warnings:
+            ctx.log(warning, level="warn")
+        text = counted(len(frame), "row")
+        if warnings:
+            add_warnings(msg, warnings)
+            ctx.status("yellow", "dot", f"{text}, {counted(len(warnings), 'warning')}")
+        else:
+            ctx.status("green", "dot", text)
+        msg["payload"] = frame
+        return msg
+
+
+def add_warnings(msg: Message, warnings: Any) -> None:
+    """Add a list of warnings to those that a message carries; a report shows them."""
+    if warnings and isinstance(warnings, list):
+        earlier = msg.get("warnings")
+        earlier = earlier if isinstance(earlier, list) else []
+        msg["warnings"] = [*earlier, *(each for each in warnings if each not in earlier)]
+
+
+def _plain(table: Table) -> str:
+    """Return code by which a named index becomes columns and every column's name a text."""
+    frame, code = table.frame, table.name
+    if frame is None:
+        return code
+    headings = [_name(label) for label in frame.columns]
+    if len(set(headings)) < len(headings):
+        name, count = Counter(headings).most_common(1)[0]
+        raise ExpressionError(
+            f'the table has {count} columns named "{name}"; expected each name once. Rename them '
+            "where the table is made."
+        )
+    if headings != list(frame.columns):
+        code += f".set_axis({literal(headings)}, axis=1)"
+    if any(name is not None for name in frame.index.names):
+        is_repeated = all(name in headings for name in frame.index.names)
+        code += f".reset_index({'drop=True' if is_repeated else ''})"
+    return code
+
+
+def _name(label: Any) -> str:
+    return " ".join(map(str, label)).strip() if isinstance(label, tuple) else str(label)
+
+
+__all__ = ("ColumnNames", "TableStep", "add_warnings", "step_spec")

@@ -1,0 +1,170 @@
+"""What *anomaly* and *forecast* share: their fields, and the way from a message to its series."""
+
+from __future__ import annotations
+
+import datetime
+import math
+from collections.abc import Callable
+from decimal import Decimal
+from numbers import Real
+from reprlib import repr as shortened
+from typing import Any, Self
+
+from pydantic import Field
+
+from vgd_kernel.features.tables.nodes._series import FEWEST, Series
+from vgd_kernel.model import UNDEFINED, Context, Message, Node, Receive, text_field
+from vgd_kernel.model.errors import ExpressionError, MessageError
+from vgd_kernel.model.fields import PathText, checked
+from vgd_kernel.model.form import Form, hint
+from vgd_kernel.model.javascript_values import to_json_text, truthy
+from vgd_kernel.model.typed import compile_input
+
+MOST_KEYS = 1000
+"""Series of one node; a key that is new in every message must not fill the memory."""
+
+LARGEST = 1e150
+"""Differences and slopes of numbers below it stay finite."""
+
+_LAST_MS = 253_402_300_800_000
+"""The end of the year 9999."""
+
+Handle = Callable[[Message, Series, float, float], None]
+"""Takes a message with its series, its time in seconds and its value."""
+
+STREAM_FORM: Form = {
+    "lower": hint(half=True),
+    "upper": hint(half=True),
+    "window": hint(section="History"),
+    "season_s": hint(section="History"),
+    "gap_s": hint(section="History"),
+    "key": hint("Key is msg.", section="History"),
+    "time": hint("Time is msg.", section="History"),
+}
+
+
+class StreamNode(Node):
+    """A node that keeps a series of numbers for each key."""
+
+    property: PathText = text_field("payload", title="Property")
+    lower: float | None = Field(default=None, allow_inf_nan=False, title="Lower limit")
+    upper: float | None = Field(default=None, allow_inf_nan=False, title="Upper limit")
+    window: int = Field(default=100, ge=FEWEST, le=2000, title="Values to remember")
+    season_s: float = Field(
+        default=0,
+        ge=0,
+        le=1e9,
+        title="Season (s)",
+        description="86400 for a daily rhythm; 0: none.",
+    )
+    gap_s: float = Field(
+        default=0,
+        ge=0,
+        title="Longest gap (s)",
+        description="After a longer one the series begins anew; 0: never.",
+    )
+    key: PathText = text_field("topic", title="Key", description="Empty: one series for all.")
+    time: PathText = text_field(
+        "", title="Time", description="A date, or milliseconds. Empty: when the message arrives."
+    )
+
+    @checked
+    def _check_stream(self) -> Self:
+        if self.lower is not None and self.upper is not None and self.lower >= self.upper:
+            raise ValueError(f"lower is {self.lower:g}; a limit below the upper, {self.upper:g}")
+        if 0 < self.season_s < 0.001:
+            raise ValueError(f"season_s is {self.season_s:g}; 0, or at least a millisecond")
+        return self
+
+    def receiver(self, ctx: Context, handle: Handle) -> Receive:
+        """Return the handler that reads messages, and gives the good ones to ``handle``."""
+        paths = (self.property, self.key, self.time)
+        read_value, read_key, read_time = (_reader(path, ctx) for path in paths)
+        histories: dict[str, dict[str, Any]] = ctx.state.setdefault("series", {})
+
+        def receive(msg: Message) -> None:
+            key = _text(read_key(msg))
+            if truthy(msg.get("reset")):
+                for each in [key] if key else list(histories):
+                    histories.pop(each, None)
+                return
+            value = _number(read_value(msg), self.property)
+            time_s = _seconds(read_time(msg), self.time) if self.time else ctx.time()
+            history = histories[key] = histories.pop(key, {})  # the first is the one unused longest
+            if len(histories) > MOST_KEYS:
+                del histories[oldest := next(iter(histories))]
+                text = f"more than {MOST_KEYS} keys came; the series {shortened(oldest)} is dropped"
+                ctx.log(text, level="warn")
+            series = Series(history, self.window, self.season_s)
+            if series.latest_s is not None:
+                self._after_pause(ctx, series, time_s - series.latest_s, key)
+            handle(msg, series, time_s, value)
+
+        return receive
+
+    def _after_pause(self, ctx: Context, series: Series, pause_s: float, key: str) -> None:
+        if pause_s < 0 and self.time:
+            raise MessageError(
+                f"msg.{self.time} is {-pause_s:g} s before the last value of its series; expected "
+                "values in the order of time. Sort them, or send msg.reset to begin anew."
+            )
+        if pause_s < 0 or 0 < self.gap_s < pause_s:
+            cause = "the clock was put back" if pause_s < 0 else f"no value came for {pause_s:g} s"
+            name = f"the series {shortened(key)}" if key else "the series"
+            ctx.log(f"{cause}; {name} begins anew", level="warn")
+            series.begin_anew()
+
+
+def _reader(path: str, ctx: Context) -> Callable[[Message], Any]:
+    """Return what reads a property; None where it is missing."""
+    if not path:
+        return lambda msg: None
+    get = compile_input(path, "msg", ctx)
+
+    def read(msg: Message) -> Any:
+        try:
+            value = get(msg)
+        except ExpressionError:
+            return None
+        return None if value is UNDEFINED else value
+
+    return read
+
+
+def _text(key: Any) -> str:
+    return "" if key is None else key if isinstance(key, str) else to_json_text(key)
+
+
+def _float(value: Any) -> float:
+    """Return a number, or the text of one, as a float; NaN for anything else."""
+    if isinstance(value, bool) or not isinstance(value, (Real, Decimal, str, bytes)):
+        return math.nan
+    try:
+        return float(value)
+    except (ValueError, OverflowError):
+        return math.nan
+
+
+def _number(value: Any, path: str) -> float:
+    if abs(number := _float(value)) < LARGEST:
+        return number
+    raise MessageError(
+        f"msg.{path} is {'missing' if value is None else shortened(value)}; expected a finite "
+        "number, such as 21.5. It is left out of the series: convert it, or filter it out before."
+    )
+
+
+def _seconds(value: Any, path: str) -> float:
+    if abs(milliseconds := _float(value)) < _LAST_MS:
+        return milliseconds / 1000
+    is_date = isinstance(value, datetime.date)
+    try:
+        return datetime.datetime.fromisoformat(value.isoformat() if is_date else value).timestamp()
+    except (TypeError, ValueError, OverflowError, OSError):
+        raise MessageError(
+            f"msg.{path} is {'missing' if value is None else shortened(value)}; expected a date, "
+            "ISO 8601 text or milliseconds since 1970. Convert it, or empty the field Time."
+        ) from None
+
+
+__all__ = ("MOST_KEYS", "STREAM_FORM", "StreamNode")

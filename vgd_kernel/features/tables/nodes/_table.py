@@ -1,0 +1,205 @@
+"""A table while pandas code is written for it, and what nodes that write such code return.
+
+Code depends on the data: ``price > 5`` needs a conversion first where the prices came as texts. So
+a `Table` is a variable together with its value, where that is known.
+"""
+
+from __future__ import annotations
+
+import keyword
+import math
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from difflib import get_close_matches
+from typing import TYPE_CHECKING, Any, Literal, Protocol, runtime_checkable
+
+from vgd_kernel.features.tables.preview import FieldError
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+Kind = Literal["number", "text", "date", "boolean", "other", "unknown"]
+"""What a column holds; ``unknown`` without the table, and for a column without type or values."""
+
+TABLE_COLOR = "#B8D8BA"
+
+_LISTED_NAMES = 12
+_INFERRED: dict[str, Kind] = {
+    "string": "text", "mixed": "text", "mixed-integer": "text", "empty": "unknown",
+    "integer": "number", "floating": "number", "mixed-integer-float": "number", "decimal": "number",
+    "boolean": "boolean", "date": "date", "datetime": "date", "datetime64": "date",
+}  # fmt: skip
+
+
+@dataclass(slots=True)
+class Table:
+    """A variable that holds a table.
+
+    Attributes:
+        name: The variable, which is also how the table prints in an f-string.
+        frame: Its value, never changed in place; None when it is not known.
+        warnings: What a person should hear about it, a sentence each.
+    """
+
+    name: str
+    frame: pd.DataFrame | None = None
+    warnings: list[str] = field(default_factory=list)
+
+    def __str__(self) -> str:
+        """Return the variable."""
+        return self.name
+
+    def need(self, columns: Iterable[str], field: str) -> list[str]:
+        """Return the names of columns, each once.
+
+        Raises:
+            FieldError: One of them is not there; it is the error of ``field``.
+        """
+        names = list(dict.fromkeys(columns))
+        for name in names:
+            if self.frame is not None and name not in self.frame.columns:
+                raise no_column(name, self.frame.columns, field=field)
+        return names
+
+    def column(self, name: str) -> str:
+        """Return the code of a column."""
+        return f"{self.name}[{literal(name)}]"
+
+    def kind(self, name: str) -> Kind:
+        """Return what a column holds."""
+        return "unknown" if self.frame is None else kind_of(self.frame[name])
+
+    def assign(self, codes: Mapping[str, str]) -> str:
+        """Return the code of the table with columns added or replaced; ``codes`` by name."""
+        changes = {name: code for name, code in codes.items() if code != self.column(name)}
+        return f"{self.name}.assign({keywords(changes)})" if changes else self.name
+
+    def warn(self, sentence: str) -> None:
+        """Add a warning, once."""
+        if sentence not in self.warnings:
+            self.warnings.append(sentence)
+
+
+@dataclass(frozen=True, slots=True)
+class PandasCode:
+    """What a node does, as plain Python.
+
+    Attributes:
+        lines: Statements that assign the result; they may use ``pd`` and ``np``.
+        frame: The result, where it is a table and known.
+        imports: Further import statements.
+        hands_on: The lines assign nothing: the first table goes on as it came.
+        shown: The statement that shows the result at the end of a flow; empty: it is printed.
+    """
+
+    lines: Sequence[str]
+    frame: pd.DataFrame | None = None
+    imports: Sequence[str] = ()
+    hands_on: bool = False
+    shown: str = ""
+
+
+@runtime_checkable
+class WritesPandas(Protocol):
+    """A node type that ``flow.to_python()`` can write as plain code."""
+
+    def to_pandas(self, tables: Sequence[Table], result: str) -> PandasCode:
+        """Return the code that makes the variable ``result`` of the tables; writes no file.
+
+        Raises:
+            FlowError: With these fields or tables there is no such code.
+        """
+
+
+def literal(value: Any) -> str:
+    """Return a value as Python writes it; the only way by which a person's text enters code."""
+    match value:
+        case str():
+            text = repr(str(value))
+            return text if '"' in value or "'" in value else f'"{text[1:-1]}"'
+        case float() if not math.isfinite(value):
+            return "np.nan" if math.isnan(value) else "np.inf" if value > 0 else "-np.inf"
+        case float():
+            return repr(float(value))
+        case None | bool() | int():
+            return repr(value)
+        case list():
+            return f"[{', '.join(map(literal, value))}]"
+        case tuple():
+            return f"({', '.join(map(literal, value))}{',' * (len(value) == 1)})"
+        case dict():
+            pairs = (f"{literal(key)}: {literal(item)}" for key, item in value.items())
+            return f"{{{', '.join(pairs)}}}"
+    return literal(value.item() if hasattr(value, "item") else str(value))  # a scalar of NumPy
+
+
+def one_or_list(names: Sequence[Any]) -> str:
+    """Return the literal of a single name, or of a list of several."""
+    return literal(names[0] if len(names) == 1 else list(names))
+
+
+def keywords(codes: Mapping[str, str]) -> str:
+    """Return arguments by name: ``total=…``, or ``**{"unit price": …}`` where Python needs it."""
+    if all(
+        name.isascii() and name.isidentifier() and not keyword.iskeyword(name) for name in codes
+    ):
+        return ", ".join(f"{name}={code}" for name, code in codes.items())
+    return "**{" + ", ".join(f"{literal(name)}: {code}" for name, code in codes.items()) + "}"
+
+
+def counted(count: int, noun: str) -> str:
+    """Return ``1 row``, ``1,200 rows``."""
+    return f"{count:,} {noun}{'' if count == 1 else 's'}"
+
+
+def quoted(names: Iterable[Any]) -> str:
+    """Return names for a sentence, the first dozen of them."""
+    texts = [f'"{name}"' for name in names]
+    rest = len(texts) - _LISTED_NAMES
+    return ", ".join(texts[:_LISTED_NAMES]) + (f" and {rest:,} more" if rest > 0 else "")
+
+
+def kind_of(column: pd.Series[Any]) -> Kind:
+    """Return what a column holds."""
+    import pandas as pd
+
+    if isinstance(column.dtype, pd.CategoricalDtype):
+        return kind_of(column.dtype.categories.to_series())
+    if isinstance(column.dtype, pd.StringDtype):
+        return "text"
+    if column.dtype.kind in "OU":
+        return _INFERRED.get(pd.api.types.infer_dtype(column, skipna=True), "other")
+    kinds: dict[str, Kind] = {"b": "boolean", "M": "date", **dict.fromkeys("iuf", "number")}
+    return kinds.get(column.dtype.kind, "other")
+
+
+def no_column(name: str, columns: Iterable[Any], *, field: str) -> FieldError:
+    """Return the error for a column that is not there, with the names that are close to it."""
+    names = [str(column) for column in columns]
+    folded = {column.casefold().strip(): column for column in names}
+    sought = name.casefold().strip()
+    near = get_close_matches(sought, folded, n=3, cutoff=0.6)
+    near = near or [key for key in folded if sought in key][:3]
+    expected = f"one of {quoted(names)}" if names else "a table with columns"
+    action = "Choose another column, or check whether the source has changed."
+    if near:
+        action = "Did you mean " + " or ".join(f'"{folded[key]}"' for key in near) + "?"
+    return FieldError(
+        f'the table has no column "{name}"; expected {expected}. {action}', field=field
+    )
+
+
+__all__ = (
+    "TABLE_COLOR",
+    "Kind",
+    "PandasCode",
+    "Table",
+    "WritesPandas",
+    "counted",
+    "keywords",
+    "kind_of",
+    "literal",
+    "no_column",
+    "one_or_list",
+    "quoted",
+)

@@ -1,0 +1,154 @@
+"""What *read table* and *write table* share: where the file is, and who may reach it there."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, ClassVar, Literal
+
+from pydantic import Field
+
+from vgd_kernel.features.tables.nodes._formats.terms import ColumnType
+from vgd_kernel.model import Context, text_field
+from vgd_kernel.model.confinement import Policy
+from vgd_kernel.model.credentials import NodeWithCredentials
+from vgd_kernel.model.fields import Item, Text
+from vgd_kernel.model.folders import Access
+from vgd_kernel.model.form import Form, hint
+from vgd_kernel.nodes.storage._files import located
+
+FORMATS = {
+    "": "Automatic", "csv": "CSV or TSV", "excel": "Excel", "parquet": "Parquet",
+    "feather": "Feather", "json": "JSON", "jsonl": "JSON Lines", "sqlite": "SQLite",
+}  # fmt: skip
+SEPARATORS = {",": "comma", ";": "semicolon", "tab": "tab", "|": "bar", "space": "spaces"}
+_DECIMALS = {"": "Automatic", ".": "point: 1,234.5", ",": "comma: 1.234,5"}
+_ENCODINGS = {
+    "utf-8": "UTF-8", "utf-8-sig": "UTF-8 with BOM", "utf-16": "UTF-16",
+    "cp1252": "Western (Windows)", "cp1250": "Central European", "cp1251": "Cyrillic",
+    "cp932": "Japanese", "gb18030": "Chinese", "mac_roman": "Western (Mac)",
+}  # fmt: skip
+_ORDERS = {"": "Automatic", "dmy": "day first", "mdy": "month first", "ymd": "year first"}
+_TYPES = {
+    "": "As guessed",
+    "text": "Text",
+    "number": "Number",
+    "date": "Date",
+    "boolean": "Yes or no",
+}
+_ON_MISFIT = {"warn": "Warn and go on", "fail": "Stop with an error"}
+_AS_TEXT = {"format": ["", "csv"]}
+_WITH_LAYOUT = {"format": ["", "csv", "excel"]}
+_WITH_SHEETS = {"format": ["", "excel", "sqlite", "json"]}
+_S3: Form = {
+    "endpoint": hint(section="S3", half=True),
+    "region": hint(section="S3", half=True),
+    "ownKeys": hint(section="S3"),
+}
+
+READ_TABLE: Form = {
+    "path": hint(widget="file"),
+    "format": hint(labels=FORMATS, half=True),
+    "sheet": hint(widget="guessed", empty="the first", when=_WITH_SHEETS, half=True),
+    "separator": hint(widget="guessed", labels=SEPARATORS, when=_AS_TEXT, half=True),
+    "encoding": hint(widget="guessed", labels=_ENCODINGS, when=_AS_TEXT, half=True),
+    "decimal": hint(labels=_DECIMALS, half=True),
+    "dateOrder": hint(labels=_ORDERS, half=True),
+    "types": hint(),
+    "types.column": hint(widget="column", table="result", half=True),
+    "types.type": hint(labels=_TYPES, half=True),
+    "headerRow": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout", half=True),
+    "headerRows": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout", half=True),
+    "footerRows": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout"),
+    "quoted": hint(when=_AS_TEXT, section="Layout"),
+    "onMisfit": hint(labels=_ON_MISFIT, section="Running"),
+    "atStart": hint(section="Running"),
+    "fileColumn": hint(section="Several files"),
+    "joinColumns": hint(section="Several files"),
+    **_S3,
+}  # fmt: skip
+
+WRITE_TABLE: Form = {
+    "path": hint(widget="file", writes=True),
+    "format": hint(labels=FORMATS),
+    "sheet": hint(when={"format": ["", "excel", "sqlite"]}),
+    "separator": hint(widget="guessed", labels=SEPARATORS, when=_AS_TEXT, half=True),
+    "decimal": hint(labels={".": "point: 1234.5", ",": "comma: 1234,5"}, when=_AS_TEXT, half=True),
+    "encoding": hint(widget="guessed", labels=_ENCODINGS, when=_AS_TEXT),
+    **_S3,
+}
+
+_SEPARATOR_WORDS = {"tab": "\t", "\\t": "\t", "space": " "}
+_SEPARATOR_WORDS |= {word: _SEPARATOR_WORDS.get(key, key) for key, word in SEPARATORS.items()}
+
+
+class TypeOfColumn(Item):
+    """The type that a column is to have."""
+
+    column: Text = text_field("", title="Column")
+    type: ColumnType = Field(default="text", title="Type")
+
+
+class TableFileNode(NodeWithCredentials):
+    """A node that names a file of this machine or of S3."""
+
+    credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {
+        "s3_key_id": "text",
+        "s3_secret": "password",
+    }
+
+    endpoint: Text = text_field("", title="Endpoint", description="Empty: Amazon's.")
+    region: Text = text_field("", title="Region")
+    own_keys: bool = Field(
+        default=False,
+        alias="ownKeys",
+        title="Use the machine's keys",
+        description="Those of its environment or role. With neither these nor a key: anonymous.",
+    )
+
+    def oversteps(self, policy: Policy) -> str:
+        """Say why a confined flow may not have the node unless it is allowed by name."""
+        return "uses files of the machine or of the network"
+
+    def storage(self) -> dict[str, Any]:
+        """Return the arguments of s3fs."""
+        key, secret = self._credentials["s3_key_id"], self._credentials["s3_secret"]
+        arguments: dict[str, Any] = {"anon": not (key or self.own_keys)}
+        arguments |= {"key": key, "secret": secret} if key else {}
+        arguments |= {"endpoint_url": self.endpoint.strip()} if self.endpoint.strip() else {}
+        if self.region.strip():
+            arguments["client_kwargs"] = {"region_name": self.region.strip()}
+        return arguments
+
+
+def separator_of(text: str) -> str:
+    """Return the character that a person means: a tab for ``tab``; empty when there is none."""
+    separator = _SEPARATOR_WORDS.get(text.strip().lower(), text.strip() or text)
+    return separator if len(separator) == 1 and separator not in '"\r\n\0\\' else ""
+
+
+def name_of(path: str, msg: Mapping[str, Any]) -> str:
+    """Return the name in the form, else the message's; Explorer copies it with quotation marks."""
+    name = path or msg.get("filename") or ""
+    return str(name).strip().strip('"')
+
+
+def locator(ctx: Context, access: Access = "read") -> Callable[[str], str]:
+    """Return a function from the name of a table file to its path or address."""
+    place = located(ctx, access)
+
+    def locate(name: str) -> str:
+        return name if "://" in name or name.startswith("~") else place(name)
+
+    return locate
+
+
+__all__ = (
+    "READ_TABLE",
+    "SEPARATORS",
+    "WRITE_TABLE",
+    "TableFileNode",
+    "TypeOfColumn",
+    "locator",
+    "name_of",
+    "separator_of",
+)

@@ -1,0 +1,93 @@
+"""The add column node: a column that is calculated from others."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import ClassVar, Literal
+
+from pydantic import Field
+
+from vgd_kernel.features.tables.nodes._columns import cells, read_number
+from vgd_kernel.features.tables.nodes._expression import ExpressionText, operate, value_of
+from vgd_kernel.features.tables.nodes._expression_functions import TERMS
+from vgd_kernel.features.tables.nodes._expression_parser import parse
+from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, constant
+from vgd_kernel.features.tables.nodes._step import TableStep, step_spec
+from vgd_kernel.features.tables.nodes._step_forms import ADD_COLUMN
+from vgd_kernel.features.tables.nodes._table import Table
+from vgd_kernel.features.tables.preview import FieldError, Term
+from vgd_kernel.model import Label, text_field
+from vgd_kernel.model.fields import Text
+
+
+class AddColumn(TableStep):
+    """Adds a column that is calculated from others, or replaces one of the same name.
+
+    Choose two columns and an operator, or write an **expression**:
+    `round(price * quantity * 1.19, 2)`, `if(age >= 18, "adult", "child")`, `price / sum(price)`.
+    Texts stand in quotes, and a column name with spaces in backticks. Dates count in days:
+    `delivered - ordered`, `today() - 7`.
+
+    - **Operators**: `+ - * / // % ^`, `= != < <= > >=`, `and or not`, `in (1, 2)`
+    - **Choosing**: `if`, `coalesce`, `is_empty`, `min`, `max`
+    - **Numbers**: `round`, `floor`, `ceil`, `abs`, `sqrt`, `exp`, `log`, `log10`, `number`
+    - **Whole columns**: `sum`, `mean`, `median`, `std`, `min`, `max`, `running_sum`, `rank`,
+      `previous`, `row_number`
+    - **Texts**: `concat`, `lower`, `upper`, `trim`, `length`, `left`, `right`, `substring`,
+      `replace`, `contains`, `starts_with`, `ends_with`, `matches`, `text`
+    - **Dates**: `year`, `quarter`, `month`, `day`, `weekday`, `hour`, `today`, `date`
+
+    **Input**: a table in `payload`. **Output**: the message with the wider table. Arithmetic with
+    an empty cell gives an empty cell. A text in a column of numbers counts as empty, and a warning
+    names its row. Whole numbers beyond 9.2e18 are rounded to 15 digits, with a warning.
+    """
+
+    spec = step_spec(
+        "add column",
+        icon="plus",
+        tags=("formula", "calculate", "compute", "mutate", "assign", "derive", "expression", "new"),
+        labels=(Label("add {column}"),),
+        form=ADD_COLUMN,
+    )
+    terms: ClassVar[Sequence[Term]] = TERMS
+
+    column: Text = text_field("result", title="New column")
+    mode: Literal["calculate", "expression"] = Field(default="calculate", title="Made by")
+    left: Text = text_field("", title="Column")
+    operator: Literal["+", "-", "*", "/"] = Field(default="*", title="Operator")
+    right: Text = text_field("", title="Second column")
+    number: Text = text_field("", title="Number")
+    expression: ExpressionText = text_field("", title="Expression")
+
+    def write(self, table: Table) -> Iterator[str]:
+        """Yield the table with the column."""
+        if self.mode == "calculate":
+            value, divides = self._calculated(table), self.operator == "/"
+        elif self.expression.strip():
+            value = value_of(Scope(table, "expression"), parse(self.expression))
+            divides = "/" in self.expression
+        else:
+            return
+        if value is None:
+            return
+        name = self.column.strip() or "result"
+        yield table.assign({name: value.array or value.code})
+        if divides and table.frame is not None and table.frame[name].dtype.name == "float64":
+            import numpy as np
+
+            if (is_infinite := np.isinf(table.frame[name].to_numpy())).any():
+                places = cells(table.frame[name], is_infinite)
+                table.warn(f'Column "{name}" has divisions by zero: {places}.')
+
+    def _calculated(self, table: Table) -> Value | None:
+        if not self.left or not (self.right or self.number.strip()):
+            return None
+        left = Scope(table, "left").column(self.left, None)
+        if self.right:
+            right = Scope(table, "right").column(self.right, None)
+        elif (number := read_number(self.number)) is not None:
+            right = constant(number)
+        else:
+            seen = f'saw "{self.number}"; expected a number. Write it as 1234.5.'
+            raise FieldError(seen, field="number")
+        return operate(Scope(table, "operator"), self.operator, [left, right])

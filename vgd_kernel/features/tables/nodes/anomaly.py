@@ -1,0 +1,79 @@
+"""The anomaly node: tells unusual numbers of a stream from usual ones."""
+
+from __future__ import annotations
+
+from pydantic import Field
+
+from vgd_kernel.features.tables.nodes._series import Series
+from vgd_kernel.features.tables.nodes._streams import STREAM_FORM, StreamNode
+from vgd_kernel.model import Context, Message, NodeSpec, Receive
+from vgd_kernel.model.form import hint
+
+
+class Anomaly(StreamNode):
+    """Finds unusual values in a stream of numbers, for each topic by itself.
+
+    A value is unusual when it is beyond a limit, or further from the median of the last values than
+    *threshold* times their spread. With a *season* it is compared with the same time of past
+    seasons, so what happens every night is usual. A change that lasts becomes usual too; to be
+    warned of a slow drift, use *forecast*.
+
+    **Input**: a number, or the text of one, in `payload`. Anything else (NaN, null, other text) is
+    an error that can be caught, and is not learned. `msg.reset` forgets the series of its topic,
+    or all of them.
+
+    **Output 1**: usual messages. **Output 2**: unusual ones. `msg.anomaly` has the `expected`
+    value, the `score` (the distance in spreads) and the `reason`: `above`, `below`, `deviation` or
+    null. For the first 20 values, after the first season if there is one, only the limits count,
+    and `expected` and `score` are null.
+
+    The history of up to 1,000 topics survives restarts of a deployment. It uses medians, not river
+    or statsmodels: one wild value does not bend them, and they need no training.
+    """
+
+    spec = NodeSpec(
+        type="anomaly",
+        category="data",
+        color="#B8D8BA",
+        icon="bolt",
+        outputs=2,
+        output_labels=("usual", "unusual"),
+        keeps=True,
+        tags=("outlier", "spike", "detect", "stream", "sensor", "alarm", "time series"),
+        form={
+            "property": hint("Property msg."),
+            "threshold": hint(half=True),
+            "noise": hint(half=True),
+            **STREAM_FORM,
+        },
+    )
+
+    threshold: float = Field(
+        default=6, gt=0, lt=1000, title="Threshold", description="In spreads; lower finds more."
+    )
+    noise: float = Field(
+        default=0,
+        ge=0,
+        allow_inf_nan=False,
+        title="Least spread",
+        description="For sensors that hardly change: their resolution.",
+    )
+
+    def start(self, ctx: Context) -> Receive:
+        """Return the handler."""
+
+        def handle(msg: Message, series: Series, time_s: float, value: float) -> None:
+            expected, score = series.judge(time_s, value, self.noise) or (None, None)
+            series.add(time_s, value)
+            reason = self._reason(value, score)
+            msg["anomaly"] = {"expected": expected, "score": score, "reason": reason}
+            ctx.emit([None, msg] if reason else msg)
+
+        return self.receiver(ctx, handle)
+
+    def _reason(self, value: float, score: float | None) -> str | None:
+        if self.upper is not None and value > self.upper:
+            return "above"
+        if self.lower is not None and value < self.lower:
+            return "below"
+        return "deviation" if score is not None and score > self.threshold else None

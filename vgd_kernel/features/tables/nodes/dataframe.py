@@ -1,0 +1,149 @@
+"""The dataframe node: rows to a pandas DataFrame and back."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any, ClassVar, Literal
+
+from pydantic import Field, ValidationInfo, field_validator
+
+from vgd_kernel.features.tables.nodes._forms import DATAFRAME
+from vgd_kernel.features.tables.nodes._frames import (
+    column_types,
+    names,
+    rows_of,
+    shape_code,
+    shape_frame,
+    to_frame,
+)
+from vgd_kernel.features.tables.nodes._table import PandasCode, Table
+from vgd_kernel.model import (
+    UNDEFINED,
+    ByField,
+    Context,
+    Message,
+    Node,
+    NodeSpec,
+    Receive,
+    paths,
+    text_field,
+)
+from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.fields import NumberText, PathText, Text, field, number, tolerant
+from vgd_kernel.model.libraries import load_beside
+from vgd_kernel.model.table_values import own_rows
+
+_TOLD_EACH = 1000
+"""Up to so many messages the status tells of each one, then of one in so many."""
+
+
+class DataFrame(Node):
+    """Makes a pandas DataFrame from one or more messages, or rows from a DataFrame.
+
+    - **table**: a list of rows (dicts or lists), a dict of columns, one row, or CSV text becomes a
+      DataFrame
+    - **collect**: the rows of a number of messages, or of all messages until one has `complete`,
+      become one DataFrame; `msg.reset` discards them. Collected rows survive a restart.
+    - **rows**: a DataFrame becomes a list of dicts with plain values
+
+    **Columns** selects columns (`day, price`), **types** converts them (`price: float, day: date`),
+    **index** names the column that becomes the index.
+
+    **Output**: the message (the last one, when collecting) with the result in its property. A value
+    that is not a table is an error that can be caught.
+    """
+
+    spec = NodeSpec(
+        type="dataframe",
+        category="data",
+        color="#B8D8BA",
+        icon="table",
+        accepts={"=property": ("array", "object", "string", "table", "buffer")},
+        gives={
+            "=property": ByField(
+                "mode", {"table": ("table",), "collect": ("table",), "rows": ("array",)}
+            )
+        },
+        keeps=True,
+        modules=("pandas",),
+        tags=("pandas", "table", "rows", "csv", "collect"),
+        form=DATAFRAME,
+    )
+    always_returns: ClassVar[bool] = True
+
+    mode: Literal["table", "collect", "rows"] = Field(default="table", title="Make")
+    property: PathText = text_field("payload", title="Property")
+    columns: Text = text_field("", title="Columns", description="Comma-separated; empty: all.")
+    types: Text = text_field("", title="Types", description="Such as price: float, day: date.")
+    index: Text = text_field("", title="Index", description="Column that becomes the index.")
+    count: NumberText = text_field(
+        "", title="Messages", description="How many to collect; empty: no limit."
+    )
+
+    @field_validator("types")
+    @classmethod
+    def _check_types(cls, value: str, info: ValidationInfo) -> str:
+        if tolerant(info):  # a table without the types would be another one
+            return value
+        try:
+            column_types(value)
+        except ExpressionError as error:
+            raise ValueError(str(error)) from None
+        return value
+
+    def to_pandas(self, tables: Sequence[Table], result: str) -> PandasCode:
+        """Return the code that shapes one table."""
+        if self.mode != "table" or self.property not in ("", "payload"):
+            raise ExpressionError("it makes no table of one payload; expected that mode.")
+        return shape_code(tables[0], result, names(self.columns), self.types, self.index.strip())
+
+    def start(self, ctx: Context) -> Receive:
+        """Choose between one message and many."""
+        load_beside("pandas")
+        with field(ctx, "property"):
+            path = paths.parse_message_path(self.property or "payload")
+        put, send = paths.setter(path), ctx.send
+        columns, types, index = names(self.columns), column_types(self.types), self.index.strip()
+
+        def shaped(value: Any) -> Any:
+            return shape_frame(to_frame(value), columns=columns, types=types, index=index)
+
+        if self.mode == "collect":
+            return self._collector(ctx, path, lambda msg, rows: put(msg, shaped(rows)))
+        convert: Callable[[Any], Any] = shaped
+        if self.mode == "rows":
+            convert = lambda value: own_rows(shaped(value))  # noqa: E731 - one of two
+
+        def receive(msg: Message) -> None:
+            put(msg, convert(paths.get(msg, path)))
+            send(msg)
+
+        return receive
+
+    def _collector(
+        self, ctx: Context, path: paths.Path, put: Callable[[Message, Any], Any]
+    ) -> Receive:
+        most, state, send = number(self.count), ctx.state, ctx.send
+
+        def receive(msg: Message) -> None:
+            if "reset" in msg:
+                state["rows"] = []
+                ctx.status()
+                return
+            rows = state.setdefault("rows", [])
+            value = paths.get(msg, path)
+            if value is not UNDEFINED:
+                rows.extend(rows_of(value))
+                state["messages"] = state.get("messages", 0) + 1
+            taken = state.get("messages", 0)
+            if "complete" not in msg and not 0 < most <= taken:
+                if taken < _TOLD_EACH or taken % _TOLD_EACH == 0:
+                    ctx.status("blue", "dot", f"{len(rows)} rows")
+                return
+            state["rows"], state["messages"] = [], 0
+            ctx.status()
+            msg.pop("complete", None)
+            put(msg, rows)
+            send(msg)
+
+        return receive

@@ -1,0 +1,118 @@
+"""The pivot table node: values of a column become columns, or columns become rows."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Literal
+
+from pydantic import Field
+
+from vgd_kernel.features.tables.nodes._columns import texts, without_fractions
+from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
+from vgd_kernel.features.tables.nodes._step_forms import PIVOT_TABLE
+from vgd_kernel.features.tables.nodes._summaries import METHODS, Summary, grouped, summarised
+from vgd_kernel.features.tables.nodes._table import Table, literal
+from vgd_kernel.features.tables.nodes._text_order import columns_in_order, groups_in_order
+from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.model import Label, text_field
+from vgd_kernel.model.fields import Text
+
+MOST_COLUMNS = 2000
+MOST_CELLS = 200_000_000
+"""1.6 GB of numbers."""
+
+_NO_HEADING = "(empty)"
+
+
+class PivotTable(TableStep):
+    """Makes a long table wide (pivot), or a wide table long (unpivot).
+
+    **Pivot** makes a column of each value in **Columns from**, at most 2,000, and a row for each
+    combination in **Rows**. Each cell summarises the **values** that belong there; without a column
+    of values, the rows are counted.
+
+    **Unpivot** makes a row of each cell in the chosen **columns**, with the column's name and the
+    value. The columns in **Rows** are repeated. Choose either; the other is then all the rest.
+
+    **Input**: a table in `payload`. **Output**: the message with the reshaped table.
+    """
+
+    spec = step_spec(
+        "pivot table",
+        label="pivot and unpivot",
+        icon="grid",
+        tags=("melt", "reshape", "wide", "long", "crosstab", "spread", "gather", "stack"),
+        labels=(Label("unpivot", {"action": ["unpivot"]}), Label("pivot by {column}")),
+        form=PIVOT_TABLE,
+    )
+
+    action: Literal["pivot", "unpivot"] = Field(default="pivot", title="Reshape")
+    rows: ColumnNames = Field(default=[], title="Rows")
+    column: Text = text_field("", title="Columns from")
+    values: Text = text_field("", title="Values")
+    function: Summary = Field(default="sum", title="Summary")
+    columns: ColumnNames = Field(default=[], title="Columns to unpivot")
+    namesTo: Text = text_field("name", title="Column for names")  # noqa: N815 - as in flow files
+    valuesTo: Text = text_field("value", title="Column for values")  # noqa: N815 - likewise
+
+    def write(self, table: Table) -> Iterator[str]:
+        """Yield the reshaped table."""
+        rows = table.need(self.rows, "rows")
+        if self.action == "pivot" and self.column:
+            yield from self._pivot(table, [name for name in rows if name != self.column])
+        elif self.action == "unpivot" and (rows or self.columns):
+            yield self._unpivot(table, rows)
+
+    def _pivot(self, table: Table, rows: list[str]) -> Iterator[str]:
+        (heading,) = table.need([self.column], "column")
+        self._check_size(table, rows)
+        conversions, method, values = {}, "size", ""
+        if self.values and self.function != "count":
+            method, source = METHODS.get(self.function, self.function), self.values
+            code = summarised(table, source, self.function, "values", [*rows, heading])
+            source += " (values)" if source in (*rows, heading) else ""
+            conversions[source], values = code, f"[{literal(source)}]"
+        has_gaps = table.frame is not None and table.frame[heading].hasnans
+        is_number = table.kind(heading) == "number"  # these are ordered before they become texts
+        conversions[heading] = (without_fractions if is_number else texts)(table, heading)
+        yield table.assign(conversions)
+        code = f"{grouped(table, [*rows, heading])}{values}.{method}()"
+        fill = "fill_value=0" if method in METHODS.values() else ""
+        code += f".unstack({fill})" if rows else ".to_frame().T"
+        yield f"{code}.rename_axis(columns=None)"
+        yield columns_in_order(table)
+        if has_gaps or table.frame is None or is_number:
+            names = f'{table}.columns.astype("string").fillna({literal(_NO_HEADING)})'
+            yield f"{table}.set_axis(list({names}), axis=1)"
+        yield f"{table}.reset_index({'' if rows else 'drop=True'})"
+        yield groups_in_order(table, rows, "rows")
+
+    def _check_size(self, table: Table, rows: list[str]) -> None:
+        if (frame := table.frame) is None:
+            return
+        width, height = frame[self.column].nunique(), len(frame) if rows else 1
+        if width <= MOST_COLUMNS and width * height > MOST_CELLS:
+            height = len(frame[rows].drop_duplicates())
+        if width > MOST_COLUMNS or width * height > MOST_CELLS:
+            raise FieldError(
+                f'"{self.column}" has {width:,} different values; expected at most '
+                f"{min(MOST_COLUMNS, MOST_CELLS // height):,}, since each becomes a column. "
+                "Choose a column with fewer, or filter the rows first.",
+                field="column",
+            )
+
+    def _unpivot(self, table: Table, rows: list[str]) -> str:
+        columns = [name for name in table.need(self.columns, "columns") if name not in rows]
+        names, values = self.namesTo.strip() or "name", self.valuesTo.strip() or "value"
+        present = [] if table.frame is None else list(table.frame.columns)
+        staying = rows or [name for name in present if name not in columns]
+        for field, name, taken in (("namesTo", names, staying), ("valuesTo", values, present)):
+            if name in taken or names == values:
+                raise FieldError(
+                    f'there is a column "{name}" already; expected a new name. Choose another.',
+                    field=field,
+                )
+        ids = literal(rows) if rows else f"list({table}.columns.drop({literal(columns)}))"
+        chosen = f", value_vars={literal(columns)}" if columns else ""
+        labels = f"var_name={literal(names)}, value_name={literal(values)}"
+        return f"{table}.melt(id_vars={ids}{chosen}, {labels})"

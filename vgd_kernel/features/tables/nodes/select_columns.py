@@ -1,0 +1,77 @@
+"""The select columns node: which columns a table has, in which order and under which names."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Literal
+
+from pydantic import Field
+
+from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
+from vgd_kernel.features.tables.nodes._step_forms import SELECT_COLUMNS
+from vgd_kernel.features.tables.nodes._table import Table, literal, quoted
+from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.model.fields import Item, Text
+
+
+class Rename(Item):
+    """A new name for a column."""
+
+    column: Text = Field(default="", title="Column")
+    to: Text = Field(default="", title="New name")
+
+
+class SelectColumns(TableStep):
+    """Keeps, removes, orders and renames the columns of a table.
+
+    The chosen **columns** are kept in the order of choosing, moved to the front, or removed. With
+    none chosen, all stay. Then they get their **new names**.
+
+    **Input**: a table in `payload`. **Output**: the message with the new table. A column that is
+    gone is an error that names similar ones; if it was to be removed anyway, a warning.
+    """
+
+    spec = step_spec(
+        "select columns",
+        label="select and rename columns",
+        icon="table",
+        tags=("select", "rename", "drop", "remove", "delete", "keep", "reorder", "choose", "pick"),
+        form=SELECT_COLUMNS,
+    )
+
+    action: Literal["keep", "drop", "front"] = Field(default="keep", title="Chosen columns")
+    columns: ColumnNames = Field(default=[], title="Columns")
+    renames: list[Rename] = Field(default=[], title="New names")
+
+    def write(self, table: Table) -> Iterator[str]:
+        """Yield the table with the chosen columns, then with their new names."""
+        for at, rename in enumerate(self.renames):
+            table.need([rename.column] if rename.column else [], f"renames.{at}.column")
+        if self.columns:
+            yield self._chosen(table)
+        names = {
+            row.column: row.to.strip() for row in self.renames if row.column and row.to.strip()
+        }
+        if table.frame is not None:
+            result = [names.get(name, name) for name in table.frame.columns]
+            for at, rename in enumerate(self.renames):
+                if rename.column in names and result.count(names[rename.column]) > 1:
+                    raise FieldError(
+                        f'two columns would be named "{rename.to}"; expected each name once. '
+                        "Choose another name, or remove the other column.",
+                        field=f"renames.{at}.to",
+                    )
+        if names:
+            yield f"{table}.rename(columns={literal(names)})"
+
+    def _chosen(self, table: Table) -> str:
+        if self.action != "drop":
+            names = literal(table.need(self.columns, "columns"))
+            rest = f"{table}.columns.drop({names})"
+            return f"{table}[{names if self.action == 'keep' else f'{names} + list({rest})'}]"
+        frame = table.frame
+        gone = [name for name in self.columns if frame is not None and name not in frame.columns]
+        if gone:
+            table.warn(f"The table has no column {quoted(gone)} to remove.")
+        ignore = ', errors="ignore"' if gone else ""
+        return f"{table}.drop(columns={literal(self.columns)}{ignore})"

@@ -1,0 +1,56 @@
+"""The sort rows node: a table in the order of some columns."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Literal
+
+from pydantic import Field
+
+from vgd_kernel.features.tables.nodes._step import TableStep, step_spec
+from vgd_kernel.features.tables.nodes._step_forms import SORT_ROWS
+from vgd_kernel.features.tables.nodes._table import Table, literal
+from vgd_kernel.features.tables.nodes._text_order import sorted_rows
+from vgd_kernel.model import Label
+from vgd_kernel.model.fields import Item, Text
+
+
+class SortKey(Item):
+    """A column and its direction."""
+
+    column: Text = Field(default="", title="Column")
+    order: Literal["ascending", "descending"] = Field(default="ascending", title="Order")
+
+
+class SortRows(TableStep):
+    """Sorts the rows of a table, and can keep only the first ones: a top ten.
+
+    Later columns decide where the earlier ones are equal; rows that are equal in all keep their
+    order. Empty cells come last. Numbers that came as texts are sorted as numbers, 9 before 10.
+    Other texts stand as in a dictionary: `Äpfel`, `apple`, `Zebra`. Case and accents decide only
+    between texts that are otherwise equal; with **Ignore case**, `Bonn` and `BONN` are equal.
+
+    **Input**: a table in `payload`. **Output**: the message with the sorted table.
+    """
+
+    spec = step_spec(
+        "sort rows",
+        icon="sort",
+        tags=("order", "order by", "arrange", "rank", "top", "largest", "descending"),
+        labels=(Label("sort by {by.0.column}"),),
+        form=SORT_ROWS,
+    )
+
+    by: list[SortKey] = Field(default=[SortKey()], title="Sort by")
+    ignoreCase: bool = Field(default=False, title="Ignore case")  # noqa: N815 - as in flow files
+    limit: int = Field(default=0, ge=0, title="Keep the first", description="Rows; 0: all.")
+
+    def write(self, table: Table) -> Iterator[str]:
+        """Yield the sorted table."""
+        keys = [
+            (key.column, key.order == "ascending", f"by.{at}.column")
+            for at, key in enumerate(self.by)
+            if key.column
+        ]
+        code = sorted_rows(table, keys, ignores_case=self.ignoreCase)
+        yield code + (f".head({literal(self.limit)})" if self.limit else "")

@@ -1,0 +1,68 @@
+"""The unique rows node: a table without its duplicates, or a sample of it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Literal
+
+from pydantic import Field
+
+from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
+from vgd_kernel.features.tables.nodes._step_forms import UNIQUE_ROWS
+from vgd_kernel.features.tables.nodes._table import Table, literal
+from vgd_kernel.model import Label
+
+
+class UniqueRows(TableStep):
+    """Removes or finds duplicate rows, or takes the first, the last or random rows.
+
+    Rows are duplicates when they agree in the chosen **columns**, or in all. Empty cells count as
+    equal. A random sample is the same each time for the same table and **seed**; a table with too
+    few rows is taken whole.
+
+    **Input**: a table in `payload`. **Output**: the message with the remaining rows.
+    """
+
+    spec = step_spec(
+        "unique rows",
+        label="unique and sample",
+        icon="copy",
+        tags=(
+            *("distinct", "duplicates", "deduplicate", "dedupe", "sample", "random", "head"),
+            *("tail", "limit", "first", "last", "shuffle"),
+        ),
+        labels=(
+            Label("remove duplicates", {"action": ["unique"]}),
+            Label("find duplicates", {"action": ["duplicates"]}),
+            Label("sample {percent} %", {"action": ["share"]}),
+            Label("{action} {count} rows"),
+        ),
+        form=UNIQUE_ROWS,
+    )
+
+    action: Literal["unique", "duplicates", "first", "last", "sample", "share"] = Field(
+        default="unique", title="Take"
+    )
+    columns: ColumnNames = Field(default=[], title="Compare columns")
+    keep: Literal["first", "last", "none"] = Field(default="first", title="Of equal rows keep")
+    count: int = Field(default=100, ge=0, title="Rows")
+    percent: float = Field(default=10, ge=0, le=100, title="Percent")
+    seed: int = Field(default=0, ge=0, lt=2**32, title="Seed", description="Picks another sample.")
+
+    def write(self, table: Table) -> Iterator[str]:
+        """Yield the remaining rows."""
+        match self.action:
+            case "first" | "last":
+                yield f"{table}.{'head' if self.action == 'first' else 'tail'}({self.count})"
+            case "sample":
+                yield f"{table}.sample(min({self.count}, len({table})), random_state={self.seed})"
+            case "share":
+                yield f"{table}.sample(frac={self.percent / 100:.12g}, random_state={self.seed})"
+            case _:
+                names = table.need(self.columns, "columns")
+                arguments = [f"subset={literal(names)}"] if names else []
+                if self.action == "duplicates":
+                    yield f"{table}[{table}.duplicated({', '.join([*arguments, 'keep=False'])})]"
+                    return
+                keep = {"first": [], "last": ['keep="last"'], "none": ["keep=False"]}[self.keep]
+                yield f"{table}.drop_duplicates({', '.join(arguments + keep)})"

@@ -1,0 +1,133 @@
+"""The write table node: a table as a file, whole or not at all."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable, Sequence
+from typing import TYPE_CHECKING, Any, ClassVar, Literal
+
+from pydantic import Field
+
+from vgd_kernel.features.tables.model import Publishing
+from vgd_kernel.features.tables.nodes._file_date import with_date
+from vgd_kernel.features.tables.nodes._formats.terms import Format, Options, TableError
+from vgd_kernel.features.tables.nodes._frames import to_frame
+from vgd_kernel.features.tables.nodes._table import TABLE_COLOR, PandasCode, Table, counted
+from vgd_kernel.features.tables.nodes._table_files import (
+    WRITE_TABLE,
+    TableFileNode,
+    locator,
+    name_of,
+    separator_of,
+)
+from vgd_kernel.features.tables.preview import Arrival, Preview
+from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, text_field
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.fields import Text, has_environment
+from vgd_kernel.model.folders import Input, inputs_named
+from vgd_kernel.model.message import READ_FROM
+from vgd_kernel.model.services import limits_of
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.tables.nodes._formats.writing import Style
+
+
+class WriteTable(TableFileNode):
+    """Writes a table as CSV, Excel, Parquet, Feather, JSON, JSON Lines or SQLite.
+
+    The end of the **File**'s name tells the format; `{date}` in it becomes today, as `2024-01-31`,
+    or in a job's run the date of its due time, so a backfill writes a file for each day.
+    The name may be `s3://bucket/key` (needs `pip install s3fs`). A file is replaced whole or not at
+    all; of an SQLite file only the one table is replaced.
+
+    Texts that begin with `=`, `+`, `-` or `@` stay text: in CSV they get an apostrophe in front,
+    which *read table* takes away. For Excel to show a CSV file's letters right, choose UTF-8 with
+    BOM. In a workbook, times lose their zone. Parquet and Feather take one type in each column.
+
+    **Input**: a DataFrame or a list of rows in `payload`; `filename` if **File** is empty,
+    unless that is the file which the table was read from.
+
+    **Output**: the same message, with `filename`, when the file is on the disk.
+    """
+
+    spec = NodeSpec(
+        type="write table", category="data", color=TABLE_COLOR, icon="export",
+        labels=(Label("{path}"),), accepts={"payload": ("table", "array", "object")}, keeps=True,
+        modules=("pandas", "pyarrow", "openpyxl"), extra="tables", form=WRITE_TABLE,
+        tags=(
+            "csv", "tsv", "excel", "xlsx", "spreadsheet", "parquet", "feather", "json", "sqlite",
+            "s3", "file", "save", "export", "output", "dataframe",
+        ),
+    )  # fmt: skip
+    always_returns: ClassVar[bool] = True
+
+    path: Text = text_field(title="File", description="Such as result.xlsx or sales-{date}.csv.")
+    format: Format = Field(default="", title="Format")
+    sheet: Text = text_field(title="Sheet or table")
+    separator: Text = text_field(title="Separator")
+    decimal: Literal[".", ","] = Field(default=".", title="Decimal mark")
+    encoding: Text = text_field(title="Encoding")
+
+    def _style(self) -> Style:
+        from vgd_kernel.features.tables.nodes._formats.writing import Style  # heavy
+
+        separator = separator_of(self.separator)
+        if self.separator and not separator:
+            text = f'the separator is "{self.separator}"; expected one character, or "tab".'
+            raise TableError(text, field="separator")
+        return Style(self.format, separator, self.decimal, self.encoding.strip(), self.sheet)
+
+    def preview(self, arrivals: Sequence[Arrival]) -> Preview:
+        """Return the table that arrives, and how it would be written."""
+        table = to_frame(arrivals[0].msg.get("payload") if arrivals else None)
+        if not self.path:
+            return Preview(table=table)
+        style = self._style().of(self.path)
+        separator = style.separator.replace("\t", "tab")
+        guesses = {"format": style.format, "separator": separator, "encoding": style.encoding}
+        return Preview(table=table, guesses=guesses)
+
+    def to_pandas(self, tables: Sequence[Table], result: str) -> PandasCode:
+        """Return the call of pandas that writes the file."""
+        from vgd_kernel.features.tables.nodes._formats.writing import pandas_lines  # heavy
+
+        if not self.path or has_environment(self.path) or "{date}" in self.path:
+            raise TableError("its file is named by the message, the environment or the date.")
+        lines = pandas_lines(tables[0].name, tables[0].frame, self.path, self._style())
+        imports = ("import sqlite3", "from contextlib import closing")
+        return PandasCode(lines, imports=imports * lines[0].startswith("with "), hands_on=True)
+
+    def input_files(self) -> Iterable[Input]:
+        """Return the file that it writes, if its name is fixed."""
+        return () if "{" in self.path else inputs_named(self.path, access="write")
+
+    def start(self, ctx: Context) -> Receive:
+        """Write one table at a time, beside the flow."""
+        locate = locator(ctx, "write")
+        has_setting = bool(limits_of(ctx.service).file_folder)
+        publishing = ctx.service(Publishing)  # type: ignore[type-abstract]  # by protocol
+
+        def store(value: Any, name: str) -> int:
+            from vgd_kernel.features.tables.nodes._formats.writing import write  # heavy
+
+            if not name:
+                raise TableError("no file is named; expected one in the form or a new filename.")
+            frame = to_frame(value)
+            write(frame, name, self._style(), publishing, Options(storage=self.storage()))
+            return len(frame)
+
+        async def work(msg: Message) -> Message:
+            name = with_date(name_of(self.path, msg), ctx)
+            if not self.path and msg.get("filename") == msg.get(READ_FROM):
+                name = ""  # a node that was just dropped must not replace the data
+            ctx.status("blue", "ring", "writing")
+            try:
+                rows = await asyncio.to_thread(store, msg.get("payload"), locate(name))
+            except FlowError as error:
+                ctx.status("red", "ring", str(error).partition("; expected")[0][:80])
+                raise
+            ctx.status("green", "dot", f"{counted(rows, 'row')} written")
+            msg["filename"] = locate(name) if has_setting else name
+            return msg
+
+        return ctx.parallel(work, at_once=1)

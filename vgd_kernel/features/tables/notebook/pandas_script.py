@@ -1,0 +1,275 @@
+"""A flow of table nodes as the pandas script that does the same, without VGD.
+
+Each node writes its own lines (`WritesPandas`). They depend on the types of the columns, so the
+tables are read and the steps carried out on the way; nothing is written.
+"""
+
+from __future__ import annotations
+
+import builtins
+import keyword
+import re
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import dataclass
+from graphlib import CycleError, TopologicalSorter
+from pathlib import PurePath
+from typing import Any
+
+from vgd_kernel.engine.compile import NodePlan, compile_flow
+from vgd_kernel.features.tables.nodes._frames import to_frame
+from vgd_kernel.features.tables.nodes._step import TableStep
+from vgd_kernel.features.tables.nodes._table import PandasCode, Table, WritesPandas, literal
+from vgd_kernel.features.tables.nodes.dataframe import DataFrame
+from vgd_kernel.features.tables.nodes.join_tables import JoinTables
+from vgd_kernel.model import FlowDocument, Registry
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.fields import has_environment
+from vgd_kernel.model.typed import parse_json
+from vgd_kernel.notebook.long_lines import wrapped
+
+_PASSING = ("junction", "link in", "link out")
+_PLAIN = (*_PASSING, "inject", "debug", "comment")
+_UNWRITTEN = (*_PLAIN, "report")
+"""The script shows the parts of a report, and says that it makes no page of them."""
+
+_OLDER = ("dataframe", "plot")
+"""Flows of these alone were written as the script that builds them, and still are."""
+
+_WITHOUT_PAGE = """\
+# These are the parts of the report. For its page, take the script of to_python("flow")."""
+_WITHOUT_EXAMPLE = """\
+# Written without a table, so pandas's rules hold: texts sort by their codes, and
+# integers wrap around beyond 9.2e18. to_python(example=table) fits the code to yours."""
+
+_TAKEN = frozenset({"pd", "np", "px", "io", "sqlite3", *dir(builtins), *keyword.kwlist})
+
+
+@dataclass(frozen=True, slots=True)
+class _Output:
+    """What a node sends; without a table it is a mere signal, as that of an inject node."""
+
+    sender: str
+    table: Table | None = None
+    topic: str = ""
+
+
+def is_of_tables(document: FlowDocument, registry: Registry) -> bool:
+    """Tell whether a flow has table nodes, and nothing that pandas cannot do."""
+    nodes = compile_flow(document, registry, {}).nodes.values()
+    working = [
+        node for node in nodes if node.config is not None and node.builtin_type not in _UNWRITTEN
+    ]
+    are_tables = all(isinstance(node.config, WritesPandas) for node in working)
+    return are_tables and any(node.builtin_type not in _OLDER for node in working)
+
+
+def pandas_script(
+    document: FlowDocument, registry: Registry, name: str, example: Any = None
+) -> str:
+    """Return the script; where steps have no source, a function of their tables.
+
+    Args:
+        document: The flow.
+        registry: Its node types.
+        name: Of the flow.
+        example: A table such as those that are sent to steps without a source.
+
+    Raises:
+        FlowError: A table node has no plain code, or does not work on its table.
+    """
+    plan = compile_flow(document, registry, {})  # the process's variables may be secrets
+    if errors := [str(problem) for problem in plan.problems if problem.severity == "error"]:
+        raise FlowError("\n".join(errors))
+    senders: dict[str, list[str]] = {id: [] for id in plan.nodes}
+    for node in plan.nodes.values():
+        for target in _targets(node):
+            senders[target].append(node.id)
+    script = _Script(example)
+    outputs: dict[str, _Output] = {}
+    try:
+        order = _in_order(senders)
+    except CycleError:
+        raise FlowError("the flow has a loop; expected wires that lead one way. Cut it.") from None
+    for node in map(plan.nodes.__getitem__, order):
+        if any(id not in outputs for id in senders[node.id]):
+            script.leave_out(node)
+        elif output := script.add(node, [outputs[id] for id in senders[node.id]], plan.nodes):
+            outputs[node.id] = output
+    return script.text(name)
+
+
+def _targets(node: NodePlan) -> Sequence[str]:
+    return node.wires[0] if node.wires else ()
+
+
+def _in_order(senders: dict[str, list[str]]) -> list[str]:
+    """Return ids with each behind its senders, and the steps of one branch together."""
+    TopologicalSorter(senders).prepare()
+    ordered: dict[str, None] = {}
+    ahead = [id for id in reversed(senders) if not senders[id]]
+    while ahead:
+        ordered[id := ahead.pop()] = None
+        following = [other for other in reversed(senders) if id in senders[other]]
+        ahead += [other for other in following if all(each in ordered for each in senders[other])]
+    return list(ordered)
+
+
+class _Script:
+    """The lines so far, and their variables."""
+
+    def __init__(self, example: Any) -> None:
+        self._example = None if example is None else to_frame(example)
+        self._lines: list[str] = []
+        self._imports: set[str] = set()
+        self._readers: Counter[str] = Counter()  # of each variable, those that are yet to come
+        self._parameters: list[str] = []
+        self._shown: dict[str, str] = {}
+        self._results: dict[str, None] = {}
+        self._left_out: list[str] = []
+        self._has_report = False
+
+    def leave_out(self, node: NodePlan) -> None:
+        """Note a node that has no code, or stands behind one."""
+        if node.type not in _PLAIN:
+            self._left_out.append(" ".join((node.name or node.type).split()))
+
+    def add(
+        self, node: NodePlan, inputs: Sequence[_Output], nodes: dict[str, NodePlan]
+    ) -> _Output | None:
+        """Write a node; return what it sends, None when it has no code."""
+        tables = [each.table for each in inputs if each.table is not None]
+        for table in tables:
+            self._readers[table.name] -= 1
+        topic = inputs[0].topic if inputs else ""
+        if node.type == "inject":
+            topic = str(node.entry.get("topic") or "")
+            is_read = not any(nodes[id].builtin_type == "read table" for id in _targets(node))
+            is_read &= any(
+                nodes[id].builtin_type != "report" for id in _targets(node)
+            )  # else a text
+            result = self._injected(node) if is_read else None
+        elif node.type in _PLAIN or node.config is None:
+            result = tables[0] if len(tables) == 1 else None
+            if node.type == "debug":
+                for table in tables:
+                    self._results[table.name] = None
+        elif node.builtin_type == "report":
+            self._results |= dict.fromkeys(table.name for table in tables)
+            self._has_report = True
+            return None
+        elif isinstance(node.config, WritesPandas):
+            try:
+                result = self._written(node, node.config, inputs)
+            except FlowError as error:
+                raise FlowError(f'node "{node.name or node.id}" ({node.type}): {error}') from None
+        else:
+            self.leave_out(node)
+            return None
+        if result is not None:
+            self._readers[result.name] += len(_targets(node))
+        return _Output(node.id, result, topic)
+
+    def _injected(self, node: NodePlan) -> Table | None:
+        kind, payload = node.entry.get("payloadType"), node.entry.get("payload")
+        if kind not in ("json", "str") or not payload:
+            return None
+        value = parse_json(payload) if kind == "json" and isinstance(payload, str) else payload
+        name, frame = self._variable(node.name or node.entry.get("topic") or "df"), to_frame(value)
+        if isinstance(value, str):
+            self._imports.add("import io")
+            self._lines.append(f"{name} = pd.read_csv(io.StringIO({literal(value)}))")
+        else:
+            is_row = isinstance(value, dict) and list not in map(type, value.values())
+            self._lines.append(f"{name} = pd.DataFrame({literal([value] if is_row else value)})")
+        return Table(name, frame)
+
+    def _written(self, node: NodePlan, config: WritesPandas, inputs: Sequence[_Output]) -> Table:
+        if any(isinstance(value, str) and has_environment(value) for value in node.entry.values()):
+            raise FlowError("a field names a variable; expected a fixed value. Fill it in.")
+        count = 2 if isinstance(config, JoinTables) else int(node.builtin_type != "read table")
+        if isinstance(config, JoinTables):
+            seconds = [config.is_second(each.sender, {"topic": each.topic}) for each in inputs]
+            if sorted(seconds) != [False, True]:
+                raise FlowError(
+                    "the second table is not one of two wires; expected that. Choose it."
+                )
+            inputs = inputs[::-1] if seconds[0] else inputs
+        tables = [each.table or self._parameter() for each in inputs] if count else []
+        tables = tables or [self._parameter() for _ in range(count)]
+        if len(tables) != count:
+            raise FlowError(f'{len(tables)} tables come to it; expected one. Use "join tables".')
+        is_last = isinstance(config, (TableStep, DataFrame)) and not self._readers[tables[0].name]
+        if (
+            is_last
+            and not node.name
+            and tables[0].name not in (*self._results, *map(str, tables[1:]))
+        ):
+            name = tables[0].name
+        else:
+            name = self._variable(node.name or _noun(node, tables))
+        code = config.to_pandas(tables, name)
+        return self._take(node, code, tables[0] if code.hands_on else Table(name, code.frame))
+
+    def _take(self, node: NodePlan, code: PandasCode, result: Table) -> Table:
+        self._lines += code.lines
+        self._imports.update(code.imports)
+        if code.shown:
+            self._shown[result.name] = code.shown
+        if not _targets(node) and (isinstance(node.config, TableStep) or not code.hands_on):
+            self._results[result.name] = None
+        return result
+
+    def _parameter(self) -> Table:
+        self._parameters.append(self._variable("df"))
+        return Table(self._parameters[-1], self._example)
+
+    def _variable(self, text: str) -> str:
+        stem = _slug(text)
+        names = (stem, *(f"{stem}_{number}" for number in range(2, len(self._readers) + 3)))
+        name = next(name for name in names if name not in self._readers)
+        self._readers[name] = 0
+        return name
+
+    def text(self, name: str) -> str:
+        """Return the whole script."""
+        if self._parameters:
+            ending = [f"return {', '.join(self._results)}"] if self._results else []
+            body = [wrapped(line, "    ") for line in (*self._lines, *ending)] or ["    pass"]
+            body = ["", f"def {_slug(name)}({', '.join(self._parameters)}):", *body]
+        else:
+            ending = [self._shown.get(result, f"print({result})") for result in self._results]
+            body = [*(wrapped(line, "") for line in self._lines), "", *ending]
+        if self._parameters and self._example is None:
+            body.append(_WITHOUT_EXAMPLE)
+        if self._has_report:
+            body.append(_WITHOUT_PAGE)
+        if self._left_out:
+            body.append(f"# Left out, as pandas has nothing like it: {', '.join(self._left_out)}")
+        imports = {"import pandas as pd", *self._imports}
+        if re.search(r"\bnp\.", "\n".join(body)):
+            imports.add("import numpy as np")
+        title = literal(f"The flow {name}, as pandas code.")
+        title = f'""{title}""' if title.startswith('"') else title
+        return "\n".join([title, "", *sorted(imports), "", *body]).rstrip() + "\n"
+
+
+def _noun(node: NodePlan, tables: Sequence[Table]) -> str:
+    """Return what the result of a node without a name is called."""
+    if not tables:
+        return PurePath(str(node.entry.get("path") or "")).stem
+    nouns = {
+        "filter rows": "filtered", "select columns": "selected", "add column": "extended",
+        "group rows": "summary", "join tables": "joined", "sort rows": "ordered",
+        "unique rows": "subset", "pivot table": "reshaped", "clean table": "cleaned",
+        "plot": "figure",
+    }  # fmt: skip
+    return nouns.get(node.builtin_type, "table")
+
+
+def _slug(text: str) -> str:
+    slug = re.sub(r"\W+", "_", text.lower(), flags=re.ASCII).strip("_") or "df"
+    return f"df_{slug}" if slug[0].isdigit() or slug in _TAKEN else slug
+
+
+__all__ = ("is_of_tables", "pandas_script")

@@ -1,1 +1,0 @@
-"""What the form of a node knows of tables: see `vgd_kernel.model.table_preview`."""
