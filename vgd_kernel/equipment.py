@@ -8,13 +8,14 @@ from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.ai.chat_models import ChatModels
+from vgd_kernel.features.ai.graphs import LangGraphs
 from vgd_kernel.features.documents.model import DocumentReader, Vectors
 from vgd_kernel.features.documents.vectors.service import SharedVectors
 from vgd_kernel.features.libp2p.model import Libp2p
 from vgd_kernel.features.sql.model import Databases
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.model.backups import Backups
-from vgd_kernel.model.chat_models import ChatModels
 from vgd_kernel.model.confinement import Policy, Sandboxes
 from vgd_kernel.model.edge import EdgeFiles
 from vgd_kernel.model.edge_tables import EdgeTables
@@ -32,7 +33,6 @@ from vgd_kernel.model.services import (
     Workplaces,
 )
 from vgd_kernel.model.tracing import Tracing
-from vgd_kernel.services.graphs import LangGraphs
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.services.heavy.pool import Pool
@@ -174,7 +174,7 @@ def _backups() -> Backups:
 
 def _chat_models() -> ChatModels:
     """Return what connects the flows in this process to language models."""
-    from vgd_kernel.services.models.service import Models
+    from vgd_kernel.features.ai.models.service import Models
 
     return Models()
 

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     import pandas as pd
     import plotly.graph_objects as go
 
-    from vgd_kernel.notebook.chat import Chat
+    from vgd_kernel.features.ai.notebook.chat import Chat
     from vgd_kernel.services.client import Client
 
 logger = logging.getLogger(__name__)
@@ -182,8 +182,8 @@ class Deployment(Answering):
         Raises:
             UnknownNodeError: The deployed flow has none, or several.
         """
-        from vgd_kernel.notebook.chat import Chat
-        from vgd_kernel.notebook.chat_wiring import chat_in_of
+        from vgd_kernel.features.ai.notebook.chat import Chat
+        from vgd_kernel.features.ai.notebook.chat_wiring import chat_in_of
 
         revision = self._server().revision(self.name, self.status()["revision"])
         id = chat_in_of(FlowDocument(revision["flow"]), node)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, cast
 from vgd_kernel.model import Message
 
 if TYPE_CHECKING:
-    from vgd_kernel.notebook.chat import Chat
+    from vgd_kernel.features.ai.notebook.chat import Chat
     from vgd_kernel.notebook.flow import Flow
     from vgd_kernel.notebook.live_run import LiveRun
 
@@ -41,7 +41,7 @@ class FlowCalls:
             UnknownNodeError: Nothing in the flow could answer, or several could; says what to do.
             FlowInvalidError: The flow has errors.
         """
-        from vgd_kernel.notebook.chat_wiring import chat_of
+        from vgd_kernel.features.ai.notebook.chat_wiring import chat_of
 
         return chat_of(cast("Flow", self), node, height)
 

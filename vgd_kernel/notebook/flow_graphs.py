@@ -86,7 +86,7 @@ class FlowGraphs:
             )
         if kind := flow.registry.get(GRAPH_TYPE):
             need_libraries(kind.spec, starts[0])
-        from vgd_kernel.notebook.graph_export import export_graph
+        from vgd_kernel.features.ai.notebook.graph_export import export_graph
 
         return export_graph(flow, expanded, starts[0], checkpointer)
 

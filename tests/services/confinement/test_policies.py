@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 from vgd_kernel import Flow
+from vgd_kernel.features.ai.nodes._declarations import declared
+from vgd_kernel.features.ai.nodes._signatures import signature_of
 from vgd_kernel.model import installed
 from vgd_kernel.model.confinement import TRUSTED, Policy
 from vgd_kernel.model.confinement_rules import ALWAYS, WITH_FIELD
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.nodes.ai._declarations import declared
-from vgd_kernel.nodes.ai._signatures import signature_of
 from vgd_kernel.nodes.function.python import Python
 from vgd_kernel.services.confinement.config import PLACES
 from vgd_kernel.services.confinement.entries import asked_by, confined

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from vgd_kernel.model.chat_models import NEED_KEY
+from vgd_kernel.features.ai.chat_models import NEED_KEY
 from vgd_kernel.model.checks.reach import steps_of
 from vgd_kernel.model.checks.view import Entry, View, finding
 from vgd_kernel.model.errors import Problem

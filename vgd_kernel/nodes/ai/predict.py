@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 
 from pydantic import Field
 
+from vgd_kernel.features.ai.nodes._model_forms import COLOR
 from vgd_kernel.model import Context, Message, NodeSpec, Receive, hidden_field, text_field
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.credentials import NodeWithCredentials
@@ -17,7 +18,6 @@ from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.predictions import Predictions, Where
-from vgd_kernel.nodes.ai._model_forms import COLOR
 
 _PLACES = {"auto": "with the flow", "sandbox": "in a sandbox", "service": "at a service"}
 

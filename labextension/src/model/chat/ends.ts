@@ -1,4 +1,4 @@
-/** Where a chat enters and leaves a flow. Python's twin is `vgd_kernel/notebook/chat_wiring.py`. */
+/** Where a chat enters and leaves a flow. Python's twin is `vgd_kernel/features/ai/notebook/chat_wiring.py`. */
 
 import { addWire, newEntry } from '../commands.js';
 import { isTab, numberOf, tabOf, wiresOf, type Entry } from '../entry.js';

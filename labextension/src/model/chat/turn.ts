@@ -1,4 +1,4 @@
-/** What a `chat in` node tells of its conversations; see `vgd_kernel/nodes/ai/_turn.py`. */
+/** What a `chat in` node tells of its conversations; see `vgd_kernel/features/ai/nodes/_turn.py`. */
 
 import { isObject, numberOf, objectsOf, textOf, type Json, type JsonObject } from '../entry.js';
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
+from vgd_kernel.features.ai.chat_models import Turn
 from vgd_kernel.features.documents.model import Document, citation
-from vgd_kernel.model.chat_models import Turn
 
 RULES = (
     "Answer the question from the numbered sources alone. After each statement, cite its source "

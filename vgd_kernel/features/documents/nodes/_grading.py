@@ -5,13 +5,13 @@ from __future__ import annotations
 import json
 from typing import Any
 
+from vgd_kernel.features.ai.chat_models import ModelClient
+from vgd_kernel.features.ai.nodes._structured import ask_for_json
 from vgd_kernel.features.documents.model import citation, documents_of
 from vgd_kernel.features.documents.nodes._questions import part_of, retrieved_question
 from vgd_kernel.features.documents.nodes._scores import alternatives, contains, ranks_of
 from vgd_kernel.model import Context, Message
-from vgd_kernel.model.chat_models import ModelClient
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.nodes.ai._structured import ask_for_json
 
 JUDGE = (
     "You grade answers. The user gives a question, the expected answer and the actual answer, as "

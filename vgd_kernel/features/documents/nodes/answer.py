@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from vgd_kernel.features.ai.chat_models import Usage, model_client
+from vgd_kernel.features.ai.nodes import _model_nodes as shared
 from vgd_kernel.features.documents.model import documents_of
 from vgd_kernel.features.documents.nodes import _citing
 from vgd_kernel.features.documents.nodes._forms import COLOR
@@ -15,8 +17,6 @@ from vgd_kernel.model import (
     clone_value,
     config_field,
 )
-from vgd_kernel.model.chat_models import Usage, model_client
-from vgd_kernel.nodes.ai import _model_nodes as shared
 
 
 class Answer(Node):

@@ -7,6 +7,8 @@ from typing import Any
 
 from pydantic import Field
 
+from vgd_kernel.features.ai.chat_models import model_client
+from vgd_kernel.features.ai.nodes._model_nodes import is_whole
 from vgd_kernel.features.documents.nodes import _forms
 from vgd_kernel.features.documents.nodes._grading import grade
 from vgd_kernel.features.documents.nodes._library import Library
@@ -14,8 +16,6 @@ from vgd_kernel.features.documents.nodes._questions import part_of
 from vgd_kernel.features.documents.nodes._scores import TITLES, means, report
 from vgd_kernel.features.tables.nodes.plot import MIME
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, config_field, text_field
-from vgd_kernel.model.chat_models import model_client
-from vgd_kernel.nodes.ai._model_nodes import is_whole
 
 MOST_OPEN = 64
 """Runs that wait for more questions; one in which a question failed never ends."""

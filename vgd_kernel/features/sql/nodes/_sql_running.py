@@ -11,6 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.ai.chat_models import model_client
 from vgd_kernel.features.documents.model import EmbeddingChoice
 from vgd_kernel.features.sql.model import (
     AskModel,
@@ -24,7 +25,6 @@ from vgd_kernel.features.sql.nodes._sql_batches import MOST_MESSAGES, Batches
 from vgd_kernel.features.sql.nodes._sql_check import find_fault, register_writer
 from vgd_kernel.features.sql.nodes._sql_models import SqlModels
 from vgd_kernel.model import Context, Message, Receive
-from vgd_kernel.model.chat_models import model_client
 from vgd_kernel.model.circuits import Circuits
 from vgd_kernel.model.code_paths import quoted_paths
 from vgd_kernel.model.confinement import SANDBOX_TYPE, TRUSTED, Policy, Sandboxes, policy_of

@@ -1,0 +1,243 @@
+"""A drawn graph as a StateGraph.
+
+Its state has ``msg``, the last message of a branch, and ``inbox``, the letters that wait for
+steps. Each branch has a message of its own, as on wires. A letter is a dict::
+
+    {"to": STEP, "from": STEP, "msg": {...}, "forks": {STEP: the message where ways parted there}}
+
+A step that asks a person sends itself a letter with a ``question``. So the question is in a
+checkpoint before `interrupt` is called, and the node is not run a second time to get at it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from functools import reduce
+from typing import Annotated, Any, Protocol, TypedDict
+
+from langchain_core.runnables import RunnableLambda
+from langgraph.graph import END, START, StateGraph
+from langgraph.types import Command, interrupt
+
+from vgd_kernel.engine.graph_steps import Outcome
+from vgd_kernel.engine.people import to_record
+from vgd_kernel.features.ai.graphs.merging import merge
+from vgd_kernel.model.graphs import GraphShape
+from vgd_kernel.model.message import SHARED_KEYS, Message, clone
+from vgd_kernel.model.people import Question
+
+Letter = dict[str, Any]
+Action = Callable[[Any], Awaitable[Any]]
+
+_GATHERING = frozenset({"batch", "join", "sort"})
+"""Types that put messages together themselves."""
+
+
+def _last(before: Message, after: Message) -> Message:
+    return after
+
+
+def _post(inbox: list[Letter], change: dict[str, Any]) -> list[Letter]:
+    """Return the inbox without the first letters to a step, and with those that it has sent."""
+    if "step" not in change:
+        return list(change["sent"])
+    places = [place for place, letter in enumerate(inbox) if letter["to"] == change["step"]]
+    taken = set(places[: change["taken"]])
+    return [*(letter for place, letter in enumerate(inbox) if place not in taken), *change["sent"]]
+
+
+class FlowState(TypedDict, total=False):
+    """The state of a drawn graph; see the module."""
+
+    msg: Annotated[dict[str, Any], _last]
+    inbox: Annotated[list[Letter], _post]
+
+
+class FlowMessage(TypedDict, total=False):
+    """What goes into a drawn graph and comes out of it."""
+
+    msg: Annotated[dict[str, Any], _last]
+
+
+class Steps(Protocol):
+    """What runs the nodes; see `vgd_kernel.engine.graph_steps.GraphSteps`."""
+
+    def describe(self, step: str) -> tuple[str, str]:
+        """Return the type and the name of a step."""
+
+    async def take(self, step: str, msgs: Sequence[Message]) -> Outcome:
+        """Hand messages to a node."""
+
+    async def answer(self, question: Question, answer: Any) -> Outcome:
+        """Let the node that asked go on."""
+
+
+class DrawnGraph:
+    """Makes the StateGraph of a shape."""
+
+    def __init__(self, shape: GraphShape, steps: Steps, names: Mapping[str, str]) -> None:
+        """Take the shape, what runs its nodes, and what LangGraph is to call each, by id."""
+        self._shape = shape
+        self._steps = steps
+        self._names = names
+        self._sources = shape.forward_sources()
+        self._facts = {id: steps.describe(id) for id in shape.edges}
+
+    def builder(self, wrap: Callable[[Action], Any] | None = None) -> StateGraph[Any]:
+        """Return the graph, not compiled.
+
+        Args:
+            wrap: For a graph that goes to other code: makes the node of a coroutine function. Such
+                a graph takes a plain ``msg``, for which it has a first node; others take `input`.
+        """
+        shape, names = self._shape, self._names
+        graph: StateGraph[Any] = StateGraph(
+            FlowState, input_schema=FlowMessage if wrap else FlowState, output_schema=FlowMessage
+        )
+        firsts = [shape.start] if wrap else shape.targets(shape.start)
+        for first in [names[id] for id in firsts] or [END]:
+            graph.add_edge(START, first)
+        for id, ports in shape.edges.items():
+            if id == shape.start and not wrap:
+                continue
+            targets = [names[target] for target in shape.targets(id)]
+            ends = [END] * (not ports or not all(ports))
+            action = self._begin if id == shape.start else self._action(id, is_shown=bool(wrap))
+            graph.add_node(
+                names[id],
+                wrap(action) if wrap else action,
+                input_schema=FlowState,
+                defer=self._waits(id),
+                destinations=None if len(ports) > 1 else (*targets, *ends),
+            )
+            if len(ports) > 1:
+                graph.add_conditional_edges(names[id], self._route(id), [*targets, END])
+        return graph
+
+    def input(self, msg: Message) -> dict[str, Any]:
+        """Return the change of the state by which a message begins its way."""
+        letters = self._letters(self._shape.start, [(0, msg)], {"forks": {}})
+        return {"msg": msg, "inbox": {"sent": letters}}
+
+    def _waits(self, id: str) -> bool:
+        """Tell whether a step is one where branches meet."""
+        return len(self._sources[id]) > 1 or self._facts[id][0] in _GATHERING
+
+    def _upstream(self, id: str) -> set[str]:
+        """Return the steps from which a letter may still come to a step."""
+        upstream: set[str] = set()
+        pending = [id]
+        while pending:
+            more = self._sources[pending.pop()] - upstream
+            upstream |= more
+            pending += more
+        return upstream
+
+    def _route(self, id: str) -> RunnableLambda[FlowState, list[str]]:
+        """Return the conditional edge of a node with several outputs."""
+
+        def route(state: FlowState) -> list[str]:
+            letters = [letter for letter in state["inbox"] if letter["from"] == id]
+            targets = dict.fromkeys(letter["to"] for letter in letters if "question" not in letter)
+            return [self._names[target] for target in targets] or [END]
+
+        async def aroute(state: FlowState) -> list[str]:
+            return route(state)
+
+        return RunnableLambda(route, aroute, name="route")
+
+    async def _begin(self, state: FlowState) -> Command[Any]:
+        update = self.input(state.get("msg") or {})
+        return self._command(self._shape.start, update, update["inbox"]["sent"])
+
+    def _action(self, id: str, *, is_shown: bool) -> Action:
+        """Return a step; ``is_shown``: it writes ``msg`` also when its branch goes on."""
+        upstream = self._upstream(id) if self._waits(id) else set()
+        again = self._names[id]
+
+        async def step(state: FlowState) -> Command[Any]:
+            inbox = state["inbox"]
+            mine = [letter for letter in inbox if letter["to"] == id]
+            if not mine:
+                return Command()
+            if any(letter["to"] in upstream for letter in inbox):
+                return Command(goto=again)  # a branch is still at an inner meeting place
+            first = mine[0]
+            if "question" in first:
+                taken, outcome = [first], await self._answered(first["question"])
+            else:
+                count = next((n for n, each in enumerate(mine) if "question" in each), len(mine))
+                taken = mine[:count]
+                opened = self._joined(id, taken)
+                first = opened[0]
+                outcome = await self._steps.take(id, [clone(letter["msg"]) for letter in opened])
+            sent = [(port, _without_request(msg)) for port, msg in outcome.sent]
+            letters = self._letters(id, sent, first)
+            for question in outcome.questions:
+                record = {**to_record(question), "msg": _without_request(question.msg)}
+                letters.append({"to": id, "from": id, "question": record, "forks": first["forks"]})
+            update: dict[str, Any] = {"inbox": {"step": id, "taken": len(taken), "sent": letters}}
+            if sent and (is_shown or not letters):
+                update["msg"] = sent[-1][1]
+            is_left = len(mine) > len(taken) or bool(outcome.questions)
+            return self._command(id, update, letters, [again] * is_left)
+
+        return step
+
+    async def _answered(self, record: dict[str, Any]) -> Outcome:
+        question = Question(**clone(record))
+        answer = question.accept(interrupt(question.to_json()))
+        return await self._steps.answer(question, answer)
+
+    def _command(
+        self, id: str, update: dict[str, Any], letters: list[Letter], more: Sequence[str] = ()
+    ) -> Command[Any]:
+        is_routed = len(self._shape.edges[id]) > 1
+        targets = [] if is_routed else [self._names[letter["to"]] for letter in letters]
+        return Command(update=update, goto=list(dict.fromkeys([*targets, *more])))
+
+    def _letters(self, id: str, sent: list[tuple[int, Message]], read: Letter) -> list[Letter]:
+        """Return the letters for what a step has sent after it read a letter."""
+        ports, forks = self._shape.edges[id], read["forks"]
+        pairs = [(target, msg) for port, msg in sent if ports for target in ports[port]]
+        if len({target for target, _ in pairs}) > 1:
+            base = sent[0][1] if len(sent) == 1 else read.get("msg", {})
+            forks = {**{step: msg for step, msg in forks.items() if step != id}, id: base}
+        return [{"to": target, "from": id, "msg": msg, "forks": forks} for target, msg in pairs]
+
+    def _joined(self, id: str, letters: list[Letter]) -> list[Letter]:
+        """Return one letter for those of branches that meet; others stay as they are."""
+        if len(letters) < 2 or self._facts[id][0] in _GATHERING:
+            return letters
+        if len({letter["from"] for letter in letters}) < len(letters):
+            return letters
+        joined = reduce(_join, letters)
+        branches = {
+            self._facts.get(letter["from"], ("", ""))[1] or letter["from"]: letter["msg"].get(
+                "payload"
+            )
+            for letter in letters
+        }
+        return [{**joined, "msg": {**joined["msg"], "branches": branches}}]
+
+
+def node_name(text: str) -> str:
+    """Return an id or a name without the characters that LangGraph keeps for itself."""
+    name = text.replace(":", "_").replace("|", "_")
+    return f"{name}_node" if name.startswith("__") else name
+
+
+def _join(earlier: Letter, later: Letter) -> Letter:
+    """Return the letter of two branches; their last common fork says what each has changed."""
+    forks = {step: msg for step, msg in earlier["forks"].items() if step in later["forks"]}
+    base: Message = next(reversed(forks.values()), {})
+    return {"msg": merge(base, earlier["msg"], later["msg"]), "forks": forks}
+
+
+def _without_request(msg: Message) -> Message:
+    if SHARED_KEYS.isdisjoint(msg):
+        return msg
+    return {key: value for key, value in msg.items() if key not in SHARED_KEYS}
+
+
+__all__ = ("Action", "DrawnGraph", "FlowMessage", "FlowState", "Steps", "node_name")

@@ -1,0 +1,104 @@
+"""The program of a node: made once beside the loop, and again when the drawing changes."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, cast
+
+from vgd_kernel.engine.node_context import NodeContext
+from vgd_kernel.features.ai.graphs.packing import Packing
+from vgd_kernel.features.ai.graphs.records import Records, Thread
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.graphs import GraphSettings
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.ai.graphs.program import Program
+    from vgd_kernel.features.ai.graphs.saver import JournalSaver
+
+
+class Loader:
+    """Holds the graph and the checkpointer of a node.
+
+    Attributes:
+        packing: For the messages of its threads.
+    """
+
+    def __init__(self, ctx: Context, settings: GraphSettings, records: Records) -> None:
+        """Begin to load LangGraph, and the graph."""
+        self.packing = Packing(lambda text: ctx.log(text, level="warn"))
+        self._ctx = ctx
+        self._settings = settings
+        self._records = records
+        commons = cast("NodeContext", ctx).commons
+        self._steps = commons.graph_steps(ctx.id) if settings.source == "drawn" else None
+        self._lock = asyncio.Lock()
+        self._program: Program | None = None
+        self._shape: object = None
+        self._saver: JournalSaver | None = None
+        if self._steps is not None:
+            ctx.share(self._steps)
+        ctx.on_close(self._close)
+        ctx.spawn(self._warm())
+
+    async def _warm(self) -> None:
+        try:
+            await self._current()
+        except Exception:
+            self._ctx.status("red", "ring", "no graph")
+            raise
+
+    async def _current(self) -> Program:
+        shape = self._steps and self._steps.shape
+        if self._program is None or shape is not self._shape:
+            async with self._lock:
+                if self._program is None or shape is not self._shape:
+                    self._program, self._shape = await self._make(), shape
+        return self._program
+
+    async def _make(self) -> Program:
+        await asyncio.to_thread(_import_langgraph)
+        from langgraph.checkpoint.serde.jsonplus import JsonPlusSerializer
+
+        from vgd_kernel.features.ai.graphs.program import DrawnProgram, MessageSerializer
+        from vgd_kernel.features.ai.graphs.saver import JournalSaver
+        from vgd_kernel.features.ai.graphs.written import WrittenProgram, load_graph
+
+        if self._steps is not None:
+            self._saver = self._saver or JournalSaver(MessageSerializer(self.packing), self._append)
+            return DrawnProgram(self._ctx, self._steps, self._saver)
+        graph = await asyncio.to_thread(load_graph, self._settings)
+        # the state of code may have classes of that code
+        self._saver = JournalSaver(JsonPlusSerializer(allowed_msgpack_modules=True), self._append)
+        return WrittenProgram(self._ctx, graph, self._saver)
+
+    async def program(self, thread: Thread) -> Program:
+        """Return the program, with the checkpoints of a thread at hand.
+
+        Raises:
+            FlowError: There is no such graph as the node names.
+        """
+        program = await self._current()
+        assert self._saver is not None, "made with the program"
+        self._saver.load(thread.id, lambda: self._records.journal(thread))
+        return program
+
+    def unload(self, thread: Thread) -> None:
+        """Drop the checkpoints of a thread that is forgotten."""
+        if self._saver is not None:
+            self._saver.delete_thread(thread.id)
+
+    async def _append(self, id: str, data: bytes) -> None:
+        if thread := self._records.get(id):
+            await self._records.append(thread, data)
+
+    def _close(self) -> None:
+        if self._saver is not None:
+            with self._saver.lock:
+                self._saver.conn.close()
+
+
+def _import_langgraph() -> None:
+    from vgd_kernel.features.ai.graphs import program, written  # noqa: F401 - takes a second
+
+
+__all__ = ("Loader",)

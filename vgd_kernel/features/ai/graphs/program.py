@@ -1,0 +1,150 @@
+"""What threads need of a graph, drawn or written; and the drawn kind of it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from contextvars import ContextVar
+from dataclasses import replace
+from typing import Any, Protocol
+
+from langchain_core.runnables import RunnableConfig
+from langgraph.checkpoint.serde.jsonplus import JsonPlusSerializer
+from langgraph.pregel import Pregel
+from langgraph.types import Durability, Interrupt
+
+from vgd_kernel.engine.graph_steps import GraphSteps, Outcome
+from vgd_kernel.features.ai.graphs.drawn import DrawnGraph, node_name
+from vgd_kernel.features.ai.graphs.packing import Packing
+from vgd_kernel.features.ai.graphs.saver import JournalSaver
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.graphs import GraphShape
+from vgd_kernel.model.message import SHARED_KEYS, Message, clone
+from vgd_kernel.model.people import Question
+
+_turn: ContextVar[Message] = ContextVar("turn")
+"""The message that began the turn of the thread that this task works for."""
+
+
+class Program(Protocol):
+    """A compiled graph, and how messages go in and out of it.
+
+    Attributes:
+        graph: With the node's checkpointer.
+    """
+
+    graph: Pregel[Any, Any, Any, Any]
+
+    @property
+    def asks(self) -> bool:
+        """Whether it may be interrupted."""
+
+    async def input(self, msg: Message, config: RunnableConfig, *, is_first: bool) -> Any:
+        """Return the input for a message."""
+
+    async def run(
+        self, input: Any, config: RunnableConfig, durability: Durability, msg: Message
+    ) -> dict[str, Question]:
+        """Run to the end, and send the result; or return questions by the ids of interrupts."""
+
+    def node_of(self, name: str) -> str:
+        """Return what the canvas calls a node of the graph."""
+
+    def shown(self, values: Any) -> Any:
+        """Return what people see of a state."""
+
+
+class MessageSerializer:
+    """Writes messages as wires do, and LangGraph's own objects as it does, safe types alone."""
+
+    def __init__(self, packing: Packing) -> None:
+        """Take what packs messages."""
+        self._packing = packing
+        self._langgraph = JsonPlusSerializer(allowed_msgpack_modules=None)
+
+    def dumps_typed(self, obj: Any) -> tuple[str, bytes]:
+        """Return the kind and the bytes of a value."""
+        items = obj if isinstance(obj, (list, tuple)) else (obj,)
+        if any(isinstance(item, (Interrupt, BaseException)) for item in items):
+            return self._langgraph.dumps_typed(obj)
+        return "vgd", self._packing.pack(obj)
+
+    def loads_typed(self, data: tuple[str, bytes]) -> Any:
+        """Return the value."""
+        if data[0] == "vgd":
+            return self._packing.unpack(data[1])
+        return self._langgraph.loads_typed(data)
+
+
+class DrawnProgram:
+    """Implements `Program` for the nodes behind a ``langgraph`` node.
+
+    Attributes:
+        shape: What it was made of.
+    """
+
+    def __init__(self, ctx: Context, steps: GraphSteps, saver: JournalSaver) -> None:
+        """Compile the graph as it is drawn now."""
+        self.shape: GraphShape = steps.shape
+        self._ctx = ctx
+        self._steps = steps
+        self.describe = steps.describe
+        names = {id: node_name(id) for id in self.shape.edges}
+        self._ids = {name: id for id, name in names.items()}
+        self._drawn = DrawnGraph(self.shape, self, names)
+        self.graph: Pregel[Any, Any, Any, Any] = self._drawn.builder().compile(checkpointer=saver)
+
+    @property
+    def asks(self) -> bool:
+        """Whether a step may ask people."""
+        return any(self._steps.may_ask(id) for id in self.shape.edges if id != self.shape.start)
+
+    async def take(self, step: str, msgs: Sequence[Message]) -> Outcome:
+        """Hand messages to a node, with the open request of their thread."""
+        return await self._steps.take(step, [_with_request(msg) for msg in msgs])
+
+    async def answer(self, question: Question, answer: Any) -> Outcome:
+        """Let the node that asked go on."""
+        return await self._steps.answer(replace(question, msg=_with_request(question.msg)), answer)
+
+    async def input(self, msg: Message, config: RunnableConfig, *, is_first: bool) -> Any:
+        """Return a message, over the properties that its thread ended with last."""
+        self._ctx.send(clone(msg))
+        before = {} if is_first else (await self.graph.aget_state(config)).values.get("msg", {})
+        lasting = {key: value for key, value in before.items() if not key.startswith("_")}
+        return self._drawn.input(lasting | {key: msg[key] for key in msg if key not in SHARED_KEYS})
+
+    async def run(
+        self, input: Any, config: RunnableConfig, durability: Durability, msg: Message
+    ) -> dict[str, Question]:
+        """Run the graph; its steps send the results themselves."""
+        _turn.set(msg)
+        modes: list[Any] = ["updates"] if self.asks else []  # nobody reads the other events
+        interrupts: list[Interrupt] = []
+        async for _, update in self.graph.astream(
+            input, config, stream_mode=modes, durability=durability
+        ):
+            interrupts += update.get("__interrupt__", ())  # type: ignore[union-attr]  # a pair
+        return {each.id: _question(each.value) for each in interrupts}
+
+    def node_of(self, name: str) -> str:
+        """Return the id of a step."""
+        return self._ids.get(name, name)
+
+    def shown(self, values: Any) -> Any:
+        """Return the message that waits for the next step, or several by step; else the last."""
+        letters = values.get("inbox", ())
+        waiting = {each["to"]: each.get("question", each)["msg"] for each in letters}
+        return waiting if len(waiting) > 1 else next(iter(waiting.values()), values.get("msg", {}))
+
+
+def _with_request(msg: Message) -> Message:
+    turn = _turn.get()
+    return msg | {key: turn[key] for key in SHARED_KEYS if key in turn}
+
+
+def _question(shown: Mapping[str, Any]) -> Question:
+    msg = {"_msgid": shown["msgid"], "session": shown["session"]}
+    return Question("", shown["node"], shown["text"], shown["choices"], shown["details"], msg=msg)
+
+
+__all__ = ("DrawnProgram", "MessageSerializer", "Program")

@@ -1,0 +1,30 @@
+"""What a ``langgraph`` node gets by ``ctx.service(Graphs)``."""
+
+from __future__ import annotations
+
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.graphs import GraphSettings
+from vgd_kernel.model.node import Receive
+
+
+class LangGraphs:
+    """Implements `vgd_kernel.model.graphs.Graphs`."""
+
+    def open(self, ctx: Context, settings: GraphSettings) -> Receive:
+        """Take up the threads of a node, and return what begins one with a message."""
+        from vgd_kernel.features.ai.graphs.history import History
+        from vgd_kernel.features.ai.graphs.threads import Threads
+
+        threads = Threads(ctx, settings)
+        history = History(threads)
+        ctx.offer("has", history.has, reads=True)
+        ctx.offer("threads", history.threads, reads=True)
+        ctx.offer("history", history.checkpoints, reads=True)
+        ctx.offer("state", history.state, reads=True)
+        ctx.offer("retry", threads.retry)
+        ctx.offer("go_on", threads.go_on)
+        ctx.offer("forget", threads.forget)
+        return ctx.parallel(threads.begin, at_once=settings.at_once, in_order=False)
+
+
+__all__ = ("LangGraphs",)

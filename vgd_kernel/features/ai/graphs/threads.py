@@ -1,0 +1,309 @@
+"""The threads of one ``langgraph`` node: begun, interrupted, answered, retried, taken up again.
+
+A thread is ``running``, ``waiting`` for answers, ``failed`` or ``done``. Whatever makes it run (a
+message, an answer, a retry, a step back) is first written into its record, and stays there until a
+checkpoint has taken it in. So a process that starts has only to run the threads that are
+``running``, in the same way.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, cast
+
+from vgd_kernel.engine.graph_steps import StepError
+from vgd_kernel.engine.node_context import NodeContext
+from vgd_kernel.engine.reports import error_text
+from vgd_kernel.features.ai.graphs.loading import Loader
+from vgd_kernel.features.ai.graphs.records import Records, Status, Thread
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.graphs import GraphSettings
+from vgd_kernel.model.message import SHARED_KEYS, Message
+from vgd_kernel.model.people import Question
+
+if TYPE_CHECKING:
+    from langchain_core.runnables import RunnableConfig
+
+MOST_RESTARTS = 5
+"""Restarts in the middle of one step after which it is taken for their cause."""
+
+MOST_BYTES = 64 * 1024 * 1024
+"""Checkpoints of one thread, beyond which it takes no further message: all are held in memory."""
+
+MOST_NAME_CHARS = 200
+
+
+class Threads:
+    """Runs them; all calls on the loop of the run.
+
+    Attributes:
+        records: What is kept of them.
+        loader: Has the graph.
+    """
+
+    def __init__(self, ctx: Context, settings: GraphSettings) -> None:
+        """Take up the threads that were running when the node last stopped."""
+        self._ctx = cast("NodeContext", ctx)
+        self._settings = settings
+        self.records = Records(ctx)
+        self.loader = Loader(ctx, settings, self.records)
+        self._askers: set[str] = set()
+        self._people = self._ctx.people(
+            self._take_answer,
+            on_change=lambda count: self._ctx.soon(self._count),  # when the steps have started
+        )
+        self._people.on_cancel = self._give_up
+        self._shown = ""
+        for thread in self.records.all():
+            if thread.status == "running":
+                thread.record["restarts"] = thread.record.get("restarts", 0) + 1
+                ctx.spawn(self._run_later(thread))
+        self._show()
+
+    # what makes a thread run
+
+    async def begin(self, msg: Message) -> None:
+        """Run the graph on a message, after the messages of its thread that came before.
+
+        Raises:
+            FlowError: The thread waits for an answer, or is too long.
+        """
+        name = _thread_name(msg)
+        id = name or self._ctx.new_id()
+        while True:
+            thread = self.records.open(id, is_named=bool(name))
+            async with thread.lock:
+                if self.records.get(id) is not thread:
+                    continue  # forgotten meanwhile
+                if thread.status == "running":
+                    await self._run(thread)  # it was answered, or taken up, and comes first
+                self._admit(thread)
+                plain = {key: value for key, value in msg.items() if key not in SHARED_KEYS}
+                thread.msg, thread.record["msg"] = msg, self.loader.packing.pack(plain)
+                has_failed = thread.status == "failed"
+                thread.record |= {"next": {"input": True}, "answers": {}, "restarts": 0}
+                self._mark(thread, "running")
+                if has_failed:  # a parallel branch may have asked
+                    await self._withdraw(thread)
+                return await self._run(thread)
+
+    def _admit(self, thread: Thread) -> None:
+        if thread.status == "waiting":
+            raise FlowError(
+                f"the thread {thread.id!r} waits for an answer; expected one that has ended. "
+                "Answer its question, or send this message to another thread."
+            )
+        if thread.record["size"] > MOST_BYTES:
+            raise FlowError(
+                f"the checkpoints of the thread {thread.id!r} have more than {MOST_BYTES >> 20} "
+                "MB; expected less. Forget it, or go on in another thread."
+            )
+
+    async def _take_answer(self, question: Question, answer: Any) -> None:
+        thread = self.records.get(question.thread)
+        if thread is not None:
+            thread.record.setdefault("answers", {})[question.held] = answer
+            await self._wake(thread)
+
+    def _give_up(self, question: Question) -> None:
+        thread = self.records.get(question.thread)
+        if thread is not None and thread.status == "waiting":
+            self._mark(thread, "failed", error="cancelled")
+            self._ctx.spawn(self.records.save(thread))
+
+    async def retry(self, thread: str) -> None:
+        """Run a failed thread again from its last checkpoint; steps that ended well are not.
+
+        Raises:
+            FlowError: There is no such thread, or it has not failed.
+        """
+        failed = self.records.find(thread)
+        if failed.status != "failed":
+            raise FlowError(f"the thread {thread!r} is {failed.status}; expected one that failed.")
+        failed.record["restarts"] = 0
+        await self._wake(failed)
+
+    async def go_on(self, thread: str, checkpoint: str) -> None:
+        """Run a thread on from an earlier checkpoint; later ones stay, and its questions close.
+
+        Raises:
+            FlowError: There is no such thread or checkpoint, or the thread is running.
+        """
+        chosen = self.records.find(thread)
+        graph = (await self.loader.program(chosen)).graph
+        if not (await graph.aget_state(config_of(chosen, str(checkpoint) or "none"))).next:
+            raise FlowError(
+                f"nothing follows a checkpoint {checkpoint!r:.80} of the thread {thread!r}; "
+                "expected one of its history that has a next step."
+            )
+        self._refuse_running(chosen)
+        chosen.record |= {"next": {"checkpoint": checkpoint}, "answers": {}, "restarts": 0}
+        self._mark(chosen, "running")
+        await self._withdraw(chosen)
+        await self._wake(chosen)
+
+    async def forget(self, thread: str) -> None:
+        """Delete a thread with its checkpoints and questions.
+
+        Raises:
+            FlowError: There is no such thread, or it is running.
+        """
+        chosen = self.records.find(thread)
+        self._refuse_running(chosen)
+        keys = self._remove(chosen)
+        self._show()
+        await self._withdraw(chosen)
+        await self._ctx.persist(*keys)
+
+    def _refuse_running(self, thread: Thread) -> None:
+        if self.records.find(thread.id).status == "running":
+            raise FlowError(
+                f"the thread {thread.id!r} is running; expected one that waits or has ended."
+            )
+
+    async def _wake(self, thread: Thread) -> None:
+        self._mark(thread, "running")
+        self._ctx.spawn(self._run_later(thread))
+        await self.records.save(thread)
+
+    # running
+
+    async def _run_later(self, thread: Thread) -> None:
+        async with thread.lock:
+            if thread.status == "running":
+                await self._run(thread)
+
+    async def _run(self, thread: Thread) -> None:
+        """Run a thread, whose lock is held, until it waits, fails or is done."""
+        msg = thread.msg = thread.msg or self.loader.packing.unpack(thread.record["msg"])
+        status: Status = "failed"
+        error, node = "cancelled", ""
+        try:
+            with self._ctx.commons.cancellable(str(msg.get("_msgid", ""))):
+                status, error = await self._advance(thread, msg), ""
+        except StepError as failure:
+            error, node = str(failure), failure.step
+        except Exception as failure:  # noqa: BLE001 - the boundary of a graph
+            error = error_text(failure)
+            self._ctx.error(failure, msg)
+        if status == "done":
+            thread.msg = None
+        self._mark(thread, status, error=error, node=node)
+        for old in self.records.surplus(self._settings.most_threads):
+            self._remove(old)
+        await self.records.save(thread)
+
+    async def _advance(self, thread: Thread, msg: Message) -> Status:
+        """Invoke the graph with what the record of a thread has for it."""
+        record, settings = thread.record, self._settings
+        if record.get("restarts", 0) > MOST_RESTARTS:
+            raise FlowError(
+                f"the flow ended {MOST_RESTARTS + 1} times in one step of the thread "
+                f"{thread.id!r}; expected a step that ends. Retry it if it was not the cause."
+            )
+        program = await self.loader.program(thread)
+        from langgraph.errors import GraphRecursionError
+
+        each_step = program.asks if settings.durability == "auto" else settings.durability == "step"
+        thread.saves_each_step = each_step
+        while True:
+            pending, answers = record.get("next", {}), dict(record.get("answers", {}))
+            config = config_of(thread, pending.get("checkpoint"))
+            config["recursion_limit"] = settings.most_steps + 1
+            if "input" in pending:
+                input = await program.input(msg, config, is_first=not record["size"])
+            else:
+                input = _resuming(answers)
+            try:
+                questions = await program.run(input, config, "sync" if each_step else "exit", msg)
+            except GraphRecursionError:
+                raise FlowError(
+                    f"the thread {thread.id!r} took {settings.most_steps} steps without an end; "
+                    'expected a loop that ends. Look at its condition, or raise "Steps in a row".'
+                ) from None
+            record["next"] = {}
+            record["answers"] = {
+                id: answer
+                for id, answer in record.get("answers", {}).items()
+                if id in questions and id not in answers
+            }
+            if questions and thread.unsaved:  # no question is kept before its checkpoint
+                await self.records.save(thread)
+            await self._ask(thread, questions)
+            if not record["answers"]:  # else some came meanwhile
+                return "waiting" if questions else "done"
+
+    async def _ask(self, thread: Thread, questions: dict[str, Question]) -> None:
+        """Open the questions of a thread that are neither open nor answered."""
+        ctx = self._ctx
+        for interrupt, question in questions.items():
+            is_open = any(each.held == interrupt for each in self._open_questions(thread))
+            if not is_open and interrupt not in thread.record["answers"]:
+                facts = {"thread": thread.id, "graph": ctx.id, "held": interrupt}
+                await self._people.put(
+                    replace(question, id=ctx.new_id(), asked_s=ctx.time(), **facts)  # type: ignore[arg-type]  # texts
+                )
+
+    def _open_questions(self, thread: Thread) -> list[Question]:
+        return [question for question in self._people.open() if question.thread == thread.id]
+
+    async def _withdraw(self, thread: Thread) -> None:
+        for question in self._open_questions(thread):
+            await self._people.withdraw(question.id)
+
+    def _remove(self, thread: Thread) -> list[str]:
+        self.loader.unload(thread)
+        return self.records.remove(thread)
+
+    def _mark(self, thread: Thread, status: Status, *, error: str = "", node: str = "") -> None:
+        self.records.mark(thread, status, error=error, node=node)
+        self._show()
+
+    def _count(self) -> None:
+        """Let the steps show how many of the open questions are theirs."""
+        counts = Counter(question.node for question in self._people.open())
+        self._askers |= counts.keys() - {self._ctx.id}
+        for step in self._askers & self._ctx.commons.people.keys():
+            self._ctx.commons.people[step].count_in_graph(counts[step])
+
+    def _show(self) -> None:
+        counts = self.records.counts
+        statuses: tuple[Status, ...] = ("running", "waiting", "failed")
+        text = ", ".join(f"{counts[status]} {status}" for status in statuses if counts[status])
+        if text != self._shown:
+            self._shown = text
+            fill: Any = "red" if counts["failed"] else "yellow" if counts["waiting"] else "blue"
+            self._ctx.status(*((fill, "dot", text) if text else ()))
+
+
+def config_of(thread: Thread, checkpoint: str | None = None) -> RunnableConfig:
+    """Return what names a thread to LangGraph, at its newest checkpoint or at another."""
+    at = {"checkpoint_ns": "", "checkpoint_id": checkpoint} if checkpoint else {}
+    return {"configurable": {"thread_id": thread.id, **at}}
+
+
+def _thread_name(msg: Message) -> str:
+    """Return the thread that a message names; empty when it names none."""
+    name = msg.get("thread")
+    name = msg.get("session") if name is None else name
+    if name is not None and (not isinstance(name, (str, int)) or len(str(name)) > MOST_NAME_CHARS):
+        raise FlowError(
+            f"the thread is called {name!r:.80}; expected a text of at most {MOST_NAME_CHARS} "
+            "characters, or a number."
+        )
+    return "" if name is None else str(name)
+
+
+def _resuming(answers: dict[str, Any]) -> Any:
+    """Return the input by which a graph goes on, with the answers to its interrupts."""
+    from langgraph.types import Command
+
+    from vgd_kernel.features.ai.graphs.written import PAUSE
+
+    resume = {id: answer for id, answer in answers.items() if id != PAUSE}
+    return Command(resume=resume) if resume else None
+
+
+__all__ = ("MOST_BYTES", "MOST_RESTARTS", "Threads", "config_of")

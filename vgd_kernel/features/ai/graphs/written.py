@@ -1,0 +1,186 @@
+"""A graph that was written in Python, as the program of a ``langgraph`` node."""
+
+from __future__ import annotations
+
+import hashlib
+import inspect
+import linecache
+import pkgutil
+import sys
+from collections.abc import Sequence
+from types import ModuleType
+from typing import Any
+
+from langchain_core.messages import AIMessageChunk, BaseMessage
+from langchain_core.runnables import RunnableConfig
+from langgraph.graph import StateGraph
+from langgraph.pregel import Pregel
+from langgraph.types import Durability, Interrupt
+from pydantic import BaseModel
+
+from vgd_kernel.engine.reports import error_text
+from vgd_kernel.features.ai.graphs.saver import JournalSaver
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.folders import current
+from vgd_kernel.model.graphs import GraphSettings
+from vgd_kernel.model.message import Message
+from vgd_kernel.model.people import Question
+from vgd_kernel.model.serialise import to_jsonable
+
+PAUSE = "pause"
+"""In place of the id of an interrupt: the graph stopped by ``interrupt_before`` or ``_after``."""
+
+
+def load_graph(settings: GraphSettings) -> Pregel[Any, Any, Any, Any]:
+    """Import or execute what a node names, and return its graph, compiled; may take long.
+
+    Raises:
+        FlowError: That fails, or gives no graph.
+    """
+    where = settings.graph if settings.source == "import" else "the code"
+    try:
+        is_imported = settings.source == "import"
+        value = pkgutil.resolve_name(where) if is_imported else _execute(settings.code).graph
+        if inspect.isfunction(value):
+            value = value()
+        if isinstance(value, StateGraph):
+            value = value.compile()
+    except (Exception, SystemExit) as error:
+        raise FlowError(
+            f"{where} gives no graph: {error_text(error)}; expected a module that this Python can "
+            "import, or code that sets the name graph."
+        ) from error
+    if not isinstance(value, Pregel):
+        raise FlowError(
+            f"{where} gives a {type(value).__name__}; expected a StateGraph, a compiled graph, or "
+            "a function without arguments that returns one."
+        )
+    return value
+
+
+def _execute(code: str) -> Any:
+    """Return code as a module; LangGraph looks the classes of a state up by their module."""
+    name = f"vgd_graph_{hashlib.sha256(code.encode()).hexdigest()[:12]}"
+    module = sys.modules[name] = ModuleType(name)
+    vars(module).update(current.folder.python_names())
+    file = f"<node {name}>"
+    linecache.cache[file] = (len(code), None, code.splitlines(keepends=True), file)
+    exec(compile(code, file, "exec", dont_inherit=True), vars(module))  # noqa: S102 - its purpose
+    return module
+
+
+class WrittenProgram:
+    """Implements `vgd_kernel.features.ai.graphs.program.Program`."""
+
+    def __init__(
+        self, ctx: Context, graph: Pregel[Any, Any, Any, Any], saver: JournalSaver
+    ) -> None:
+        """Take a graph; a copy of it gets the node's checkpointer in place of its own."""
+        self._ctx = ctx
+        self.graph = graph.copy({"checkpointer": saver})
+        self._pauses = bool(graph.interrupt_before_nodes or graph.interrupt_after_nodes)
+        self.asks = self._pauses or _calls_interrupt(graph)
+
+    async def input(self, msg: Message, config: RunnableConfig, *, is_first: bool) -> Any:
+        """Return the payload; a text is a turn of the user where the graph has ``messages``."""
+        payload = msg.get("payload")
+        if self._is_chat(msg):
+            return {"messages": [{"role": "user", "content": payload}]}
+        if isinstance(self.graph.output_channels, str) or isinstance(payload, (dict, BaseModel)):
+            return payload
+        raise FlowError(
+            f"msg.payload is {payload!r:.80}; expected an object with the graph's input, such as "
+            f"{', '.join(self.graph.stream_channels_list)}."
+        )
+
+    def _is_chat(self, msg: Message) -> bool:
+        return isinstance(msg.get("payload"), str) and "messages" in self.graph.channels
+
+    async def run(
+        self, input: Any, config: RunnableConfig, durability: Durability, msg: Message
+    ) -> dict[str, Question]:
+        """Run the graph and send its final state; those who follow the message hear its models."""
+        state: Any = None
+        interrupts: Sequence[Interrupt] = ()
+        with self._ctx.pieces(msg, send=False) as pieces:
+            modes: list[Any] = ["values", "updates", *["messages"] * pieces.is_heard]
+            events = self.graph.astream(input, config, stream_mode=modes, durability=durability)
+            async for mode, event in events:
+                if mode == "messages":
+                    if isinstance(event[0], AIMessageChunk) and event[0].text:
+                        pieces.add(str(event[0].text))
+                elif mode == "values":
+                    state = event
+                elif isinstance(event, dict):
+                    interrupts = [*interrupts, *event.get("__interrupt__", ())]
+            questions = {each.id: self._question(each.value, msg) for each in interrupts}
+            if self._pauses and not questions and (to := await self._next(config)):
+                text = f"Go on with {to}?"
+                questions[PAUSE] = Question("", self._ctx.id, text, ["yes"], msg=msg)
+            result = pieces.end({**msg, "payload": None} if questions else self._result(state, msg))
+        if not questions:
+            self._ctx.send(result)
+        return questions
+
+    async def _next(self, config: RunnableConfig) -> str:
+        thread = config["configurable"]["thread_id"]
+        newest: RunnableConfig = {"configurable": {"thread_id": thread}}
+        return ", ".join((await self.graph.aget_state(newest)).next)
+
+    def _result(self, state: Any, msg: Message) -> Message:
+        if isinstance(state, dict) and not isinstance(self.graph.output_channels, str):
+            state = {key: state[key] for key in self.graph.output_channels if key in state}
+        if self._is_chat(msg) and state.get("messages"):
+            last = self.shown(state["messages"][-1])
+            text = last.get("content") if isinstance(last, dict) else last
+            return {**msg, "payload": text, "state": self.shown(state)}
+        return {**msg, "payload": self.shown(state)}
+
+    def _question(self, value: Any, msg: Message) -> Question:
+        """Return the question for the value of an interrupt: a text, or an object with one."""
+        details = to_jsonable(self.shown(value))
+        fields = details if isinstance(details, dict) else {"question": details}
+        text = fields.get("question") or fields.get("text")
+        choices = fields.get("choices") or fields.get("options")
+        if not (isinstance(choices, list) and all(isinstance(each, str) for each in choices)):
+            choices = []
+        return Question(
+            "",
+            self._ctx.id,
+            text if isinstance(text, str) else "The graph waits for an answer.",
+            choices,
+            None if isinstance(value, str) else details,
+            msg=msg,
+        )
+
+    def node_of(self, name: str) -> str:
+        """Return the name of a node of the graph."""
+        return name
+
+    def shown(self, values: Any) -> Any:
+        """Return a state with plain dicts for LangChain's messages and pydantic's models."""
+        if isinstance(values, BaseMessage):
+            role = {"human": "user", "ai": "assistant"}.get(values.type, values.type)
+            calls = getattr(values, "tool_calls", None)
+            return {"role": role, "content": str(values.text)} | ({"tools": calls} if calls else {})
+        if isinstance(values, BaseModel):
+            values = dict(values)
+        if isinstance(values, dict):
+            return {key: self.shown(value) for key, value in values.items()}
+        return [self.shown(item) for item in values] if isinstance(values, list) else values
+
+
+def _calls_interrupt(graph: Pregel[Any, Any, Any, Any]) -> bool:
+    """Tell whether the function of a node, or of a tool of one, names ``interrupt``."""
+    for node in graph.nodes.values():
+        tools = getattr(node.bound, "tools_by_name", {}).values()
+        for runnable in (node.bound, *tools):
+            for name in ("func", "afunc", "coroutine"):
+                code = getattr(getattr(runnable, name, None), "__code__", None)
+                if code is not None and "interrupt" in code.co_names:
+                    return True
+    return any(_calls_interrupt(inner) for _, inner in graph.get_subgraphs())  # type: ignore[arg-type]  # they are Pregels
+
+
+__all__ = ("PAUSE", "WrittenProgram", "load_graph")

@@ -1,0 +1,74 @@
+"""The service behind chat model nodes."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any
+
+from vgd_kernel.features.ai.chat_models import Budget, ModelSettings
+from vgd_kernel.features.ai.models.cache import AnswerCache
+from vgd_kernel.features.ai.models.client import Client
+from vgd_kernel.features.ai.models.failures import explain
+from vgd_kernel.features.ai.models.providers import CONNECT_S, NO_KEY, completed
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.platform_context import platform
+
+
+class Models:
+    """Implements `vgd_kernel.features.ai.chat_models.ChatModels`."""
+
+    def __init__(self) -> None:
+        """Begin with an empty cache."""
+        self._cache = AnswerCache()
+        self._budgets: dict[str, dict[str, Budget]] = {}  # by run, then by node
+
+    def connect(self, ctx: Context, settings: ModelSettings) -> Client:
+        """Return a client that obeys the budgets of all chat models of its run."""
+        settings = completed(settings)
+        if not settings.model and settings.provider not in ("compatible", "llamacpp"):
+            raise FlowError("no model is named; expected one. Choose it in the chat model.")
+        run = platform(ctx).run_id
+        budgets = self._budgets.setdefault(run, {})
+        budgets[ctx.id] = settings.budget
+
+        def forget() -> None:
+            del budgets[ctx.id]
+            if not budgets:
+                del self._budgets[run]
+
+        ctx.on_close(forget)
+        return Client(ctx, settings, self._cache, budgets.values())
+
+    async def names(self, settings: ModelSettings) -> list[str]:
+        """Return the names of the provider's models; LangChain has no way to list them."""
+        if settings.provider == "other":
+            return []
+        return await asyncio.to_thread(_list_models, completed(settings))
+
+
+def _list_models(settings: ModelSettings) -> list[str]:
+    try:
+        if settings.provider == "anthropic":
+            from anthropic import Anthropic as Sdk
+        else:
+            from openai import OpenAI as Sdk  # type: ignore[assignment]  # the same calls
+    except ImportError as error:
+        raise FlowError(
+            f'this Python has no {error.name}; pip install "visualgriddev[ai]" brings it.'
+        ) from None
+    options: dict[str, Any] = {"timeout": CONNECT_S, "max_retries": 0}
+    try:
+        with Sdk(base_url=settings.url, api_key=settings.key or NO_KEY, **options) as sdk:
+            return sorted(str(model.id) for model in sdk.models.list())
+    except Exception as error:  # noqa: BLE001 - each provider has its own classes
+        failure = explain(error, settings)
+        if failure.code in ("model", "cut", "refused"):
+            raise FlowError(
+                f"{settings.url} lists no models; expected a model server there. Check the URL, "
+                "or type the model's name."
+            ) from None
+        raise FlowError(str(failure)) from None
+
+
+__all__ = ("Models",)

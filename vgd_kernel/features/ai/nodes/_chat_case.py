@@ -1,0 +1,161 @@
+"""A conversation as a test case of its flow; see `vgd_kernel.model.cases`.
+
+While a turn is answered, `Steps` notes what each model was asked and gave, what people answered,
+and what left by *chat out*. In the case, people and (unless it is *live*) models are stubs that
+give the same again, and everything between them must lead to the same messages.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from vgd_kernel.features.ai.nodes._chat_turn import ChatTurn, Json, chat_message
+from vgd_kernel.model import Message, Node, paths
+from vgd_kernel.model.cases import Expected, FlowCase, Given
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.model.type_names import builtin_type
+
+MOST_RECORDED_CHARACTERS = 200_000
+"""Of one property as JSON; a larger one does not belong into a flow file."""
+
+_NOT_REPLAYED = frozenset({"_msgid", "chat", "history", "images", "piece", "session", "usage"})
+
+
+def _recorded(msg: Mapping[str, Any]) -> Json:
+    plain = {key: to_jsonable(value) for key, value in msg.items() if key not in _NOT_REPLAYED}
+    return {k: v for k, v in plain.items() if len(json.dumps(v)) <= MOST_RECORDED_CHARACTERS}
+
+
+def _expected(payload: Any) -> Json:
+    """Return what must arrive again; of passages not the scores, which differ between machines."""
+    keys = ("citation", "text")
+    if isinstance(payload, list) and all(
+        isinstance(each, Mapping) and each.keys() >= set(keys) for each in payload
+    ):
+        payload = [{key: each[key] for key in keys} for each in payload]
+    return _recorded({"payload": payload})
+
+
+class Steps:
+    """Writes `ChatTurn.steps`. What an agent's tools do is part of the agent's step."""
+
+    def __init__(self, steps: list[Json], configs: Mapping[str, Node]) -> None:
+        """Take the list to write to, and the nodes of the run."""
+        self._steps = steps
+        self._configs = configs
+        self._before: dict[str, Message] = {}
+
+    def _unfinished(self, node: str) -> Json | None:
+        return next((s for s in self._steps if s["node"] == node and "gave" not in s), None)
+
+    def _agent(self) -> Json | None:
+        agents = (id for id, config in self._configs.items() if builtin_type(config) == "agent")
+        return next(filter(None, map(self._unfinished, agents)), None)
+
+    def began(self, node: str, msg: Message) -> None:
+        """Note what a model is asked; an agent that goes on after an approval has its step."""
+        if self._unfinished(node) is None and self._agent() is None:
+            self._before[node] = dict(msg)
+            got = _expected(msg.get("payload"))
+            self._steps.append({"node": node, "kind": "model", "got": got})
+
+    def ended(self, node: str, msg: Message) -> bool:
+        """Note what it changed in the message; tell whether it is a step of its own."""
+        step = self._unfinished(node)
+        if step is not None:
+            before = self._before.pop(node, {})
+            changed = {k: v for k, v in msg.items() if k == "payload" or v is not before.get(k)}
+            step["gave"] = _recorded(changed)
+        return step is not None
+
+    def asked(self, id: str, node: str) -> None:
+        """Note that a person is asked."""
+        if (step := self._unfinished(node) or self._agent()) is not None:
+            step["has_asked"] = True
+        else:
+            self._steps.append({"node": node, "kind": "person", "question": id})
+
+    def answered(self, id: str, answer: str) -> None:
+        """Note the answer where the node that asked puts it."""
+        for step in self._steps:
+            if step.get("question") == id:
+                step["gave"] = {}
+                path = getattr(self._configs.get(step["node"]), "output", "") or "answer"
+                paths.setter(path)(step["gave"], answer)
+
+    def left(self, node: str, msg: Message) -> None:
+        """Note what reached a *chat out* node."""
+        got = _expected(msg.get("payload"))
+        self._steps.append({"node": node, "kind": "out", "got": got, "gave": {}})
+
+
+def case_of(
+    node: str, name: str, turns: Sequence[ChatTurn], images: Mapping[str, str], *, is_live: bool
+) -> FlowCase:
+    """Return the test case of a conversation; turns that failed or were stopped are left out.
+
+    Args:
+        node: Id of the *chat in* node.
+        name: Of the case.
+        turns: The conversation.
+        images: Id of a turn to its image.
+        is_live: The models are asked again.
+
+    Raises:
+        FlowError: The conversation cannot be played again; says why.
+    """
+    answered = [turn for turn in turns if turn.state == "done"]
+    steps = [step for turn in answered for step in turn.steps]
+    _refuse(steps, is_live=is_live)
+    stubs: dict[str, list[Message]] = {}
+    arrivals: dict[str, list[Message]] = {}
+    for step in steps:
+        is_stub = step["kind"] == "person" or (step["kind"] == "model" and not is_live)
+        if is_stub and "gave" in step:
+            stubs.setdefault(step["node"], []).append(step["gave"])
+        if "got" in step and "gave" in step and (is_stub or step["kind"] == "out"):
+            arrivals.setdefault(step["node"], []).append(step["got"])
+    given = []
+    for index, turn in enumerate(answered):
+        image = images.get(turn.id, "")
+        if not is_live and len(image) > MOST_RECORDED_CHARACTERS:
+            image = ""  # no model will look at it
+        given.append(Given(node=node, msg=chat_message(turn.text, "test", image, answered[:index])))
+    return FlowCase(
+        name=name,
+        given=tuple(given),
+        # a model that streams sends pieces between the answers
+        expect=tuple(
+            Expected(node=id, messages=tuple(messages), mode="contains" if is_live else "subset")
+            for id, messages in arrivals.items()
+        ),
+        stub={id: tuple(answers) for id, answers in stubs.items()},
+    )
+
+
+def _refuse(steps: Sequence[Json], *, is_live: bool) -> None:
+    if not steps:
+        raise FlowError(
+            "the conversation has no finished answer; expected at least one. Chat first."
+        )
+    if any(step["kind"] == "person" and "gave" not in step for step in steps):
+        raise FlowError(
+            "a question of this conversation was answered outside of the chat, so its answer is "
+            "not recorded. Have the conversation again, and answer in the chat."
+        )
+    if is_live and any(step.get("has_asked") for step in steps):
+        raise FlowError(
+            "an agent or a graph asked a person here, and nobody answers in a test. Save the case "
+            "with the recorded answers."
+        )
+    if is_live and not any(step["kind"] == "out" for step in steps):
+        raise FlowError(
+            "the answers reached no chat out node, where a test could check them. Add one and "
+            "chat again, or save the case with the recorded answers."
+        )
+
+
+__all__ = ("Steps", "case_of")

@@ -1,0 +1,231 @@
+"""What a chat asks of a *chat in* node, from the canvas, a cell, Python or the page."""
+
+from __future__ import annotations
+
+import base64
+import binascii
+import inspect
+import re
+import secrets
+from collections.abc import Awaitable, Callable
+from functools import wraps
+from typing import Any
+
+from vgd_kernel.features.ai.nodes._chat_case import case_of
+from vgd_kernel.features.ai.nodes._chat_conversations import Conversations
+from vgd_kernel.features.ai.nodes._chat_store import ChatStore
+from vgd_kernel.features.ai.nodes._chat_turn import ChatTurn, Json
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.well_formed import well_formed
+
+IMAGE_BYTES = 3_000_000
+"""Largest image; as base64 it stays below the 5 MB that Anthropic takes."""
+
+MOST_TURNS = 200
+"""Of one conversation, which is sent whole when it is opened."""
+
+LONGEST_WAIT_S = 20.0
+"""Of `ChatDesk.watch`; canvases and many proxies give up after 30 s."""
+
+READING = ("about", "conversations", "image", "turns", "watch")
+DOING = ("delete", "rate", "reply", "say", "stop")
+OF_OWNER = ("case", "ratings")
+"""Questions that only read, and that the page does not have."""
+
+_BUSY = "the last message of this conversation is still being answered. Wait for it, or stop it."
+_IMAGE = re.compile(r"data:image/(?:png|jpeg|gif|webp);base64,")
+_SIGNATURES = (b"\x89PNG", b"\xff\xd8\xff", b"GIF8", b"RIFF")
+_TYPES = {"str": (str,), "bool": (bool,), "int": (int,), "float": (int, float)}
+
+
+class ChatDesk:
+    """The questions of one person. A visitor of the page has only their own conversations."""
+
+    def __init__(self, chat: Conversations, visitor: str | None = None) -> None:
+        """Take the node's conversations, and who asks; None for those who own the flow."""
+        self._chat = chat
+        self._visitor = visitor
+
+    def question(self, name: str) -> Callable[..., Awaitable[Any]]:
+        """Return what answers a question; it checks the arguments, which come from outside."""
+        method = getattr(self, name)
+        signature = inspect.signature(method)
+
+        @wraps(method)
+        async def checked(**args: Any) -> Any:
+            try:
+                signature.bind(**args)
+            except TypeError as error:
+                raise FlowError(f"{name}: {error!s:.200}; expected {signature}.") from None
+            for key, value in args.items():
+                kind = signature.parameters[key].annotation
+                if type(value) not in _TYPES[kind]:
+                    raise FlowError(f"{name}: {key} is {value!r:.60}; expected a {kind}.")
+            texts = {key: well_formed(text) for key, text in args.items() if isinstance(text, str)}
+            return await method(**args | texts)
+
+        return checked
+
+    async def about(self) -> Json:
+        """Return how the chat presents itself, and its limits."""
+        config, ctx = self._chat.config, self._chat.ctx
+        return {
+            "title": config.name or str(ctx.env("NR_FLOW_NAME") or "Chat"),
+            "greeting": config.greeting,
+            "most_characters": config.most_characters,
+            "image_bytes": IMAGE_BYTES if config.images else 0,
+            "url": self._chat.url if self._visitor is None else "",
+        }
+
+    async def conversations(self) -> list[Json]:
+        """Return the newest conversations: ``id``, ``title``, ``time``."""
+        return await self._chat.stored(ChatStore.headings, self._visitor)
+
+    async def turns(self, conversation: str) -> list[Json]:
+        """Return the turns of a conversation; none when there is no such conversation."""
+        return [self._view(turn) for turn in await self._turns(conversation)]
+
+    async def watch(self, turn: str, after: int = -1, wait_s: float = 0) -> Json:
+        """Return a turn as soon as it is newer than a revision, or when the time is over."""
+        current = await self._turn(turn)
+        if (answering := self._chat.answering.get(turn)) is not None and wait_s > 0:
+            await answering.change_after(after, min(wait_s, LONGEST_WAIT_S))
+        return self._view(current)
+
+    async def image(self, turn: str) -> str:
+        """Return the image of a turn as a data URL."""
+        return await self._chat.stored(ChatStore.image, (await self._turn(turn)).id)
+
+    async def ratings(self) -> list[Json]:
+        """Return the turns that have a thumb, of all conversations."""
+        return [turn.view() for turn in await self._chat.stored(ChatStore.rated)]
+
+    async def case(self, conversation: str, name: str, live: bool = False) -> Json:
+        """Return a conversation as a test case; ``live`` asks the models again."""
+        if not name.strip():
+            raise FlowError("the test case has no name; expected what the flow does. Give it one.")
+        turns = await self._turns(conversation)
+        images = {turn.id: await self.image(turn.id) for turn in turns if turn.has_image}
+        return case_of(self._chat.ctx.id, name, turns, images, is_live=live).to_json()
+
+    async def say(self, text: str, conversation: str = "", image: str = "") -> Json:
+        """Send a message, in a new conversation unless one is named; return its turn."""
+        chat = self._chat
+        self._check_message(text, image)
+        if not any(platform(chat.ctx).wire_counts):
+            raise FlowError("the chat in node is wired to nothing. Wire it up, and run again.")
+        if obstacle := chat.obstacle():
+            is_shown = self._visitor is None or chat.config.visitors_details
+            raise FlowError(
+                f"the flow cannot answer: {obstacle if is_shown else 'it has a fault.'}"
+            )
+        if not chat.ctx.has_room:
+            raise FlowError("the flow has too much to do. Try again in a moment.")
+        if conversation in chat.beginning:
+            raise FlowError(_BUSY)
+        id = conversation or secrets.token_hex(12)
+        chat.beginning.add(id)
+        try:
+            before = await self._turns(conversation) if conversation else []
+            if conversation:
+                _check_room(before)
+            return self._view(await chat.begin(id, before, self._visitor, text, image))
+        finally:
+            chat.beginning.discard(id)
+
+    async def stop(self, turn: str) -> Json:
+        """Give a turn up; what was written so far stays."""
+        current = await self._turn(turn)
+        if (answering := self._chat.answering.get(turn)) is not None:
+            answering.end("stopped")
+        return self._view(current)
+
+    async def reply(self, turn: str, question: str, answer: str) -> Json:
+        """Answer a question that the flow has asked in a turn."""
+        current = await self._turn(turn)
+        if self._is_spectator:
+            raise FlowError("this question is for those who run the flow. Wait for their answer.")
+        own = (each for each in self._chat.ctx.open_questions() if each.id == question)
+        asked = next(own, None)
+        is_ours = any(each["id"] == question for each in current.questions)
+        if asked is None or not is_ours or not current.is_open:
+            raise FlowError("this question is no longer open; somebody may have answered it.")
+        self._chat.answering[turn].answered(question, asked.accept(answer))
+        await self._chat.ctx.answer_question(question, answer)
+        return self._view(current)
+
+    async def rate(self, turn: str, rating: int) -> Json:
+        """Give an answer thumbs up (1) or down (-1), or take that back (0)."""
+        if rating not in (-1, 0, 1):
+            raise FlowError(f"the rating is {rating!r:.60}; expected 1, -1 or 0.")
+        current = await self._turn(turn)
+        current.rating = rating
+        current.revision += 1
+        await self._chat.write(current)
+        return self._view(current)
+
+    async def delete(self, conversation: str) -> None:
+        """Delete a conversation, with its thumbs and images, and what models remember of it."""
+        if turns := await self._turns(conversation):
+            await self.stop(turns[-1].id)
+            await self._chat.stored(ChatStore.delete, conversation)
+            await self._chat.forget(conversation)
+
+    @property
+    def _is_spectator(self) -> bool:
+        return self._visitor is not None and not self._chat.config.visitors_answer
+
+    def _view(self, turn: ChatTurn) -> Json:
+        view = turn.view(has_details=self._visitor is None or self._chat.config.visitors_details)
+        return {**view, "questions": []} if self._is_spectator else view
+
+    async def _turns(self, conversation: str) -> list[ChatTurn]:
+        return await self._chat.turns(ChatStore.turns, self._visitor, conversation)
+
+    async def _turn(self, id: str) -> ChatTurn:
+        turns = await self._chat.turns(ChatStore.turn, self._visitor, id)
+        if not turns:
+            raise FlowError("there is no such message; its conversation may have been deleted.")
+        return turns[0]
+
+    def _check_message(self, text: str, image: str) -> None:
+        config = self._chat.config
+        if not text.strip() and not image:
+            raise FlowError("the message is empty; expected a text or an image.")
+        if len(text) > config.most_characters:
+            raise FlowError(
+                f"the message has {len(text):,} characters; expected at most "
+                f"{config.most_characters:,}. Shorten it."
+            )
+        if image and not config.images:
+            raise FlowError("this chat takes no images. Send the text alone.")
+        if image:
+            _check_image(image)
+
+
+def _check_room(turns: list[ChatTurn]) -> None:
+    if not turns:
+        raise FlowError("there is no such conversation; it may have been deleted. Begin a new one.")
+    if turns[-1].is_open:
+        raise FlowError(_BUSY)
+    if len(turns) >= MOST_TURNS:
+        raise FlowError(f"this conversation has {MOST_TURNS} messages, the most. Begin a new one.")
+
+
+def _check_image(url: str) -> None:
+    head = _IMAGE.match(url)
+    if len(url) > IMAGE_BYTES * 4 // 3 + len("data:image/jpeg;base64,"):
+        raise FlowError(
+            f"the image has {len(url) * 3 / 4e6:.1f} MB; expected at most {IMAGE_BYTES / 1e6:g}. "
+            "Scale it down."
+        )
+    try:
+        data = base64.b64decode(url[head.end() :], validate=True) if head else b""
+    except (binascii.Error, ValueError):
+        data = b""
+    if not data.startswith(_SIGNATURES):
+        raise FlowError("the image cannot be read; expected a PNG, JPEG, GIF or WebP picture.")
+
+
+__all__ = ("DOING", "IMAGE_BYTES", "MOST_TURNS", "OF_OWNER", "READING", "ChatDesk")

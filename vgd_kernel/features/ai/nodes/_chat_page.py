@@ -1,0 +1,189 @@
+"""The chat as a page: an ASGI application with one address.
+
+GET gives one document with its script and styles inside; POST to the same address asks a question
+of `ChatDesk`. So the page knows no path of its own, and works wherever a proxy puts it.
+
+A browser makes up a secret, keeps it in its local storage and sends it in a header; conversations
+belong to its hash. Unlike a cookie it reaches no other port of the host, and pages of other origins
+cannot send the header, since no preflight is granted.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import gzip
+import hashlib
+import json
+import re
+from collections import deque
+from collections.abc import Awaitable, Callable, Mapping
+from functools import cache
+from importlib.resources import files
+from typing import Any
+
+from vgd_kernel.features.ai.nodes._chat_conversations import Conversations, StoreError
+from vgd_kernel.features.ai.nodes._chat_desk import DOING, IMAGE_BYTES, READING, ChatDesk
+from vgd_kernel.model.errors import FlowError
+
+PER_MINUTE_OF_ONE = 20
+PER_MINUTE_OF_ALL = 120
+"""Messages; anybody can be a new visitor, so only the second limit holds against a script."""
+
+MOST_REQUESTS = 256
+"""Under way at a time; each open answer holds one."""
+
+BODY_S = 30.0
+"""Longest time that a request may take to arrive."""
+
+Receive = Callable[[], Awaitable[Mapping[str, Any]]]
+Answer = tuple[int, dict[str, str], bytes]
+
+_VISITOR = re.compile(rb"[0-9a-f]{32,64}")
+_ALWAYS = {
+    "cache-control": "no-store",
+    "content-security-policy": "default-src 'none'",
+    "referrer-policy": "no-referrer",
+    "x-content-type-options": "nosniff",
+}
+_DOCUMENT = (
+    '<!DOCTYPE html><html lang="en"><meta charset="utf-8"><title>Chat</title>'
+    '<meta name="viewport" content="width=device-width, initial-scale=1">'
+    '<meta name="color-scheme" content="light dark"><link rel="icon" href="data:,">'
+    '<style>{style}</style><body class="vgd-chat-page"><noscript>The chat needs JavaScript.'
+    '</noscript><script type="module">{script}</script></body></html>'
+)
+
+
+class _RefusedError(FlowError):
+    """A request is refused with a status of its own."""
+
+    def __init__(self, status: int, text: str) -> None:
+        super().__init__(text)
+        self.status = status
+
+
+@cache
+def _document() -> tuple[str, bytes, bytes]:
+    """Return the page's content security policy, the page, and the page compressed."""
+    built = files("vgd_kernel") / "notebook" / "static"
+    script, style = ((built / f"chat-page.{end}").read_text("utf-8") for end in ("js", "css"))
+    script = script.replace("<!--", r"<!\x2d-")  # HTML would look for the script's end elsewhere
+
+    def digest(text: str) -> str:
+        return f"'sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}'"
+
+    policy = (
+        f"default-src 'none'; script-src {digest(script)}; style-src {digest(style)}; "
+        "img-src data:; connect-src 'self'; base-uri 'none'; form-action 'none'; "
+        "frame-ancestors 'self'"
+    )
+    page = _DOCUMENT.format(style=style, script=script).encode()
+    return policy, page, gzip.compress(page)
+
+
+class ChatPage:
+    """Serves the page of one *chat in* node."""
+
+    def __init__(self, chat: Conversations) -> None:
+        """Take the node's conversations."""
+        self._chat = chat
+        self._messages: deque[tuple[float, str]] = deque()
+        self._requests = 0
+        # a character is at most two escapes of six bytes
+        image_bytes = IMAGE_BYTES * 4 // 3 if chat.config.images else 0
+        self._most_bytes = 12 * chat.config.most_characters + image_bytes + 4096
+
+    async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
+        """Serve one request."""
+        if scope["type"] != "http":
+            await send({"type": "websocket.close"})
+            return
+        self._requests += 1
+        try:
+            status, headers, body = await self._serve(scope, receive)
+        except _RefusedError as error:
+            status, headers, body = _json(error.status, {"error": str(error)})
+        except StoreError as error:  # it names a path of the server
+            self._chat.ctx.log(str(error), level="error")
+            status, headers, body = _json(500, {"error": "the chat is out of order."})
+        except FlowError as error:
+            status, headers, body = _json(400, {"error": str(error)})
+        finally:
+            self._requests -= 1
+        headers = {**_ALWAYS, **headers, "content-length": str(len(body))}
+        pairs = [(name.encode(), value.encode()) for name, value in headers.items()]
+        await send({"type": "http.response.start", "status": status, "headers": pairs})
+        await send({"type": "http.response.body", "body": body})
+
+    async def _serve(self, scope: Any, receive: Receive) -> Answer:
+        headers = dict(scope["headers"])
+        if scope["path"].strip("/").lower() != scope["root_path"].strip("/").lower():
+            raise _RefusedError(404, "there is no such page.")
+        if scope["method"] in ("GET", "HEAD"):
+            return await _page(headers)
+        if scope["method"] != "POST":
+            raise _RefusedError(405, f"saw {scope['method']}; expected GET or POST.")
+        if self._requests > MOST_REQUESTS:
+            raise _RefusedError(503, "too many people chat at the moment. Try again shortly.")
+        secret = headers.get(b"x-chat-visitor", b"")
+        if not _VISITOR.fullmatch(secret):
+            raise _RefusedError(401, "expected the header X-Chat-Visitor: 32 to 64 hex digits.")
+        visitor = hashlib.sha256(secret).hexdigest()
+        name, args = _question(await self._body(headers, receive))
+        if name == "say":
+            self._count_message(visitor)
+        return _json(200, {"value": await ChatDesk(self._chat, visitor).question(name)(**args)})
+
+    async def _body(self, headers: Mapping[bytes, bytes], receive: Receive) -> bytearray:
+        body, length = bytearray(), int(headers.get(b"content-length", 0))
+        try:
+            async with asyncio.timeout(BODY_S):
+                while max(length, len(body)) <= self._most_bytes:
+                    event = await receive()
+                    body += event.get("body", b"")
+                    if not event.get("more_body") and len(body) <= self._most_bytes:
+                        return body
+        except TimeoutError:
+            raise _RefusedError(408, f"the request took more than {BODY_S:g} s.") from None
+        raise _RefusedError(413, f"the request is larger than {self._most_bytes:,} bytes.")
+
+    def _count_message(self, visitor: str) -> None:
+        now_s, messages = self._chat.ctx.now(), self._messages
+        while messages and messages[0][0] <= now_s - 60:
+            messages.popleft()
+        own = sum(sender == visitor for _, sender in messages)
+        if own >= PER_MINUTE_OF_ONE or len(messages) >= PER_MINUTE_OF_ALL:
+            raise _RefusedError(429, "too many messages were sent. Wait a minute.")
+        messages.append((now_s, visitor))
+
+
+async def _page(headers: Mapping[bytes, bytes]) -> Answer:
+    try:
+        policy, page, compressed = await asyncio.to_thread(_document)
+    except OSError:
+        raise _RefusedError(500, "the page is not built. Run `make build`.") from None
+    own = {"content-type": "text/html; charset=utf-8", "content-security-policy": policy}
+    if b"gzip" in headers.get(b"accept-encoding", b""):
+        return 200, {**own, "content-encoding": "gzip"}, compressed
+    return 200, own, page
+
+
+def _question(body: bytearray) -> tuple[str, dict[str, Any]]:
+    try:
+        asked = json.loads(body)
+    except (ValueError, RecursionError):
+        asked = None
+    match asked:
+        case {"name": str(name), "args": dict(args)} if name in (*READING, *DOING):
+            return name, args
+    names = ", ".join(sorted((*READING, *DOING)))
+    raise FlowError(f'expected JSON: {{"name": NAME, "args": {{…}}}}, with one of {names}.')
+
+
+def _json(status: int, value: Any) -> Answer:
+    again = {"retry-after": "60"} if status in (429, 503) else {}
+    return status, {"content-type": "application/json", **again}, json.dumps(value).encode()
+
+
+__all__ = ("PER_MINUTE_OF_ALL", "PER_MINUTE_OF_ONE", "ChatPage")

@@ -1,0 +1,152 @@
+"""The conversations of a chat in an SQLite file. All calls on one thread, beside the flow."""
+
+from __future__ import annotations
+
+import sqlite3
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.features.ai.nodes._chat_turn import ChatTurn, Json
+
+MOST_OF_VISITORS = 2_000
+"""Conversations of the page; strangers cannot fill the disk. The oldest go, rated ones last."""
+
+MOST_IMAGE_BYTES = 256 * 2**20
+"""Of all images in the file; the oldest go, and their turns stay."""
+
+MOST_LISTED = 200
+
+_TABLES = """
+CREATE TABLE IF NOT EXISTS conversations (
+    id TEXT PRIMARY KEY, node TEXT NOT NULL, visitor TEXT NOT NULL, title TEXT NOT NULL,
+    time REAL NOT NULL);
+CREATE INDEX IF NOT EXISTS conversations_by_visitor ON conversations (node, visitor, time);
+CREATE TABLE IF NOT EXISTS turns (
+    id TEXT PRIMARY KEY, conversation TEXT NOT NULL REFERENCES conversations ON DELETE CASCADE,
+    rating INTEGER NOT NULL, record TEXT NOT NULL);
+CREATE INDEX IF NOT EXISTS turns_by_conversation ON turns (conversation, rating);
+CREATE TABLE IF NOT EXISTS images (
+    turn TEXT PRIMARY KEY REFERENCES turns ON DELETE CASCADE, size INTEGER NOT NULL,
+    data TEXT NOT NULL);
+"""
+
+_VISIBLE = "c.node = :node AND (:visitor IS NULL OR c.visitor = :visitor)"
+
+
+class ChatStore:
+    """The rows of one *chat in* node. The file is made when the first message is written.
+
+    Wherever a method takes ``visitor`` it sees only that visitor's conversations; None sees all.
+    """
+
+    def __init__(self, file: Path, node: str) -> None:
+        """Take the file and the id of the node."""
+        self._file = file
+        self._node = node
+        self._connection: sqlite3.Connection | None = None
+
+    def _open(self) -> sqlite3.Connection:
+        if self._connection is None:
+            self._file.parent.mkdir(parents=True, exist_ok=True)
+            self._file.touch(mode=0o600)
+            connection = sqlite3.connect(self._file)
+            try:
+                connection.executescript(
+                    f"PRAGMA foreign_keys = ON; PRAGMA secure_delete = ON; {_TABLES}"
+                )
+            except sqlite3.Error:
+                connection.close()
+                raise
+            self._connection = connection
+        return self._connection
+
+    def _rows(self, query: str, **values: Any) -> list[Any]:
+        if self._connection is None and not self._file.exists():
+            return []
+        return self._open().execute(query, {"node": self._node, **values}).fetchall()
+
+    def close(self) -> None:
+        """Close the file."""
+        if self._connection is not None:
+            self._connection.close()
+
+    def headings(self, visitor: str | None) -> list[Json]:
+        """Return the newest conversations."""
+        rows = self._rows(
+            f"SELECT id, title, time, visitor FROM conversations c WHERE {_VISIBLE} "  # noqa: S608
+            "ORDER BY time DESC, rowid DESC LIMIT :most",
+            visitor=visitor,
+            most=MOST_LISTED,
+        )
+        return [
+            {"id": id, "title": title, "time": time, "of_visitor": visitor is None and bool(owner)}
+            for id, title, time, owner in rows
+        ]
+
+    def turns(self, visitor: str | None, conversation: str) -> list[ChatTurn]:
+        """Return the turns of a conversation, oldest first."""
+        return self._turns("c.id = :id", visitor=visitor, id=conversation)
+
+    def turn(self, visitor: str | None, id: str) -> list[ChatTurn]:
+        """Return the turn with an id, or none."""
+        return self._turns("t.id = :id", visitor=visitor, id=id)
+
+    def rated(self) -> list[ChatTurn]:
+        """Return the turns that have a thumb, of all conversations."""
+        return self._turns("t.rating != 0", visitor=None)
+
+    def _turns(self, condition: str, **values: Any) -> list[ChatTurn]:
+        rows = self._rows(
+            "SELECT record FROM turns t JOIN conversations c ON c.id = t.conversation "  # noqa: S608
+            f"WHERE {_VISIBLE} AND {condition} ORDER BY t.rowid",
+            **values,
+        )
+        return [ChatTurn.from_text(record) for (record,) in rows]
+
+    def image(self, turn: str) -> str:
+        """Return the image of a turn as a data URL; empty when there is none."""
+        rows = self._rows("SELECT data FROM images WHERE turn = :turn", turn=turn)
+        return str(rows[0][0]) if rows else ""
+
+    def add(self, turn: ChatTurn, visitor: str | None, image: str) -> None:
+        """Write a new turn, and its conversation if that is new."""
+        title = " ".join(turn.text.split())[:80]
+        with self._open() as connection:
+            connection.execute(
+                "INSERT INTO conversations VALUES (?, ?, ?, ?, ?) "
+                "ON CONFLICT (id) DO UPDATE SET time = excluded.time",
+                (turn.conversation, self._node, visitor or "", title, turn.time),
+            )
+            row = turn.id, turn.conversation, turn.to_text()
+            connection.execute("INSERT INTO turns VALUES (?, ?, 0, ?)", row)
+            if image:
+                connection.execute(
+                    "INSERT INTO images VALUES (?, ?, ?)", (turn.id, len(image), image)
+                )
+                connection.execute(
+                    "DELETE FROM images WHERE turn IN (SELECT turn FROM (SELECT turn, sum(size) "
+                    "OVER (ORDER BY rowid DESC) AS total FROM images) WHERE total > ?)",
+                    (MOST_IMAGE_BYTES,),
+                )
+            if visitor:
+                connection.execute(
+                    "DELETE FROM conversations WHERE id IN (SELECT id FROM conversations c "
+                    "WHERE node = ? AND visitor != '' AND id != ? ORDER BY EXISTS (SELECT 1 FROM "
+                    "turns WHERE conversation = c.id AND rating != 0) DESC, time DESC "
+                    "LIMIT -1 OFFSET ?)",
+                    (self._node, turn.conversation, MOST_OF_VISITORS - 1),
+                )
+
+    def save(self, id: str, rating: int, record: str) -> None:
+        """Write what a turn is now; nothing when it was deleted meanwhile."""
+        with self._open() as connection:
+            query = "UPDATE turns SET rating = ?, record = ? WHERE id = ?"
+            connection.execute(query, (rating, record, id))
+
+    def delete(self, conversation: str) -> None:
+        """Delete a conversation with its turns and images."""
+        with self._open() as connection:
+            connection.execute("DELETE FROM conversations WHERE id = ?", (conversation,))
+
+
+__all__ = ("MOST_IMAGE_BYTES", "MOST_OF_VISITORS", "ChatStore")

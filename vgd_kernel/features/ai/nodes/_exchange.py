@@ -1,0 +1,97 @@
+"""One question of a session on its way to the answer; shared by the chat and agent nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from itertools import chain
+from typing import Any
+
+from vgd_kernel.features.ai.chat_models import ModelClient, ModelError, Reply, Turn, Usage
+from vgd_kernel.features.ai.nodes._model_nodes import replace_question, report
+from vgd_kernel.features.ai.nodes._sessions import Sessions, session_of
+from vgd_kernel.features.ai.nodes._turns import is_untrusted, question_turn, system_turns
+from vgd_kernel.model import Context, Message
+from vgd_kernel.model.pieces import Pieces
+from vgd_kernel.model.tools import Tool
+
+
+@dataclass(slots=True)
+class Exchange:
+    """Plain data, so that it can wait for a person.
+
+    Attributes:
+        history: The earlier exchanges of the session.
+        turns: The question, and all that has followed.
+        is_untrusted: Retrieved text has entered the conversation.
+        usage: So far, as ``msg.usage``.
+    """
+
+    system: list[Turn]
+    history: list[list[Turn]]
+    turns: list[Turn]
+    is_untrusted: bool
+    usage: dict[str, Any] = field(default_factory=dict)
+
+    @classmethod
+    async def begin(cls, msg: Message, system: str, sessions: Sessions) -> Exchange | None:
+        """Return the exchange that a message begins; None when it only resets its session.
+
+        Raises:
+            FlowError: The message is no question.
+        """
+        if msg.get("reset") is True:
+            await sessions.forget(session_of(msg))
+            msg.pop("history", None)
+            payload = msg.get("payload")
+            if payload is None or (isinstance(payload, str) and not payload):
+                return None
+        history = sessions.recall(msg)
+        return cls(
+            system_turns(system, msg.get("system")),
+            history.exchanges,
+            [question_turn(msg)],
+            history.is_untrusted or is_untrusted(msg),
+        )
+
+    async def ask(
+        self, ctx: Context, client: ModelClient, pieces: Pieces, tools: Sequence[Tool] = ()
+    ) -> Reply:
+        """Add the model's next turn. History that does not fit is left out, oldest first.
+
+        Raises:
+            ModelError: There is no answer.
+            BudgetError: The flow's budget is used up.
+        """
+        on_text = pieces.add if pieces.is_heard else None
+        while True:
+            turns = [*self.system, *chain.from_iterable(self.history), *self.turns]
+            try:
+                reply = await client.ask(ctx, turns, on_text=on_text, tools=tools)
+                break
+            except ModelError as error:
+                if error.code != "context" or not self.history:
+                    raise
+                self.history = self.history[(len(self.history) + 1) // 2 :]
+        self.turns.append(reply.turn)
+        self.usage = (Usage(**self.usage) + reply.usage).to_json()
+        return reply
+
+    async def end(
+        self, ctx: Context, msg: Message, reply: Reply, sessions: Sessions, pieces: Pieces
+    ) -> Message:
+        """Remember the exchange, end its stream, and return the message with the answer."""
+        await sessions.add(
+            session_of(msg), self.turns, is_untrusted=self.is_untrusted, earlier=self.history
+        )
+        replace_question(msg, reply.text)
+        if reply.is_truncated:
+            msg["truncated"] = True
+        if self.is_untrusted:
+            msg["untrusted"] = True
+        report(ctx, msg, Usage(**self.usage))
+        pieces.add(msg["usage"], "usage")
+        return pieces.end(msg)
+
+
+__all__ = ("Exchange",)

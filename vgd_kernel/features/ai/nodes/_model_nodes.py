@@ -1,0 +1,96 @@
+"""What the nodes that ask a model have in common: fields, a handler, a status."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+from pydantic import Field
+
+from vgd_kernel.features.ai.chat_models import ModelClient, ModelError, Usage
+from vgd_kernel.model import Context, Message, Receive, code_field, config_field
+from vgd_kernel.model.pieces import END, piece_of
+
+MESSAGES_PER_PLACE = 4
+"""Messages in work for each request that the model takes: some wait for a tool or their session."""
+
+
+def model_field() -> Any:
+    """Declare the chat model that a node asks."""
+    return config_field("chat model", title="Model", required=True)
+
+
+def system_field(title: str = "Instructions") -> Any:
+    """Declare the system prompt."""
+    return code_field(title=title, language="text", description="The system prompt.")
+
+
+def stream_field() -> Any:
+    """Declare whether pieces leave by the output."""
+    text = "For http response and websocket out. The chat and run.pieces() stream without it."
+    return Field(default=False, title="Send the answer in pieces", description=text)
+
+
+def memory_field() -> Any:
+    """Declare how much of a session is remembered."""
+    text = "Earlier questions and answers of msg.session that the model sees."
+    return Field(default=20, ge=0, le=1_000, title="Exchanges to remember", description=text)
+
+
+def in_order_field(*, default: bool) -> Any:
+    """Declare whether answers wait for those before them."""
+    text = "Otherwise each answer leaves as soon as it is complete."
+    return Field(default=default, title="Keep the order of messages", description=text)
+
+
+def is_whole(msg: Message) -> bool:
+    """Tell whether a message is more than a piece of an earlier answer; it is no piece after."""
+    piece = piece_of(msg)
+    if piece is not None and piece.kind == END:
+        del msg["piece"]
+    return piece is None or piece.kind == END
+
+
+def handler(
+    ctx: Context, client: ModelClient, work: Callable[[Message], Awaitable[Any]], *, in_order: bool
+) -> Receive:
+    """Return the handler that works on several whole messages at once."""
+
+    async def reporting(msg: Message) -> Any:
+        if not is_whole(msg):
+            return None
+        try:
+            return await work(msg)
+        except ModelError as error:
+            ctx.status("red", "ring", f"failed: {error.code}")
+            raise
+
+    return ctx.parallel(reporting, at_once=client.at_once * MESSAGES_PER_PLACE, in_order=in_order)
+
+
+def report(ctx: Context, msg: Message, usage: Usage) -> None:
+    """Put the usage into an answer, and show it below the node."""
+    msg["usage"] = usage.to_json()
+    facts = [f"{usage.input_tokens + usage.output_tokens:,} tokens", f"{usage.seconds:.1f} s"]
+    facts += [f"cost {usage.cost:.2g}"] if usage.cost else []
+    ctx.status("green", "dot", " · ".join(facts) if usage.requests else "from the cache")
+
+
+def replace_question(msg: Message, answer: Any) -> None:
+    """Make the answer the payload; the rest of the question must not reach the next model."""
+    for name in ("system", "images", "history", "reset", "truncated"):
+        msg.pop(name, None)
+    msg["payload"] = answer
+
+
+__all__ = (
+    "handler",
+    "in_order_field",
+    "is_whole",
+    "memory_field",
+    "model_field",
+    "replace_question",
+    "report",
+    "stream_field",
+    "system_field",
+)

@@ -1,0 +1,161 @@
+"""Conversations by ``msg.session``, in the node's state.
+
+So they outlive edits of the node, and restarts and moves wherever the flow's state is kept.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import AbstractAsyncContextManager, nullcontext
+from dataclasses import dataclass, field
+from typing import Any
+from weakref import WeakValueDictionary
+
+from vgd_kernel.features.ai.chat_models import Turn
+from vgd_kernel.model import Context, Message
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.people import LASTING
+
+MOST_SESSIONS = 1_000
+"""Of one node; the one that has been silent longest is forgotten."""
+
+MOST_CHARACTERS = 400_000
+"""Of one session, about 100,000 tokens; older exchanges are forgotten."""
+
+LONGEST_ID = 200
+
+_KEY = f"{LASTING}session:"
+
+
+@dataclass(frozen=True, slots=True)
+class History:
+    """What a session remembers.
+
+    Attributes:
+        exchanges: Oldest first; each has the turns from a question to its answer.
+        is_untrusted: Retrieved text has entered it. That lasts, since answers may repeat the text.
+    """
+
+    exchanges: list[list[Turn]] = field(default_factory=list)
+    is_untrusted: bool = False
+
+
+def session_of(msg: Message) -> str:
+    """Return the id of a message's session; empty when it has none.
+
+    Raises:
+        FlowError: It is not a short text or a whole number.
+    """
+    id = msg.get("session")
+    if id is None or (isinstance(id, (str, int)) and len(str(id)) <= LONGEST_ID):
+        return "" if id is None else str(id)
+    raise FlowError(
+        f"msg.session is {id!r:.40}; expected a number, or a text of at most {LONGEST_ID} "
+        "characters."
+    )
+
+
+class Sessions:
+    """The conversations of one node. The empty id stands for one that is never remembered."""
+
+    def __init__(self, ctx: Context, most_exchanges: int) -> None:
+        """Take how many exchanges a session remembers, and offer ``sessions`` and ``forget``."""
+        self._ctx = ctx
+        self._most_exchanges = most_exchanges
+        self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
+        ctx.offer("sessions", lambda: [key.removeprefix(_KEY) for key in self._keys()])
+        ctx.offer("forget", self.forget)
+
+    def turn(self, session: str) -> AbstractAsyncContextManager[Any]:
+        """Return what makes the questions of one session wait for the answers before them."""
+        return self._locks.setdefault(session, asyncio.Lock()) if session else nullcontext()
+
+    def read(self, session: str) -> History:
+        """Return what a session remembers."""
+        record = self._ctx.state.get(_KEY + session)
+        if record is None or not self._most_exchanges:
+            return History()
+        return History(record["exchanges"][-self._most_exchanges :], record["untrusted"])
+
+    def recall(self, msg: Message) -> History:
+        """Return what a message's session remembers; for an unknown one, ``msg.history``.
+
+        Raises:
+            FlowError: ``msg.history`` is not a list of the user's and the assistant's texts.
+        """
+        known = self.read(session_of(msg))
+        if known.exchanges or not self._most_exchanges or msg.get("history") is None:
+            return known
+        return History(_exchanges(msg["history"])[-self._most_exchanges :], known.is_untrusted)
+
+    async def add(
+        self,
+        session: str,
+        exchange: Sequence[Turn],
+        *,
+        is_untrusted: bool,
+        earlier: Sequence[list[Turn]] = (),
+    ) -> None:
+        """Remember an exchange, without its images, and return when it is stored.
+
+        A session that is new begins with the ``earlier`` exchanges.
+        """
+        if not session or not self._most_exchanges:
+            return
+        state, before = self._ctx.state, self.read(session)
+        exchanges = [*(before.exchanges or earlier), list(map(_as_words, exchange))]
+        del exchanges[: -self._most_exchanges]
+        sizes = [sum(len(turn["content"]) for turn in each) for each in exchanges]
+        while sum(sizes) > MOST_CHARACTERS:
+            del exchanges[0], sizes[0]
+        state[_KEY + session] = {
+            "exchanges": exchanges,
+            "untrusted": before.is_untrusted or is_untrusted,
+            "used_s": self._ctx.time(),
+        }
+        stale = self._keys()[:-MOST_SESSIONS] if len(state) > MOST_SESSIONS else []
+        for key in stale:
+            del state[key]
+        await self._ctx.persist(_KEY + session, *stale)
+
+    async def forget(self, session: str) -> None:
+        """Forget a session."""
+        self._ctx.state.pop(f"{_KEY}{session}", None)
+        await self._ctx.persist(f"{_KEY}{session}")
+
+    def _keys(self) -> list[str]:
+        """Return the keys of the sessions, the one that has been silent longest first."""
+        state = self._ctx.state
+        keys = (key for key in state if key.startswith(_KEY))
+        return sorted(keys, key=lambda key: state[key]["used_s"])
+
+
+def _exchanges(history: Any) -> list[list[Turn]]:
+    """Return turns that a message brings, each question with what follows it."""
+    exchanges: list[list[Turn]] = []
+    for turn in history if isinstance(history, list) else [None]:
+        match turn:
+            case {"role": "user", "content": str(text)}:
+                exchanges.append([{"role": "user", "content": text}])
+            case {"role": "assistant", "content": str(text)}:
+                if exchanges and text:  # providers refuse an empty turn, or one before a question
+                    exchanges[-1].append({"role": "assistant", "content": text})
+            case _:
+                raise FlowError(
+                    f"msg.history is {history!r:.80}; expected a list of objects with a role, user "
+                    "or assistant, and a text as content."
+                )
+    return exchanges
+
+
+def _as_words(turn: Turn) -> Turn:
+    """Return a turn whose content is text, which every provider can read later."""
+    if isinstance(turn["content"], str):
+        return turn
+    blocks = ({"text": block} if isinstance(block, str) else block for block in turn["content"])
+    texts = ("[image]" if "image_url" in block else block.get("text") for block in blocks)
+    return {**turn, "content": "\n".join(filter(None, texts))}
+
+
+__all__ = ("History", "Sessions", "session_of")

@@ -1,0 +1,59 @@
+"""Answers of a model that are JSON of a given shape."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from vgd_kernel.features.ai.chat_models import ModelClient, ModelError, Turn, Usage
+from vgd_kernel.features.ai.nodes._turns import system_turns
+from vgd_kernel.model import Context
+from vgd_kernel.model.schemas import Validator
+
+ATTEMPTS = 2
+"""A model that has been shown its mistake once seldom does better the next time."""
+
+
+async def ask_for_json(
+    client: ModelClient, ctx: Context, turns: Sequence[Turn], schema: Mapping[str, Any]
+) -> tuple[Any, Usage]:
+    """Return an object that matches a schema, and what it took.
+
+    The schema is in the prompt as well: llama.cpp enforces it without showing it to the model, and
+    other servers ignore it.
+
+    Raises:
+        ModelError: There is no answer, or none that matches (``no-json``).
+        BudgetError: The flow's budget is used up.
+    """
+    rule = f"Answer with one JSON object of this schema: {json.dumps(schema, ensure_ascii=False)}"
+    instructions = [turn["content"] for turn in turns if turn["role"] == "system"]
+    talk = [*system_turns(*instructions, rule), *(t for t in turns if t["role"] != "system")]
+    validator, usage = Validator(schema), Usage()
+    for _ in range(ATTEMPTS):
+        reply = await client.ask(ctx, talk, schema=schema)
+        usage += reply.usage
+        try:
+            return validator.read(reply.text), usage
+        except ValueError as error:
+            reason = str(error)
+        if reply.is_truncated:
+            raise ModelError(
+                f"the JSON was cut off at the limit of tokens: {reply.text[-80:]!r}; expected a "
+                "whole object. Raise the chat model's most tokens per answer.",
+                code="no-json",
+            )
+        correction = f"That answer is wrong: {reason}. Answer again, with the JSON object alone."
+        talk += [
+            {"role": "assistant", "content": reply.text or "(nothing)"},
+            {"role": "user", "content": correction},
+        ]
+    raise ModelError(
+        f"the model answered {reply.text[:200]!r}, and {reason}; expected JSON of the schema. "
+        f"Asked {ATTEMPTS} times. Describe the fields better, or choose a stronger model.",
+        code="no-json",
+    )
+
+
+__all__ = ("ask_for_json",)

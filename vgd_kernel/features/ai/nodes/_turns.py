@@ -1,0 +1,120 @@
+"""A message as turns of a conversation: its text, its images, and whether it can be trusted."""
+
+from __future__ import annotations
+
+import base64
+import json
+from typing import Any
+
+from vgd_kernel.features.ai.chat_models import Turn
+from vgd_kernel.model import UNDEFINED, Message
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.model.table_values import own_list
+
+MOST_CHARACTERS = 4_000_000
+"""Of one question: about a million tokens, the largest context that models have."""
+
+MOST_IMAGES, MOST_IMAGE_BYTES = 20, 20 * 1024 * 1024
+"""Per question, and per image; providers take about as much."""
+
+_BYTES = (bytes, bytearray, memoryview)
+_MAGIC = {b"\x89PNG": "png", b"\xff\xd8\xff": "jpeg", b"GIF8": "gif"}
+
+
+def as_text(value: Any) -> str:
+    """Return a value as a model reads it: text as it is, a table as rows, the rest as JSON.
+
+    Raises:
+        FlowError: It is bytes that are not text.
+    """
+    if isinstance(value, str):
+        return value.encode("utf-8", "replace").decode()  # a lone surrogate cannot be sent
+    if value is None or value is UNDEFINED:
+        return ""
+    if isinstance(value, _BYTES):
+        data = bytes(value)
+        try:
+            return data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig")
+        except UnicodeDecodeError:
+            raise FlowError(
+                f"got {len(data):,} bytes that are neither UTF-8 text nor a PNG, JPEG, GIF or WebP "
+                "image; expected one of these. Convert them first, for example with a load node."
+            ) from None
+    if hasattr(value, "model_dump"):
+        value = value.model_dump()
+    return as_text(json.dumps(to_jsonable(own_list(value)), ensure_ascii=False))
+
+
+def system_turns(*parts: Any) -> list[Turn]:
+    """Return the one system turn that some texts make; none when all are empty."""
+    text = "\n\n".join(filter(None, (as_text(part).strip() for part in parts)))
+    return [{"role": "system", "content": text}] if text else []
+
+
+def question_turn(msg: Message) -> Turn:
+    """Return the user's turn, made of ``payload`` and ``images``.
+
+    Raises:
+        FlowError: There is nothing to ask, or too much, or an image is none.
+    """
+    payload, attached = msg.get("payload"), msg.get("images") or []
+    images = list(attached) if isinstance(attached, (list, tuple)) else [attached]
+    if _image_type(payload):
+        payload, images = msg.get("question"), [payload, *images]
+    text = as_text(payload)
+    if isinstance(payload, list) and isinstance(msg.get("question"), str):  # from a retrieve node
+        text = f"{text}\n\n{msg['question']}"
+    if not text.strip() and not images:
+        raise FlowError("msg.payload is empty; expected a question for the model.")
+    if len(text) > MOST_CHARACTERS:
+        raise FlowError(
+            f"the question has {len(text):,} characters; expected at most {MOST_CHARACTERS:,}. "
+            "Split it, or retrieve the passages that matter."
+        )
+    if len(images) > MOST_IMAGES:
+        raise FlowError(f"msg.images has {len(images)} images; expected at most {MOST_IMAGES}.")
+    blocks = [{"type": "image_url", "image_url": {"url": _image_url(image)}} for image in images]
+    words = [{"type": "text", "text": text}] if text.strip() else []
+    return {"role": "user", "content": [*words, *blocks] if blocks else text}
+
+
+def is_untrusted(msg: Message) -> bool:
+    """Tell whether a message holds retrieved text, which may try to give orders."""
+    return bool(msg.get("untrusted") or sources_of(msg))
+
+
+def sources_of(msg: Message) -> list[Any]:
+    """Return the sources of a message: ``sources``, or else the passages that are its payload."""
+    sources, payload = msg.get("sources"), msg.get("payload")
+    if sources is not None:
+        return list(sources) if isinstance(sources, (list, tuple)) else [sources]
+    passages = payload if isinstance(payload, list) else ()
+    return [each for each in passages if isinstance(each, dict) and "citation" in each]
+
+
+def _image_type(value: Any) -> str:
+    head = bytes(value[:12]) if isinstance(value, _BYTES) else b""
+    if head[:4] == b"RIFF" and head[8:] == b"WEBP":
+        return "webp"
+    return next((kind for magic, kind in _MAGIC.items() if head.startswith(magic)), "")
+
+
+def _image_url(image: Any) -> str:
+    is_url = isinstance(image, str) and image.startswith(("data:image/", "https://", "http://"))
+    if not is_url and not _image_type(image):
+        raise FlowError(
+            f"an image is {image!r:.40}; expected the bytes of a PNG, JPEG, GIF or WebP file, or "
+            "a data: or http(s) URL. Read files with a file in node."
+        )
+    size = len(image) * 3 // 4 if is_url else len(image)
+    if size > MOST_IMAGE_BYTES:
+        raise FlowError(
+            f"an image has {size:,} bytes; expected at most {MOST_IMAGE_BYTES:,}. Scale it down."
+        )
+    if is_url:
+        return str(image)
+    return f"data:image/{_image_type(image)};base64,{base64.b64encode(image).decode()}"
+
+
+__all__ = ("as_text", "is_untrusted", "question_turn", "sources_of", "system_turns")

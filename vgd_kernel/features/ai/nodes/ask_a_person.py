@@ -1,0 +1,86 @@
+"""``ask a person``: holds a message until somebody answers a question about it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, ClassVar, Literal
+
+from pydantic import Field
+
+from vgd_kernel.features.ai.nodes._question_routes import serve_questions, url_field
+from vgd_kernel.model import UNDEFINED, Context, Message, NodeSpec, Receive, paths, text_field
+from vgd_kernel.model.credentials import NodeWithCredentials
+from vgd_kernel.model.fields import field
+from vgd_kernel.model.form import hint
+from vgd_kernel.model.mustache import compile_template
+from vgd_kernel.model.people import Question
+
+
+class AskAPerson(NodeWithCredentials):
+    """Holds each message until a person answers a question about it, however long that takes.
+
+    **Question**: a Mustache template, such as `Send this to {{to}}?`. With **options** the answer
+    is one of them, without it is any text. **Show** names what the person sees with the question.
+
+    **Output**: the same message with the answer in `msg.answer`; route on it with a *switch*.
+
+    **Answering**: in the panel *Questions* of the canvas; in Python by `run.questions()` and
+    `run.answer(id, "yes")`, on a deployment too; or by HTTP once a path is set: `GET PATH` lists
+    the open questions, `POST PATH/ID` with `{"answer": "yes"}` answers one. Anybody who reaches the
+    port may do so, unless a **token** is set, which requests then send as `Authorization: Bearer`.
+
+    Open questions outlive edits of the node. They outlive the process where the state of the flow
+    is kept: in a deployment, also on another worker, and with `flow.run(state="FILE")`. Behind a
+    *langgraph* node the question interrupts its thread. At most 10,000 are open at a time.
+    """
+
+    spec = NodeSpec(
+        type="ask a person",
+        category="ai",
+        color="#F4C7A1",
+        icon="person",
+        keeps=True,
+        tags=("human", "approve", "approval", "interrupt", "review", "wait"),
+        form={"question": hint(), "options": hint(widget="texts")},
+    )
+    credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"token": "password"}
+
+    question: str = text_field("Go on?", title="Question", description="A Mustache template.")
+    options: list[str] = Field(
+        default=["yes", "no"], title="Options", description="None: the answer is any text."
+    )
+    show: str = text_field(
+        "payload", title="Show", description="Property of the message; empty: nothing."
+    )
+    output: str = text_field("answer", title="Answer into", description="Property of the message.")
+    url: str = url_field()
+
+    def start(self, ctx: Context) -> Receive:
+        """Take up the questions of before, and ask one for each message."""
+        with field(ctx, "question"):
+            render = compile_template(self.question, lambda name: UNDEFINED, escape=False)
+        with field(ctx, "show"):
+            shown = paths.getter(self.show) if self.show else lambda msg: UNDEFINED
+        with field(ctx, "output"):
+            put = paths.setter(self.output or "answer")
+        choices = [choice.strip() for choice in self.options if choice.strip()]
+
+        async def go_on(question: Question, answer: Any) -> None:
+            put(question.msg, answer)
+            ctx.send(question.msg)
+
+        def show_count(count: int) -> None:
+            ctx.status(*(("yellow", "ring", f"{count} waiting") if count else ()))
+
+        people = ctx.people(go_on, on_change=show_count)
+        serve_questions(ctx, self.url, self._credentials["token"], lambda q: q.node == ctx.id)
+
+        async def receive(msg: Message) -> None:
+            value = shown(msg)
+            details = None if value is UNDEFINED else value
+            await people.ask(msg, render(msg), choices=choices, details=details)
+
+        return receive
+
+
+__all__ = ("AskAPerson",)

@@ -1,0 +1,103 @@
+"""The chat in node: makes a message of what a person writes in a chat."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from pydantic import Field
+
+from vgd_kernel.model import Context, Label, Node, NodeSpec, Receive, text_field
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.form import hint
+from vgd_kernel.model.network import HttpServer
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.ai.nodes._chat_conversations import Conversations
+
+
+class ChatIn(Node):
+    """Sends what a person writes in the panel *Chat*, in `flow.chat()` or on the chat's own page.
+
+    Wire it to a *chat*, *agent* or any other nodes, and those to a *chat out* node. The chat shows
+    answers while they are written, tools, sources, cost and errors, and the questions of *ask a
+    person*. Without a *chat out* in the flow, the first whole answer of a model is the reply.
+
+    **Output**: the text in `msg.payload`; the conversation in `msg.session`, by which models
+    remember it; its last 20 exchanges in `msg.history`; an attached image (3 MB at most) in
+    `msg.images`; `msg.chat` for *chat out*.
+
+    **Show answers as they come** shows what any model writes for the message. Switch it off when
+    later nodes check or filter the answer.
+
+    **Page**: a path such as `/chat` serves the chat on the port of the *http in* nodes. Each
+    browser sees only its own conversations and may send 20 messages a minute, all together 120.
+    There is no log-in: anybody who reaches the port can chat, so put a proxy that has one in front.
+
+    **File**: conversations and thumbs are kept in SQLite, on the machine where the node runs; in
+    `TAB.chats.sqlite` unless a file is named. A conversation has at most 200 messages, and the
+    page's 2,000 newest conversations are kept. In Python: `flow.chat().ratings()`.
+
+    **In a deployment** it runs as one copy, and *chat out* beside it. Of nodes on other workers the
+    chat sees only the answer that comes back, and cannot stop them.
+    """
+
+    spec = NodeSpec(
+        type="chat in",
+        category="ai",
+        color="#B9DDF2",
+        icon="chat",
+        inputs=0,
+        gives={"payload": ("string",)},
+        labels=(Label("chat in {page}"),),
+        tags=("chat input", "trigger", "conversation", "playground", "assistant", "bot"),
+        form={
+            "visitors_details": hint(section="Visitors of the page"),
+            "visitors_answer": hint(section="Visitors of the page"),
+            "most_characters": hint(section="Limits and storage", half=True),
+            "timeout_s": hint(section="Limits and storage", half=True),
+            "file": hint(section="Limits and storage"),
+        },
+    )
+
+    greeting: str = text_field("How can I help?", title="Greeting")
+    page: str = text_field(title="Page", description="A path, such as /chat; empty: no page.")
+    stream: bool = Field(default=True, title="Show answers as they come")
+    images: bool = Field(default=True, title="Accept images")
+    visitors_details: bool = Field(default=True, title="See tools, cost and causes of errors")
+    visitors_answer: bool = Field(default=True, title="Answer questions and approve tools")
+    most_characters: int = Field(default=20_000, ge=1, le=500_000, title="Longest message")
+    timeout_s: float = Field(
+        default=600, gt=0, title="Time-out (seconds)", description="Longest silence of the flow."
+    )
+    file: str = text_field(title="File", description="Empty: TAB.chats.sqlite.")
+
+    def start(self, ctx: Context) -> Receive:
+        """Answer chats; a message that a test case hands in leaves as it is, unrecorded."""
+        from vgd_kernel.features.ai.nodes._chat_conversations import Conversations
+        from vgd_kernel.features.ai.nodes._chat_desk import DOING, OF_OWNER, READING, ChatDesk
+
+        chat = Conversations(ctx, self)
+        ctx.share(chat)
+        desk = ChatDesk(chat)
+        for name in (*READING, *OF_OWNER, *DOING):
+            ctx.offer(name, desk.question(name), reads=name not in DOING)
+        if self.page.strip():
+            self._serve_page(ctx, chat)
+        return ctx.send
+
+    def _serve_page(self, ctx: Context, chat: Conversations) -> None:
+        from vgd_kernel.features.ai.nodes._chat_page import ChatPage
+
+        server = ctx.service(HttpServer)  # type: ignore[type-abstract]  # by protocol
+        path = "/" + self.page.strip().strip("/")
+        try:
+            ctx.on_close(server.add_app(path, ChatPage(chat)))
+        except FlowError as error:  # no error: the chat works without, as in a test beside a run
+            ctx.status("red", "ring", str(error).partition(";")[0])
+            ctx.log(f"the chat has no page: {error}", level="warn")
+        else:
+            chat.url = f"http://localhost:{server.port}{server.root}{path}"
+            ctx.status("green", "dot", f"page on port {server.port}")
+
+
+__all__ = ("ChatIn",)

@@ -1,0 +1,86 @@
+"""The chat model node: a language model that other nodes share."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import ClassVar, Literal
+
+from pydantic import Field
+
+from vgd_kernel.features.ai.chat_models import Budget, ChatModels, ModelSettings, Period, Provider
+from vgd_kernel.features.ai.nodes._model_forms import CHAT_MODEL, COLOR
+from vgd_kernel.model import Context, Label, NodeSpec, text_field
+from vgd_kernel.model.credentials import NodeWithCredentials
+from vgd_kernel.model.node import FindService
+
+
+class ChatModel(NodeWithCredentials):
+    """A language model that *chat*, *agent* and other nodes share.
+
+    **Provider**: Ollama, LM Studio, vLLM, llama.cpp and other servers with OpenAI's API are reached
+    by their URL; leave it empty for the usual port on this machine. OpenAI and Anthropic need a
+    key, which is kept with the secrets. For any other LangChain provider, install its package and
+    write the model as `groq:llama-3.3-70b-versatile`.
+
+    **Time-out** is the longest silence, before the first word or between two. Rate limits, server
+    errors and lost connections are **retried** with growing pauses, or when the provider's
+    `Retry-After` says; all nodes that use the model wait together.
+
+    **Cache**: the same question gets the same answer, free, for so many seconds. The process
+    remembers the last 2,000 answers.
+
+    **Prices** are per million tokens. When they are empty, OpenAI's, Anthropic's and other known
+    models cost their list price in US dollars, and servers reached by URL cost nothing.
+
+    **Budget**: once all models of the flow together have used this much, every question fails with
+    an error that says so; answers under way are finished. The sums are `modelSpending` in the
+    global context. Parts of a deployment that run on different workers count separately.
+    """
+
+    spec = NodeSpec(
+        type="chat model",
+        category="ai",
+        color=COLOR,
+        icon="robot",
+        inputs=0,
+        outputs=0,
+        config=True,
+        labels=(Label("{model}"), Label("{url}")),
+        modules=("langchain", "langchain_openai"),
+        extra="ai",
+        tags=("llm", "openai", "anthropic", "claude", "ollama", "llama", "vllm", "langchain"),
+        form=CHAT_MODEL,
+    )
+    credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"key": "password"}
+
+    provider: Provider = Field(default="compatible", title="Provider")
+    url: str = text_field(title="URL", description="Such as http://localhost:8080/v1.")
+    model: str = text_field(title="Model")
+    temperature: float | None = Field(default=None, ge=0, le=2, title="Temperature")
+    max_tokens: int = Field(default=0, ge=0, title="Most tokens per answer")
+    timeout_s: float = Field(default=300, gt=0, le=86_400, title="Time-out (seconds)")
+    retries: int = Field(default=3, ge=0, le=20, title="Retries")
+    at_once: int = Field(default=4, ge=1, le=1_000, title="Requests at once")
+    cache_s: float = Field(default=0, ge=0, title="Cache (seconds)")
+    input_price: float | None = Field(default=None, ge=0, title="Input price")
+    output_price: float | None = Field(default=None, ge=0, title="Output price")
+    budget: float = Field(default=0, ge=0, title="Budget in money")
+    budget_tokens: int = Field(default=0, ge=0, title="Budget in tokens")
+    budget_period: Period = Field(default="day", title="Budget per")
+
+    async def choices(self, field: str, service: FindService) -> Iterable[str]:
+        """Return the models that the provider offers."""
+        models: ChatModels = service(ChatModels)
+        return await models.names(self._settings())
+
+    def start(self, ctx: Context) -> None:
+        """Share the client; it connects for the first question."""
+        models = ctx.service(ChatModels)  # type: ignore[type-abstract]  # asked for by protocol
+        ctx.share(models.connect(ctx, self._settings()))
+
+    def _settings(self) -> ModelSettings:
+        return ModelSettings(
+            key=self._credentials["key"],
+            budget=Budget(self.budget, self.budget_tokens, self.budget_period),
+            **self.model_dump(exclude={"name", "budget", "budget_tokens", "budget_period"}),
+        )

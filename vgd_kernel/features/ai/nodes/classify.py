@@ -1,0 +1,93 @@
+"""The classify node: a switch whose rules a language model applies."""
+
+from __future__ import annotations
+
+from typing import Self
+
+from pydantic import Field
+
+from vgd_kernel.features.ai.chat_models import model_client
+from vgd_kernel.features.ai.nodes import _model_nodes as shared
+from vgd_kernel.features.ai.nodes._model_forms import CLASSIFY, COLOR
+from vgd_kernel.features.ai.nodes._structured import ask_for_json
+from vgd_kernel.features.ai.nodes._turns import question_turn, system_turns
+from vgd_kernel.model import Context, Message, Node, NodeSpec, OutputsFrom, Receive
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.fields import Item, checked
+
+
+class Category(Item):
+    """One category, and one output."""
+
+    name: str = Field(default="", title="Name")
+    description: str = Field(default="", title="Description")
+
+
+class Classify(Node):
+    """Has a language model sort messages into categories; one output per category.
+
+    **Input**: the text in `payload`, and optionally `images`.
+
+    **Output**: the same message on the output of its category, with the category's name in
+    `category`, and tokens, cost and seconds in `usage`.
+
+    The model has to choose, so add a category such as *other* for what fits nowhere. A model that
+    twice names none fails with the `msg.error.code` `no-json`.
+    """
+
+    spec = NodeSpec(
+        type="classify",
+        category="ai",
+        color=COLOR,
+        icon="switch",
+        outputs=OutputsFrom("categories", by="length"),
+        keeps=True,
+        modules=("langchain",),
+        extra="ai",
+        tags=("llm", "route", "label", "intent", "sentiment"),
+        form=CLASSIFY,
+    )
+
+    model: str = shared.model_field()
+    categories: list[Category] = Field(
+        default=[Category(name="question"), Category(name="other")], title="Categories"
+    )
+    system: str = shared.system_field()
+    in_order: bool = shared.in_order_field(default=True)
+
+    @checked
+    def _check_categories(self) -> Self:
+        self._names()
+        return self
+
+    def _names(self) -> list[str]:
+        names = [category.name.strip() for category in self.categories]
+        if len(names) < 2 or not all(names) or len(set(names)) < len(names):
+            raise ValueError("two or more categories, each with a name of its own")
+        return names
+
+    def start(self, ctx: Context) -> Receive:
+        """Ask for each message, as many at once as the model takes."""
+        client = model_client(ctx, self.model)
+        try:
+            names = self._names()
+        except ValueError as error:
+            raise FlowError(f"the categories cannot be told apart; expected {error}.") from None
+        schema = {
+            "type": "object",
+            "properties": {"category": {"type": "string", "enum": names}},
+            "required": ["category"],
+            "additionalProperties": False,
+        }
+        listed = (f"- {each.name}: {each.description}".rstrip(": ") for each in self.categories)
+        task = "\n".join(["Classify the user's text as one of these categories:", *listed])
+        instructions = system_turns(self.system, task)
+
+        async def work(msg: Message) -> list[Message | None]:
+            turns = [*instructions, question_turn(msg)]
+            value, usage = await ask_for_json(client, ctx, turns, schema)
+            msg["category"] = value["category"]
+            shared.report(ctx, msg, usage)
+            return [msg if name == value["category"] else None for name in names]
+
+        return shared.handler(ctx, client, work, in_order=self.in_order)

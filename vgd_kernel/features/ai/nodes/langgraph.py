@@ -1,0 +1,119 @@
+"""``langgraph``: runs a group, a subflow or a Python object as a graph with checkpoints."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import ClassVar, Literal
+
+from pydantic import Field, model_validator
+
+from vgd_kernel.features.ai.nodes._question_routes import serve_questions, url_field
+from vgd_kernel.model import Context, Label, NodeSpec, Receive, code_field, text_field
+from vgd_kernel.model.credentials import NodeWithCredentials
+from vgd_kernel.model.fields import checked
+from vgd_kernel.model.form import hint
+from vgd_kernel.model.graphs import Durability, Graphs, GraphSettings, Source, source_of
+
+_FORM = {
+    "source": hint(
+        labels={"drawn": "drawn behind this node", "import": "imported", "code": "written here"}
+    ),
+    "graph": hint(when={"source": ["import"]}),
+    "code": hint(when={"source": ["code"]}),
+    "durability": hint(
+        labels={
+            "auto": "after each step if it asks people, else at the end",
+            "step": "after each step",
+            "exit": "at the end, and when it waits or fails",
+        }
+    ),
+    "most_steps": hint(section="Limits", half=True),
+    "at_once": hint(section="Limits", half=True),
+    "most_threads": hint(section="Limits"),
+}
+
+
+class LangGraph(NodeWithCredentials):
+    """Runs the group or subflow that it stands in as a LangGraph, with checkpoints.
+
+    **Drawn**: every node that it leads to inside its group (or subflow, or tab) is a step; wires
+    that leave carry the results. A *switch* is a conditional edge, and a wire back makes a loop.
+    Where parallel branches meet, the step waits for all and gets one message with the changes of
+    each; `msg.branches` has their payloads by node name. A *join* node gets them one by one.
+
+    **Imported or written**: `package.module:name`, or code that sets `graph`, gives a StateGraph, a
+    compiled graph or a function that returns one. `payload` is its input and becomes its final
+    state. A text becomes a user's turn in `messages`, and the last turn is the answer.
+
+    **Threads**: `msg.thread`, or else `msg.session`, names one, which goes on from its last state;
+    other messages get a thread each. *ask a person*, an agent's approvals and `interrupt()` hold a
+    thread until somebody answers. A step that fails stops it. The panel *Questions* retries it, or
+    goes on from any checkpoint; in Python `run.threads()`, `history`, `retry` and `go_on` do.
+
+    **Checkpoints** are kept with the state of the flow: in a deployment, or with
+    `flow.run(state="FILE")`. After a crash a thread goes on from its last one, so the step that
+    was under way runs again. With checkpoints only at the end, the whole graph may.
+    """
+
+    spec = NodeSpec(
+        type="langgraph",
+        category="ai",
+        color="#B8D8C8",
+        icon="graph",
+        labels=(Label("{graph}", when={"source": ("import",)}),),
+        modules=("langgraph",),
+        extra="ai",
+        tags=("graph", "agent", "checkpoint", "durable", "workflow", "state", "loop"),
+        form=_FORM,
+    )
+    credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"token": "password"}
+
+    source: Source = Field(default="drawn", title="The graph is")
+    graph: str = text_field(title="Object", description="Such as my_package.agents:graph.")
+    code: str = code_field(title="Code", language="python", description="It sets the name graph.")
+    durability: Durability = Field(default="auto", title="Checkpoints")
+    most_steps: int = Field(
+        default=100, ge=1, title="Steps in a row", description="A thread that takes more fails."
+    )
+    at_once: int = Field(default=16, ge=1, le=1024, title="Messages at once")
+    most_threads: int = Field(
+        default=1000,
+        ge=1,
+        title="Ended threads to keep",
+        description="Beyond these the oldest are forgotten, unnamed ones first.",
+    )
+    url: str = url_field()
+
+    @model_validator(mode="before")
+    @classmethod
+    def _infer_source(cls, raw: object) -> object:
+        """Let ``flow.add("langgraph", graph=…)`` do without a source."""
+        if isinstance(raw, dict) and "source" not in raw:
+            return {**raw, "source": source_of(raw)}
+        return raw
+
+    @checked
+    def _check(self) -> LangGraph:
+        if self.source == "import" and not all(self.graph.partition(":")):
+            raise ValueError(f"graph: saw {self.graph!r}; expected package.module:name.")
+        if self.source == "code":
+            try:
+                compile(self.code, "<node>", "exec", dont_inherit=True)
+            except SyntaxError as error:
+                raise ValueError(f"code: {error.msg} in line {error.lineno}.") from None
+        return self
+
+    def start(self, ctx: Context) -> Receive:
+        """Take up the threads of before."""
+        settings = GraphSettings(
+            self.source, self.graph, self.code, self.durability,
+            self.most_steps, self.most_threads, self.at_once,
+        )  # fmt: skip
+        receive = ctx.service(Graphs).open(ctx, settings)  # type: ignore[type-abstract]  # protocol
+        serve_questions(
+            ctx, self.url, self._credentials["token"], lambda question: question.graph == ctx.id
+        )
+        return receive
+
+
+__all__ = ("LangGraph",)

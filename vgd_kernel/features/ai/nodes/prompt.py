@@ -1,0 +1,81 @@
+"""The prompt node: writes the question for a model from a message."""
+
+from __future__ import annotations
+
+from typing import Any, Self
+
+from vgd_kernel.features.ai.nodes._model_forms import COLOR
+from vgd_kernel.features.ai.nodes._model_nodes import is_whole
+from vgd_kernel.features.ai.nodes._turns import as_text, is_untrusted
+from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive, code_field
+from vgd_kernel.model.errors import ExpressionError, FlowError, explained
+from vgd_kernel.model.fields import checked, field
+from vgd_kernel.model.mustache import compile_template
+
+
+class Prompt(Node):
+    """Writes the question for a *chat*, *agent* or *structured output* node from a template.
+
+    `{{payload}}`, `{{customer.name}}`, `{{flow.tone}}` and `{{global.tone}}` stand for values;
+    `{{#payload}}- {{text}}{{/payload}}` repeats for each item of a list. Unlike in a *template*
+    node, nothing is escaped, objects and tables are written as JSON, and a missing value is an
+    error. Write `{{#note}}{{note}}{{/note}}` for a value that may be missing.
+
+    **Output**: the same message with the question in `payload`, and the instructions, if there are
+    any, in `system`.
+    """
+
+    spec = NodeSpec(
+        type="prompt",
+        category="ai",
+        color=COLOR,
+        icon="template",
+        gives={"payload": ("string",)},
+        keeps=True,
+        tags=("llm", "template", "system", "mustache"),
+    )
+
+    template: str = code_field("{{payload}}", title="Question", language="mustache")
+    system: str = code_field(title="Instructions", language="mustache")
+
+    @checked
+    def _check_templates(self) -> Self:
+        try:
+            for text in (self.template, self.system):
+                compile_template(text, lambda name: UNDEFINED)
+        except ExpressionError as error:
+            raise ValueError(explained(error)) from None
+        return self
+
+    def start(self, ctx: Context) -> Receive:
+        """Compile the templates once."""
+
+        def look_up(name: str) -> Any:
+            scope, _, path = name.partition(".")
+            if path and scope in ("flow", "global"):
+                return ctx.context("flow" if scope == "flow" else "global").get(path)
+            return UNDEFINED
+
+        with field(ctx, "template"):
+            question = compile_template(self.template, look_up, write=_write)
+        with field(ctx, "system"):
+            system = compile_template(self.system, look_up, write=_write)
+
+        def receive(msg: Message) -> None:
+            if not is_whole(msg):
+                return
+            written = {"system": system(msg)} if self.system.strip() else {}
+            marks = {"untrusted": True} if is_untrusted(msg) else {}
+            msg.update(written | marks, payload=question(msg))
+            ctx.send(msg)
+
+        return receive
+
+
+def _write(name: str, value: Any) -> str:
+    if value is UNDEFINED:
+        raise FlowError(
+            f'the prompt uses "{name}", which the message does not have; expected a value. Set it '
+            "before this node, or check the spelling."
+        )
+    return as_text(value)

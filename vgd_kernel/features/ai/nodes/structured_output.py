@@ -1,0 +1,82 @@
+"""The structured output node: a model's answer as an object of a given shape."""
+
+from __future__ import annotations
+
+from typing import Any, Self
+
+from pydantic import Field
+
+from vgd_kernel.features.ai.chat_models import model_client
+from vgd_kernel.features.ai.nodes import _model_nodes as shared
+from vgd_kernel.features.ai.nodes._model_forms import COLOR, STRUCTURED_OUTPUT
+from vgd_kernel.features.ai.nodes._structured import ask_for_json
+from vgd_kernel.features.ai.nodes._turns import is_untrusted, question_turn, system_turns
+from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, code_field
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.fields import checked
+from vgd_kernel.model.schemas import Property, check_rows, object_schema, parse_schema
+
+
+class StructuredOutput(Node):
+    """Has a language model fill in the properties of an object, for example from an email.
+
+    **Input**: as for a *chat* node: `payload`, and optionally `images` and `system`.
+
+    **Output**: the object in `payload`, checked against the properties; tokens, cost and seconds in
+    `usage`. For nested objects, write a **JSON Schema** instead of rows.
+
+    A model that answers with something else is shown its mistake and asked once more. After that
+    the message fails with the `msg.error.code` `no-json`.
+    """
+
+    spec = NodeSpec(
+        type="structured output",
+        category="ai",
+        color=COLOR,
+        icon="table",
+        gives={"payload": ("object",)},
+        modules=("langchain",),
+        extra="ai",
+        tags=("llm", "json", "schema", "extract"),
+        form=STRUCTURED_OUTPUT,
+    )
+
+    model: str = shared.model_field()
+    system: str = shared.system_field()
+    properties: list[Property] = Field(default=[Property(name="summary")], title="Properties")
+    json_schema: str = code_field(
+        title="JSON Schema", language="json", description="Replaces the properties."
+    )
+    in_order: bool = shared.in_order_field(default=True)
+
+    @checked
+    def _check_schema(self) -> Self:
+        self._schema()
+        return self
+
+    def _schema(self) -> dict[str, Any]:
+        if self.json_schema.strip():
+            return parse_schema(self.json_schema)
+        if not self.properties:
+            raise ValueError("at least one property, or a JSON Schema")
+        check_rows(self.properties)
+        return object_schema(self.properties)
+
+    def start(self, ctx: Context) -> Receive:
+        """Ask for each message, as many at once as the model takes."""
+        client = model_client(ctx, self.model)
+        try:
+            schema = self._schema()
+        except ValueError as error:
+            raise FlowError(f"the answer has no shape; expected {error}.") from None
+
+        async def work(msg: Message) -> Message:
+            turns = [*system_turns(self.system, msg.get("system")), question_turn(msg)]
+            value, usage = await ask_for_json(client, ctx, turns, schema)
+            if is_untrusted(msg):
+                msg["untrusted"] = True
+            shared.replace_question(msg, value)
+            shared.report(ctx, msg, usage)
+            return msg
+
+        return shared.handler(ctx, client, work, in_order=self.in_order)

@@ -1,0 +1,263 @@
+"""`Chat`: a conversation with a flow, under a cell and in code."""
+
+from __future__ import annotations
+
+import base64
+import mimetypes
+import time
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, fields
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.model.cases import FlowCase, add_case, cases_of, parse_case
+from vgd_kernel.model.errors import CallError, FlowError, VgdError
+from vgd_kernel.notebook.output import _is_watched
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from vgd_kernel.features.ai.notebook.chat_widget import ChatWidget
+    from vgd_kernel.notebook.flow import Flow
+
+AskNode = Callable[[str, Mapping[str, Any]], Any]
+"""Asks the *chat in* node a question, with its arguments, and waits for the answer."""
+
+_RATINGS = ("time", "conversation", "text", "answer", "rating", "sources", "tools")
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class ChatReply:
+    """One message of a chat, and what the flow made of it.
+
+    Attributes:
+        text: What was asked.
+        answer: What was answered, as Markdown.
+        state: ``done``, ``waiting`` (for `Chat.reply`), ``working``, ``stopped`` or ``failed``.
+        tools: The calls: ``name``, ``args``, ``result``, ``failed``.
+        sources: Those that were cited: ``number``, ``title``, ``text``, ``url``.
+        questions: What the flow has asked: ``text``, ``choices``, ``details``, ``answer``.
+        usage: ``input_tokens``, ``output_tokens`` and ``cost``, as far as they are known.
+        rating: 1 for thumbs up, -1 for thumbs down, else 0.
+    """
+
+    id: str
+    text: str
+    answer: str
+    state: str
+    error: str
+    tools: list[dict[str, Any]]
+    sources: list[dict[str, Any]]
+    questions: list[dict[str, Any]]
+    usage: dict[str, float]
+    seconds: float
+    rating: int
+
+    @classmethod
+    def of(cls, turn: Mapping[str, Any]) -> ChatReply:
+        """Return the reply in what the node tells of a turn."""
+        return cls(**{each.name: turn[each.name] for each in fields(cls)})
+
+    def __repr__(self) -> str:
+        """Give the answer as plain text, with the tools before it and the sources after it."""
+        return "\n".join(
+            filter(
+                None,
+                [
+                    *(f"[tool {call['name']}]" for call in self.tools),
+                    *(f"[asks: {q['text']} {q['answer'] or '(open)'}]" for q in self.questions),
+                    self.answer,
+                    *(f"[{source['number']}] {source['title']}" for source in self.sources),
+                    self.error and f"[failed: {self.error}]",
+                ],
+            )
+        )
+
+
+class Chat:
+    """A chat with a flow; see `Flow.chat`. Code and the cell's output share one conversation."""
+
+    def __init__(self, ask: AskNode, *, flow: Flow | None = None, height: int = 480) -> None:
+        """Take what reaches the *chat in* node, and the flow that takes test cases."""
+        self._conversation = ""
+        self._ask = ask
+        self._flow = flow
+        self._height = height
+        self._widget: ChatWidget | None = None
+
+    @property
+    def conversation(self) -> str:
+        """Id of the present conversation; set it to one of `conversations` to go on with that."""
+        return self._conversation
+
+    @conversation.setter
+    def conversation(self, id: str) -> None:
+        self._conversation = id
+        self._show()
+
+    @property
+    def url(self) -> str:
+        """Address of the page, on the machine that runs the node; empty when it has none."""
+        return str(self._ask("about", {})["url"])
+
+    def ask(
+        self, text: str, *, image: str | Path | None = None, timeout_s: float = 600.0
+    ) -> ChatReply:
+        """Send a message and wait for the answer, or for a question of the flow; see `reply`.
+
+        Args:
+            text: The message.
+            image: A PNG, JPEG, GIF or WebP file to attach.
+            timeout_s: Longest wait. After it, as after an interrupt, the answer is given up.
+
+        Raises:
+            CallError: The flow failed on it, or took too long.
+            FlowError: The message was refused; says why.
+        """
+        said = {"text": text, "conversation": self.conversation}
+        turn = self._ask("say", {**said, "image": _data_url(Path(image)) if image else ""})
+        self._conversation = turn["conversation"]
+        return self._wait(turn, timeout_s)
+
+    def reply(self, answer: str, *, timeout_s: float = 600.0) -> ChatReply:
+        """Answer what the flow asks, such as an approval, and wait as `ask` does."""
+        last = self._last()
+        asked = next((each for each in last.questions if each["answer"] is None), None)
+        if asked is None:
+            raise FlowError("the flow has asked nothing. Send a message with chat.ask(text).")
+        args = {"turn": last.id, "question": asked["id"], "answer": answer}
+        return self._wait(self._ask("reply", args), timeout_s)
+
+    def _wait(self, turn: Mapping[str, Any], timeout_s: float) -> ChatReply:
+        self._show()
+        deadline = time.monotonic() + timeout_s
+        try:
+            while turn["state"] == "working":
+                if (left_s := deadline - time.monotonic()) <= 0:
+                    raise CallError(f"no answer within {timeout_s:g} s. Give a longer timeout_s.")
+                look = {"turn": turn["id"], "after": turn["revision"], "wait_s": min(left_s, 1.0)}
+                turn = self._ask("watch", look)
+        finally:
+            if turn["state"] == "working":
+                with suppress(VgdError):  # the flow is gone, which the first error says
+                    self._ask("stop", {"turn": turn["id"]})
+        if turn["state"] == "failed":
+            raise CallError(turn["error"])
+        return ChatReply.of(turn)
+
+    def rate(self, rating: int) -> None:
+        """Give the last answer thumbs up (1) or down (-1), or take that back (0)."""
+        self._ask("rate", {"turn": self._last().id, "rating": rating})
+        self._show()
+
+    def new(self) -> None:
+        """Begin a new conversation."""
+        self.conversation = ""
+
+    def turns(self) -> list[ChatReply]:
+        """Return the present conversation, oldest message first."""
+        return list(map(ChatReply.of, self._ask("turns", {"conversation": self.conversation})))
+
+    def _last(self) -> ChatReply:
+        if turns := self.turns():
+            return turns[-1]
+        raise FlowError("the conversation is empty. Send a message with chat.ask(text).")
+
+    def conversations(self) -> pd.DataFrame:
+        """Return the 200 newest conversations, those of the page's visitors too."""
+        return _frame(self._ask("conversations", {}), ("id", "title", "time", "of_visitor"))
+
+    def ratings(self) -> pd.DataFrame:
+        """Return the answers that got a thumb in any conversation: ``rating`` is 1 or -1."""
+        return _frame(self._ask("ratings", {}), _RATINGS)
+
+    def case(self, name: str, *, live: bool = False) -> FlowCase:
+        """Return the present conversation as a test case; see `add_case`."""
+        asked = {"conversation": self.conversation, "name": name, "live": live}
+        return parse_case(self._ask("case", asked))
+
+    def add_case(self, name: str, *, live: bool = False) -> FlowCase:
+        """Add the present conversation to the flow's test cases; one of the name is replaced.
+
+        ``flow.test()`` plays it, and ``vgd test`` after ``flow.save()``. In a notebook it is kept
+        with what was drawn on the canvas.
+
+        Args:
+            name: What the flow does.
+            live: Ask the models again, and expect the same answers word for word. Otherwise their
+                recorded answers stand in for them, and the case checks what they are asked and
+                what reaches *chat out*.
+
+        Raises:
+            FlowError: The conversation has no finished answer, or this is a deployment's chat.
+        """
+        if self._flow is None:
+            raise FlowError(
+                "a deployment cannot be changed. Take chat.case(name), and add it to its flow with "
+                "vgd_kernel.model.cases.add_case."
+            )
+        case = self.case(name, live=live)
+        self._flow.take_edits()
+        with self._flow.drawing():  # no cell would say the same again
+            add_case(self._flow, case)
+        return case
+
+    def _show(self) -> None:
+        if self._widget is not None:
+            self._widget.show(self.conversation)
+
+    def _answer(self, question: str, args: Mapping[str, Any]) -> Any:
+        """Answer the cell's output."""
+        if question == "shown":
+            self._conversation = str(args["conversation"])
+            return None
+        if question == "present":
+            return self.conversation
+        if question == "add_case" and self._flow is not None:
+            if any(case.name == args["name"] for case in cases_of(self._flow)):
+                raise FlowError(f"the flow has a test case {args['name']!r}. Choose another name.")
+            self.add_case(str(args["name"]), live=bool(args["live"]))
+            return None
+        return self._ask(question, args)
+
+    def __repr__(self) -> str:
+        """Give the present conversation as plain text."""
+        try:
+            turns = self.turns()
+        except VgdError as error:
+            return f"<Chat: {error}>"
+        return (
+            "\n\n".join(f"> {turn.text}\n{turn!r}" for turn in turns) or "<Chat: no messages yet>"
+        )
+
+    def _repr_mimebundle_(self, **_: Any) -> tuple[dict[str, Any], dict[str, Any]]:
+        """Show the chat; where nobody can use it, the conversation so far."""
+        plain = {"text/plain": repr(self)}
+        if not _is_watched():
+            return plain, {}
+        if self._widget is None:
+            from vgd_kernel.features.ai.notebook.chat_widget import ChatWidget
+
+            self._widget = ChatWidget(self._answer, self._height, has_flow=self._flow is not None)
+        shown, metadata = self._widget._repr_mimebundle_()
+        return {**shown, **plain}, metadata
+
+
+def _frame(rows: list[dict[str, Any]], columns: tuple[str, ...]) -> pd.DataFrame:
+    import pandas as pd
+
+    frame = pd.DataFrame(rows, columns=list(columns))
+    return frame.assign(time=pd.to_datetime(frame["time"], unit="s", utc=True))
+
+
+def _data_url(file: Path) -> str:
+    try:
+        data = file.read_bytes()
+    except OSError as error:
+        raise FlowError(f"{file}: {error.strerror}; expected an image. Check the path.") from None
+    kind = mimetypes.guess_type(file)[0] or f"image/{file.suffix[1:].lower()}"
+    return f"data:{kind};base64,{base64.b64encode(data).decode()}"
+
+
+__all__ = ("Chat", "ChatReply")
