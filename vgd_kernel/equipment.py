@@ -8,6 +8,8 @@ from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.agents.offers import Offers
+from vgd_kernel.features.agents.router import Router
 from vgd_kernel.features.ai.chat_models import ChatModels
 from vgd_kernel.features.ai.graphs import LangGraphs
 from vgd_kernel.features.documents.model import DocumentReader, Vectors
@@ -21,9 +23,7 @@ from vgd_kernel.model.edge import EdgeFiles
 from vgd_kernel.model.edge_tables import EdgeTables
 from vgd_kernel.model.graphs import Graphs
 from vgd_kernel.model.javascript_companion import Companions
-from vgd_kernel.model.offers import Offers
 from vgd_kernel.model.predictions import Predictions
-from vgd_kernel.model.router import Router
 from vgd_kernel.model.services import (
     FlowLimits,
     HeavyWork,
@@ -57,8 +57,8 @@ from vgd_kernel.settings import (
 )
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.agents.routing.router import CallRouter
     from vgd_kernel.features.libp2p.service import JsLibp2p
-    from vgd_kernel.services.agents.routing.router import CallRouter
     from vgd_kernel.services.client import Client
     from vgd_kernel.services.palette.manager import PaletteManager
     from vgd_kernel.services.schedule.running.notebooks import Notebooks
@@ -217,14 +217,14 @@ def _predictions(settings: Settings) -> Predictions:
 
 def _router(settings: Settings) -> CallRouter:
     """Return the way out for calls in any protocol."""
-    from vgd_kernel.services.agents.routing.router import CallRouter
+    from vgd_kernel.features.agents.routing.router import CallRouter
 
     return CallRouter(secrets_folder(settings) / "sign-ins")
 
 
 def _offers() -> Offers:
     """Return the way in for callers of the flows in this process."""
-    from vgd_kernel.services.agents.offering.service import FlowOffers
+    from vgd_kernel.features.agents.offering.service import FlowOffers
 
     return FlowOffers()
 

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.cli.progress import Progress
-from vgd_kernel.notebook.dead_letters import DeadLetters
+from vgd_kernel.features.agents.notebook.dead_letters import DeadLetters
 
 _LOOK_EVERY_S = 0.05
 

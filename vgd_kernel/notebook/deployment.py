@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli.progress import Progress
 from vgd_kernel.cli.rollout_texts import follow
+from vgd_kernel.features.agents.notebook.offer import Offer, offer_of_deployment
 from vgd_kernel.features.healing.notebook import Healing
 from vgd_kernel.model import FlowDocument, Message
 from vgd_kernel.model.errors import FlowError, ServerError
@@ -25,7 +26,6 @@ from vgd_kernel.notebook.answering import Answering
 from vgd_kernel.notebook.cards import card
 from vgd_kernel.notebook.deployment_figure import draw, part_name
 from vgd_kernel.notebook.frames import payload_frame
-from vgd_kernel.notebook.offer import Offer, offer_of_deployment
 from vgd_kernel.notebook.restoring import restored
 from vgd_kernel.notebook.rollouts import History, Promotion
 from vgd_kernel.notebook.server import connect

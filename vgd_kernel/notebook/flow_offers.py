@@ -8,15 +8,15 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, cast
 
+from vgd_kernel.features.agents.offers import PROTOCOLS
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
-from vgd_kernel.model.offers import PROTOCOLS
 from vgd_kernel.model.parts import nodes_of
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.wiring import wires_of
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.agents.notebook.offer import Offer
     from vgd_kernel.notebook.flow import Flow
-    from vgd_kernel.notebook.offer import Offer
 
 Entry = Mapping[str, Any]
 
@@ -53,7 +53,7 @@ class FlowOffers:
         Raises:
             FlowError: A protocol is unknown, or it is unclear where the tab begins or ends.
         """
-        from vgd_kernel.notebook.offer import offer_of_flow
+        from vgd_kernel.features.agents.notebook.offer import offer_of_flow
 
         flow = cast("Flow", self)
         flow.settle()

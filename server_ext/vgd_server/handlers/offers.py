@@ -17,12 +17,12 @@ from tornado.iostream import StreamClosedError
 from yarl import URL
 
 from vgd_kernel.app import Platform
+from vgd_kernel.features.agents.offers import address_of_entry
 from vgd_kernel.model.errors import (
     PeerError,
     UnknownNodeError,
     VgdError,
 )
-from vgd_kernel.model.offers import address_of_entry
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.services.cluster.errors import UnknownDeploymentError
 from vgd_server.access import allowed

@@ -6,9 +6,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
 from vgd_kernel.engine.environment import Environment
+from vgd_kernel.features.agents.offers import address_of_entry
 from vgd_kernel.model.expand import expand
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.offers import address_of_entry
 from vgd_kernel.model.partitions import cut
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.registry import canonical_type, has_type

@@ -1,0 +1,269 @@
+"""``mcp://``: tools, resources and prompts of a server, by the official SDK.
+
+The operation of an address is the name of a tool, ``resource:URI``, ``prompt:NAME``, or
+``list:tools``, ``list:resources``, ``list:prompts``. The payload holds the arguments.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import contextlib
+import copy
+import json
+import time
+from collections.abc import Iterator, Mapping
+from typing import Any, cast
+
+from mcp import Client, MCPError
+from mcp.client.oauth import AuthorizationRequiredError, OAuthError, OAuthUnavailableError
+from mcp.shared.exceptions import ConnectionClosedError, SessionNotFoundError
+
+from vgd_kernel.features.agents.calling.mcp_process import TOO_LARGE
+from vgd_kernel.features.agents.calling.mcp_session import McpSession, as_data, listing
+from vgd_kernel.features.agents.calling.mcp_sign_in import PATIENCE_S
+from vgd_kernel.features.agents.calling.mcp_tools import ToolList
+from vgd_kernel.features.agents.calling.payloads import as_json
+from vgd_kernel.features.agents.calling.sdk_http import Exchange, causes, exchange, wire_failure
+from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Site, Target, too_large
+from vgd_kernel.features.agents.routing.link import RouterLink
+
+FRESH_S = 60.0
+"""How long a list of tools is believed; not every server says when it changes."""
+
+_READING = ("resource", "prompt", "list")
+
+
+class McpConnection:
+    """Implements `vgd_kernel.features.agents.calls.Connection`."""
+
+    def __init__(self, target: Target, site: Site) -> None:
+        """Start nothing yet."""
+        self._target = target
+        self._link = cast("RouterLink", site)
+        self._session: McpSession | None = None
+        self._turn = asyncio.Lock()  # of connecting and listing
+        self._tools: ToolList | None = None
+        self._fresh_until_s = 0.0
+        self._refreshing: asyncio.Task[None] | None = None
+
+    async def open(self) -> None:
+        """Connect, or start the server, unless that is done."""
+        if self._session is None or self._is_spent(self._session):
+            async with self._turn:
+                if self._session is not None and self._is_spent(self._session):
+                    await self._session.close()
+                    self._session = None
+                if self._session is None:
+                    self._session = McpSession(self._link, self._tools_changed)
+                    self._fresh_until_s = 0.0
+        session = self._session
+        try:
+            await session.client()
+        except Exception as error:  # noqa: BLE001 - the SDK raises groups of anything
+            raise self._failure(error, session, session.opening) from None
+
+    def _is_spent(self, session: McpSession) -> bool:
+        waits_for_nobody = session.process is None and self._target.login.kind != "person"
+        patience_s = self._target.policy.timeout_s if waits_for_nobody else PATIENCE_S
+        is_stuck = session.is_connecting and time.monotonic() - session.began_s > patience_s
+        return session.has_ended or is_stuck
+
+    def is_repeatable(self, call: Call) -> bool:
+        """Tell whether it only reads, or the tool says that it is harmless."""
+        operation = call.address.operation
+        is_harmless = self._tools is not None and self._tools.is_repeatable(operation)
+        return is_harmless or not call.notes.get("has_run")
+
+    async def call(self, call: Call) -> Reply:
+        """Make one attempt."""
+        session = self._session
+        assert session is not None, "it was opened"
+        kind, colon, name = call.address.operation.partition(":")
+        with self._explained(session, call.trace):
+            client, meta = await session.client(), cast("Any", dict(call.trace))
+            if not colon or kind not in _READING:
+                return await self._call_tool(client, call, meta)
+            if kind == "resource":
+                return _resource(as_data(await client.read_resource(name, meta=meta)))
+            if kind == "prompt":
+                arguments = {key: _text(value) for key, value in _arguments(call).items()}
+                return _prompt(as_data(await client.get_prompt(name, arguments, meta=meta)))
+            is_cached = name == "tools" and time.monotonic() < self._fresh_until_s
+            return Reply(await self._list(client, name), is_cached=is_cached)
+
+    async def close(self) -> None:
+        """End the session."""
+        if self._refreshing is not None:
+            self._refreshing.cancel()
+        if self._session is not None:
+            await self._session.close()
+
+    async def _call_tool(self, client: Client, call: Call, meta: Any) -> Reply:
+        name, arguments = call.address.operation, _arguments(call)
+        tools = await self._listed(client)
+        try:
+            tools.check_arguments(name, arguments)
+        except CallFailedError:  # the list may have changed without a word
+            self._fresh_until_s = 0.0
+            (tools := await self._listed(client)).check_arguments(name, arguments)
+
+        async def report(progress: float, total: float | None, message: str | None) -> None:
+            if call.on_piece is not None:
+                call.on_piece({"done": progress, "total": total, "text": message}, "progress")
+
+        call.notes["has_run"] = True
+        on_progress = report if call.on_piece else None
+        result = await client.call_tool(name, arguments, progress_callback=on_progress, meta=meta)
+        content = [as_data(block) for block in result.content]
+        if result.is_error:
+            raise CallFailedError(f"the tool failed: {_value(content)!s:.2000}", "ETOOL")
+        structured = result.structured_content
+        tools.check_result(name, structured)
+        return Reply(
+            _value(content) if structured is None else structured,
+            {"content": content, "untrusted": True},
+        )
+
+    async def _list(self, client: Client, what: str) -> list[dict[str, Any]]:
+        offers = client.server_capabilities
+        match what:
+            case "tools":
+                return list((await self._listed(client)).by_name.values())
+            case "prompts":
+                return await listing(client.list_prompts, "prompts") if offers.prompts else []
+            case "resources" if offers.resources:
+                resources = await listing(client.list_resources, "resources")
+                with contextlib.suppress(MCPError):  # many servers have no templates
+                    resources += await listing(client.list_resource_templates, "resource_templates")
+                return resources
+            case "resources":
+                return []
+        text = f"there is no list of {what!r:.80}; expected tools, resources or prompts."
+        raise CallFailedError(text, "EADDRESS")
+
+    async def _listed(self, client: Client) -> ToolList:
+        """Return the tools, listed anew if they may have changed; a change is announced."""
+        async with self._turn:
+            if self._tools is None or time.monotonic() >= self._fresh_until_s:
+                self._fresh_until_s = time.monotonic() + FRESH_S  # a notice meanwhile undoes it
+                try:
+                    tools = ToolList(await listing(client.list_tools, "tools"))
+                except BaseException:
+                    self._fresh_until_s = 0.0
+                    raise
+                changes = "" if self._tools is None else tools.changes_since(self._tools)
+                if changes or self._tools is None:
+                    self._tools = tools
+                if changes:
+                    self._link.announce(f"The server's tools have changed: {changes}.")
+            return self._tools
+
+    def _tools_changed(self) -> None:
+        self._fresh_until_s = 0.0
+        if self._tools is not None and (self._refreshing is None or self._refreshing.done()):
+            self._refreshing = asyncio.get_running_loop().create_task(self._refresh())
+
+    async def _refresh(self) -> None:
+        with contextlib.suppress(CallFailedError, TimeoutError):  # the next call will say it
+            while (session := self._session) is not None and not self._fresh_until_s:
+                await asyncio.sleep(0.1)  # one listing for a burst of notices, and no busy circle
+                async with asyncio.timeout(self._target.policy.timeout_s):
+                    with self._explained(session, {}):
+                        await self._listed(await session.client())
+
+    @contextlib.contextmanager
+    def _explained(self, session: McpSession, trace: Mapping[str, str]) -> Iterator[None]:
+        with exchange(trace) as wire:
+            try:
+                yield
+            except CallFailedError:
+                raise
+            except Exception as error:  # noqa: BLE001 - the SDK raises anything
+                raise self._failure(error, session, wire) from None
+
+    def _failure(self, error: Exception, session: McpSession, wire: Exchange) -> CallFailedError:
+        chain = [each for each in causes(error) if not isinstance(each, BaseExceptionGroup)]
+        for each in chain:
+            if isinstance(each, CallFailedError):
+                return each
+            if isinstance(each, OAuthError):
+                return _sign_in_failure(each)
+        first = chain[0]
+        status = wire.failure.cause.get("status") if wire.failure else None
+        # the specification says 404; servers made after the TypeScript SDK's example say 400
+        if isinstance(first, SessionNotFoundError) or (status == 400 and session.is_stateful):
+            session.abandon()
+            text = f"HTTP {status} ({first!s:.300}); expected a server that knows the session."
+            return CallFailedError(text, "ECONNRESET", "unsent")
+        if isinstance(first, MCPError) and first.code == TOO_LARGE:
+            return too_large(self._target)
+        if session.process is not None and session.process.ended is not None:
+            return copy.copy(session.process.ended)
+        if wire.failure is not None and status not in (400, 404):
+            return wire.failure
+        if broken := wire_failure(error):
+            return broken
+        if isinstance(first, ConnectionClosedError):
+            text = f"the connection broke ({first}); expected an answer. See the server's log."
+            return CallFailedError(text, "ECONNRESET", "unknown")
+        if wire is session.opening:
+            seen = f"HTTP {status}: {first}" if status else first
+            text = f"no MCP handshake ({seen!s:.300}); expected an MCP server. Check the address."
+            return CallFailedError(text, "EPROTO")
+        if isinstance(first, MCPError):
+            failure = CallFailedError(f"the server refused: {first!s:.2000}", "EREFUSED")
+            failure.cause["rpcCode"] = first.code
+            return failure
+        return CallFailedError(f"{first!s:.500}; expected a valid MCP answer.", "EPROTO")
+
+
+def _sign_in_failure(error: OAuthError) -> CallFailedError:
+    if isinstance(error, OAuthUnavailableError):
+        text = f"{error}; expected an authorization server that answers."
+        return CallFailedError(text, "ESTATUS", "unsent", error.retry_after or 0.0)
+    if isinstance(error, AuthorizationRequiredError):
+        return CallFailedError(
+            f"nobody is signed in ({error}); expected a sign-in. Run the flow and open the link "
+            "in the panel Questions.",
+            "EAUTH",
+        )
+    return CallFailedError(f"signing in failed: {error}; expected a token.", "EAUTH")
+
+
+def _arguments(call: Call) -> dict[str, Any]:
+    arguments = {} if call.payload is None else as_json(call.payload)
+    if not isinstance(arguments, dict):
+        text = f"the payload is {arguments!r:.80}; expected an object of arguments."
+        raise CallFailedError(text, "EINVAL")
+    return arguments
+
+
+def _text(value: Any) -> str:
+    return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
+
+
+def _value(blocks: list[dict[str, Any]]) -> Any:
+    """Return texts joined, a single picture or file as bytes, and a mixture as a list."""
+    values = [_block_value(block.get("resource", block)) for block in blocks]
+    if all(isinstance(value, str) for value in values):
+        return "\n".join(values)
+    return values[0] if len(values) == 1 else values
+
+
+def _block_value(block: dict[str, Any]) -> Any:
+    if encoded := block.get("data", block.get("blob")):
+        return base64.b64decode(encoded)
+    return block.get("text", block.get("uri", ""))
+
+
+def _resource(result: dict[str, Any]) -> Reply:
+    return Reply(_value(result["contents"]), {"content": result["contents"], "untrusted": True})
+
+
+def _prompt(result: dict[str, Any]) -> Reply:
+    messages = result["messages"]
+    return Reply(_value([message["content"] for message in messages]), {"messages": messages})
+
+
+__all__ = ("FRESH_S", "McpConnection")

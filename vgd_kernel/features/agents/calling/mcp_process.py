@@ -1,0 +1,191 @@
+"""An MCP server as a child process, spoken to over its standard input and output.
+
+The SDK's own transport reads lines of any length, forgets why a process ended, and takes longer to
+stop than a run has.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import re
+import shutil
+from collections import deque
+from collections.abc import AsyncIterator
+from typing import Any
+
+import anyio
+import psutil  # type: ignore[import-untyped]  # it has no types
+from anyio.streams.memory import MemoryObjectReceiveStream, MemoryObjectSendStream
+from mcp.client.stdio import get_default_environment
+from mcp.shared.message import SessionMessage
+from mcp.types import ErrorData, JSONRPCError, jsonrpc_message_adapter
+
+from vgd_kernel.features.agents.calls import CallFailedError, Target, too_large
+
+TOO_LARGE = -31999
+"""JSON-RPC code that stands in for an answer beyond the limit; outside of the reserved range."""
+
+END_S = 0.3
+"""Time for a server to end by itself when its input is closed."""
+
+_CHUNK_BYTES = 256 * 1024
+_EDGE_BYTES = 200
+_VERSION = rb'"jsonrpc"\s*:\s*"2.0"\s*'
+_FIRST_ID = re.compile(rb"\s*\{\s*(?:%b,\s*)?\"id\"\s*:\s*(\d+)\s*," % _VERSION)
+_LAST_ID = re.compile(rb'"id"\s*:\s*(\d+)\s*(?:,\s*%b)?\}\s*$' % _VERSION)
+
+
+class ServerProcess:
+    """One start of a server.
+
+    Attributes:
+        ended: Why it is gone; None while it runs.
+    """
+
+    def __init__(self, target: Target) -> None:
+        """Take a target with the options ``command`` (its words), ``env`` and ``cwd``."""
+        self.ended: CallFailedError | None = None
+        self._target = target
+        self._last_lines: deque[str] = deque(maxlen=5)
+
+    @contextlib.asynccontextmanager
+    async def streams(self) -> AsyncIterator[tuple[Any, Any]]:
+        """Start it and give the SDK's streams; it ends with the block, with all its children.
+
+        Raises:
+            CallFailedError: It cannot be started.
+        """
+        process = await self._start()
+        arriving, read = anyio.create_memory_object_stream[SessionMessage | Exception]()
+        write, leaving = anyio.create_memory_object_stream[SessionMessage]()
+        complaints = asyncio.ensure_future(self._hear(process))
+        pumps = [
+            asyncio.ensure_future(self._read(process, arriving, complaints)),
+            asyncio.ensure_future(_write(process, leaving)),
+            complaints,
+        ]
+        with arriving, read, write, leaving:
+            try:
+                yield read, write
+            finally:
+                with anyio.CancelScope(shield=True):
+                    for pump in pumps:
+                        pump.cancel()
+                    await asyncio.gather(*pumps, return_exceptions=True)
+                    await _end(process)
+
+    async def _start(self) -> asyncio.subprocess.Process:
+        options, login = self._target.options, self._target.login
+        program, *arguments = options["command"]
+        environment = {**get_default_environment(), **options.get("env", {})}
+        if login.kind == "key":
+            environment[login.name or "API_KEY"] = login.secret
+        try:
+            return await asyncio.create_subprocess_exec(
+                shutil.which(program, path=environment.get("PATH")) or program,
+                *arguments,
+                stdin=asyncio.subprocess.PIPE,
+                stdout=asyncio.subprocess.PIPE,
+                stderr=asyncio.subprocess.PIPE,
+                env=environment,
+                cwd=options.get("cwd") or None,
+                start_new_session=True,  # Ctrl+C in a notebook is not meant for it
+            )
+        except (OSError, ValueError) as error:
+            raise CallFailedError(
+                f"the server cannot be started ({error}); expected a program on the PATH and a "
+                "folder that exists. Install it, or correct the command.",
+                "ENOENT",
+            ) from None
+
+    async def _hear(self, process: asyncio.subprocess.Process) -> None:
+        assert process.stderr is not None
+        while chunk := await process.stderr.read(_CHUNK_BYTES):
+            self._remember(chunk[-2000:])
+
+    def _remember(self, output: bytes) -> None:
+        lines = output.decode("utf-8", "replace").splitlines()
+        self._last_lines.extend(line.strip()[:200] for line in lines if line.strip())
+
+    async def _read(
+        self,
+        process: asyncio.subprocess.Process,
+        arriving: MemoryObjectSendStream[SessionMessage | Exception],
+        complaints: asyncio.Future[None],
+    ) -> None:
+        assert process.stdout is not None
+        most_bytes, line, is_cut = self._target.policy.most_bytes, bytearray(), False
+        with arriving:
+            while chunk := await process.stdout.read(_CHUNK_BYTES):
+                for number, part in enumerate(chunk.split(b"\n")):
+                    if number:
+                        if message := self._stand_in(line) if is_cut else self._parse(line):
+                            await arriving.send(SessionMessage(message))
+                        elif is_cut:  # whose answer it was is unknown, so all calls fail
+                            self.ended = too_large(self._target)
+                            return
+                        line, is_cut = bytearray(), False
+                    line += part
+                    if is_cut or len(line) > most_bytes:
+                        del line[_EDGE_BYTES:-_EDGE_BYTES]
+                        is_cut = True
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(1):
+                    await asyncio.gather(asyncio.shield(complaints), process.wait())
+            output = f", after: {' | '.join(self._last_lines)}" if self._last_lines else ""
+            self.ended = CallFailedError(
+                f"the server ended with exit code {process.returncode}{output}; expected it to "
+                "keep running. The next call starts it again.",
+                "ECONNRESET",
+                "unknown",
+            )
+
+    def _parse(self, line: bytearray) -> Any:
+        try:
+            return jsonrpc_message_adapter.validate_json(line, by_name=False)
+        except ValueError:  # many servers print a greeting
+            self._remember(bytes(line[:2000]))
+            return self._stand_in(line, ErrorData(code=-32700, message="the answer is no JSON-RPC"))
+
+    def _stand_in(self, line: bytearray, error: ErrorData | None = None) -> JSONRPCError | None:
+        """Return an error for the request that a line answers; its id is at one of the ends."""
+        id = _FIRST_ID.match(line[:_EDGE_BYTES]) or _LAST_ID.search(line[-_EDGE_BYTES:])
+        if id is None or b'"jsonrpc"' not in line:
+            return None
+        error = error or ErrorData(code=TOO_LARGE, message="too large")
+        return JSONRPCError(jsonrpc="2.0", id=int(id[1]), error=error)
+
+
+async def _write(
+    process: asyncio.subprocess.Process, leaving: MemoryObjectReceiveStream[SessionMessage]
+) -> None:
+    assert process.stdin is not None
+    async for outgoing in leaving:
+        text = outgoing.message.model_dump_json(by_alias=True, exclude_unset=True)
+        with contextlib.suppress(OSError, RuntimeError):  # the reader says why it is gone
+            process.stdin.write(text.encode() + b"\n")
+            await process.stdin.drain()
+
+
+async def _end(process: asyncio.subprocess.Process) -> None:
+    """Close its input, as the protocol says; then kill it, and what launchers such as npx began."""
+    assert process.stdin is not None
+    family: list[Any] = []
+    if process.returncode is None:
+        with contextlib.suppress(psutil.Error):
+            family.append(psutil.Process(process.pid))
+            family += await asyncio.to_thread(family[0].children, recursive=True)
+    process.stdin.close()
+    try:
+        with contextlib.suppress(TimeoutError):
+            await asyncio.wait_for(process.wait(), END_S)
+    finally:
+        for member in family:
+            with contextlib.suppress(psutil.Error):
+                member.kill()
+    with contextlib.suppress(TimeoutError):
+        await asyncio.wait_for(process.communicate(), END_S)
+
+
+__all__ = ("END_S", "TOO_LARGE", "ServerProcess")

@@ -1,0 +1,211 @@
+"""One session with an MCP server: its task, its list of tools, and what the server asks back."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import json
+import time
+from collections.abc import Awaitable, Callable
+from importlib.metadata import version
+from typing import Any
+
+from mcp import Client, MCPError, types
+from mcp.client.streamable_http import streamable_http_client
+from mcp.client.subscriptions import ListenNotSupportedError, SubscriptionLost
+
+from vgd_kernel.features.agents.calling.mcp_process import ServerProcess
+from vgd_kernel.features.agents.calling.mcp_sign_in import sign_in_auth
+from vgd_kernel.features.agents.calling.sdk_http import Exchange, SiteAuth, exchange, open_client
+from vgd_kernel.features.agents.calls import CallFailedError
+from vgd_kernel.features.agents.routing.link import RouterLink
+
+MOST_PAGES = 100
+"""Of one listing; a server whose pages never end is not followed further."""
+
+CLOSE_S = 0.8
+"""Time for an orderly end, with the DELETE of the session."""
+
+
+class McpSession:
+    """The SDK's client must be entered and left by one task, so a session has its own.
+
+    It goes on connecting when the call that began it times out: a person may be signing in, or npx
+    downloading the server.
+
+    Attributes:
+        process: The server, when it is a child process.
+        opening: What happened on the wire while connecting.
+        began_s: When it was made, by `time.monotonic`.
+    """
+
+    def __init__(self, link: RouterLink, on_tools_changed: Callable[[], None]) -> None:
+        """Begin to connect."""
+        self.process = ServerProcess(link.target) if "command" in link.target.options else None
+        self.opening = Exchange({})
+        self.began_s = time.monotonic()
+        self._link = link
+        self._on_tools_changed = on_tools_changed
+        self._client: Client | None = None
+        self._error: Exception | None = None
+        self._settled = asyncio.Event()
+        self._ending = asyncio.Event()
+        self._task = asyncio.get_running_loop().create_task(self._hold())
+
+    @property
+    def has_ended(self) -> bool:
+        """Whether it can serve no more calls."""
+        return self._ending.is_set() or bool(self.process and self.process.ended)
+
+    @property
+    def is_connecting(self) -> bool:
+        """Whether the handshake is under way."""
+        return not self._settled.is_set()
+
+    @property
+    def is_stateful(self) -> bool:
+        """Whether it is connected in a version in which servers remember sessions."""
+        return self._client is not None and self._client.protocol_version < "2026"
+
+    async def client(self) -> Client:
+        """Return the client when it is connected.
+
+        Raises:
+            Exception: What the SDK raised while connecting.
+        """
+        await self._settled.wait()
+        if self._client is None:
+            text = "the session has ended; expected it to stay open."
+            raise self._error or CallFailedError(text, "ECONNRESET", "unknown")
+        return self._client
+
+    def abandon(self) -> None:
+        """Begin to end it."""
+        self._ending.set()
+
+    async def close(self) -> None:
+        """End it, and a child process with it."""
+        self._ending.set()
+        if self._client is not None or not self.is_connecting:
+            await asyncio.wait((self._task,), timeout=CLOSE_S)
+        self._task.cancel()
+        await asyncio.wait((self._task,), timeout=CLOSE_S)
+
+    async def _hold(self) -> None:
+        try:
+            async with contextlib.AsyncExitStack() as stack:
+                with exchange({}) as self.opening:
+                    client = await stack.enter_async_context(await self._make_client(stack))
+                self._client = client
+                listening = asyncio.ensure_future(self._listen(client))
+                self._settled.set()
+                try:
+                    await self._ending.wait()
+                finally:
+                    listening.cancel()
+                    await asyncio.gather(listening, return_exceptions=True)
+        except Exception as error:  # noqa: BLE001 - `client` raises it to those who wait
+            self._error = error
+        finally:
+            self._client = None
+            self._ending.set()
+            self._settled.set()
+
+    async def _make_client(self, stack: contextlib.AsyncExitStack) -> Client:
+        link, target = self._link, self._link.target
+        if self.process is not None:
+            transport = self.process.streams()
+        else:
+            auth = sign_in_auth(link) if target.login.kind == "person" else SiteAuth(link)
+            http = await stack.enter_async_context(await open_client(target, auth))
+            transport = streamable_http_client(
+                target.address.url,
+                http_client=http,
+                max_sse_event_size=None,  # the client has the target's limit
+                keep_open_on_network_error=True,
+            )
+        return Client(
+            transport,
+            client_info=types.Implementation(
+                name="VisualGridDev", version=version("visualgriddev")
+            ),
+            message_handler=self._hear,
+            elicitation_callback=self._elicit if link.inquiries else None,
+            validate_tool_results=False,  # `ToolList` does, with errors that say whose fault it is
+            cache=None,
+        )
+
+    async def _hear(self, message: Any) -> None:
+        if isinstance(message, types.ToolListChangedNotification):
+            self._on_tools_changed()
+
+    async def _listen(self, client: Client) -> None:
+        """Ask for changes of the tools; before 2026-07-28 they come unasked."""
+        tools = client.server_capabilities.tools
+        if tools is not None and tools.list_changed and self._link.ctx is not None:
+            with contextlib.suppress(ListenNotSupportedError, SubscriptionLost, MCPError):
+                async with client.listen(tools_list_changed=True) as events:
+                    async for _ in events:
+                        self._on_tools_changed()
+
+    async def _elicit(self, context: Any, params: Any) -> types.ElicitResult:
+        """Put a question of the server to a person."""
+        assert self._link.inquiries is not None, "else the capability is not declared"
+        ask, text = self._link.inquiries.ask, f"The MCP server asks: {params.message:.2000}"
+        try:
+            async with asyncio.timeout(self._link.target.policy.timeout_s):
+                if isinstance(params, types.ElicitRequestURLParams):
+                    answer = await ask(text, choices=("done", "no"), details=params.url)
+                    return types.ElicitResult(action="accept" if answer == "done" else "decline")
+                content = await _fill_in(ask, text, params.requested_schema)
+        except TimeoutError:
+            return types.ElicitResult(action="cancel")
+        return types.ElicitResult(
+            action="decline" if content is None else "accept", content=content
+        )
+
+
+async def _fill_in(
+    ask: Callable[..., Awaitable[Any]], text: str, schema: dict[str, Any]
+) -> dict[str, Any] | None:
+    """Ask for each field that is required and has no default, else for consent; None: declined."""
+    fields: dict[str, Any] = schema.get("properties", {})
+    content = {name: field["default"] for name, field in fields.items() if "default" in field}
+    missing = [name for name in schema.get("required", ()) if name not in content]
+    if not missing:
+        consent = await ask(text, choices=("yes", "no"), details=content or None)
+        return content if consent == "yes" else None
+    for name in missing:
+        field = fields.get(name, {})
+        kind = field.get("type", "string")
+        choices = ("yes", "no") if kind == "boolean" else tuple(map(str, field.get("enum", ())))
+        question = f"{text} ({field.get('title', name)})"
+        answer = await ask(question, choices=choices, details=field.get("description"))
+        if answer in ("", None):
+            return None
+        if kind == "boolean":
+            answer = answer == "yes"
+        elif kind != "string" and isinstance(answer, str):
+            with contextlib.suppress(ValueError):  # the server says what is wrong with it
+                answer = json.loads(answer)
+        content[name] = answer
+    return content
+
+
+async def listing(fetch: Callable[..., Awaitable[Any]], name: str) -> list[dict[str, Any]]:
+    """Return the items of all pages, as the protocol writes them."""
+    items, cursor = [], None
+    for _ in range(MOST_PAGES):
+        page = await fetch(cursor=cursor)
+        items += [as_data(item) for item in getattr(page, name)]
+        if not (cursor := page.next_cursor):
+            break
+    return items
+
+
+def as_data(model: Any) -> dict[str, Any]:
+    """Return a value of the SDK as JSON data."""
+    return dict(model.model_dump(mode="json", by_alias=True, exclude_none=True))
+
+
+__all__ = ("CLOSE_S", "MOST_PAGES", "McpSession", "as_data", "listing")

@@ -1,0 +1,100 @@
+"""The tools that an MCP server lists, and whether values are as their schemas say; pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from jsonschema import SchemaError, validators  # type: ignore[import-untyped]  # has no types
+from referencing.exceptions import Unresolvable
+
+from vgd_kernel.features.agents.calls import CallFailedError
+from vgd_kernel.model.schemas import Validator
+
+
+class ToolList:
+    """One listing.
+
+    Attributes:
+        by_name: The tools, as the protocol writes them.
+    """
+
+    def __init__(self, tools: Iterable[dict[str, Any]] = ()) -> None:
+        """Take the tools."""
+        self.by_name = {tool["name"]: tool for tool in tools}
+        self._validators: dict[tuple[str, str], Validator] = {}
+
+    def changes_since(self, before: ToolList) -> str:
+        """Return which tools came, went and changed, for a log; empty when none did."""
+        old, new = before.by_name, self.by_name
+        names = {
+            "added": new.keys() - old.keys(),
+            "removed": old.keys() - new.keys(),
+            "changed": {name for name in new.keys() & old.keys() if new[name] != old[name]},
+        }
+        return "; ".join(f"{verb} {_some(group)}" for verb, group in names.items() if group)
+
+    def is_repeatable(self, name: str) -> bool:
+        """Tell whether a tool says that it only reads, or that a second call changes nothing."""
+        hints = self.by_name.get(name, {}).get("annotations", {})
+        return bool(hints.get("readOnlyHint") or hints.get("idempotentHint"))
+
+    def check_arguments(self, name: str, arguments: Mapping[str, Any]) -> None:
+        """Check that a tool is there and takes these arguments.
+
+        Raises:
+            CallFailedError: It is not, or does not; or its schema is no valid one.
+        """
+        if name not in self.by_name:
+            raise CallFailedError(
+                f"the server has no tool {name!r:.80}; expected one of "
+                f"{_some(self.by_name) or '(none)'}.",
+                "ENOTOOL",
+            )
+        mismatch = self._mismatch(name, "inputSchema", arguments)
+        # null for an optional argument is how many say "none"; the server judges that
+        present = {key: value for key, value in arguments.items() if value is not None}
+        if mismatch and self._mismatch(name, "inputSchema", present):
+            text = f"wrong arguments ({mismatch}); expected what the tool's schema describes."
+            raise CallFailedError(text, "EINVAL")
+
+    def check_result(self, name: str, structured: Any) -> None:
+        """Check the structured content of a result, if the tool has promised one.
+
+        Raises:
+            CallFailedError: It is not as promised; its cause has the ``result``.
+        """
+        if "outputSchema" in self.by_name.get(name, {}) and (
+            mismatch := self._mismatch(name, "outputSchema", structured)
+        ):
+            error = CallFailedError(
+                f"the tool ran, but its result breaks its own schema ({mismatch}); expected what "
+                "the schema promises. Tell the makers of the server.",
+                "ESCHEMA",
+            )
+            error.cause["result"] = structured
+            raise error
+
+    def _mismatch(self, name: str, which: str, value: Any) -> str:
+        schema: Mapping[str, Any] = self.by_name[name][which]
+        try:
+            if (name, which) not in self._validators:
+                validators.validator_for(schema).check_schema(schema)
+                self._validators[name, which] = Validator(schema)
+            return self._validators[name, which].mismatch(value)
+        except (SchemaError, Unresolvable, RecursionError) as error:
+            reason = str(getattr(error, "message", error))
+            raise CallFailedError(
+                f"the tool's {which} is broken ({reason:.200}); expected a valid JSON Schema that "
+                "refers to no other document. Tell the makers of the server.",
+                "ESCHEMA",
+            ) from None
+
+
+def _some(names: Iterable[str], most: int = 20) -> str:
+    ordered = sorted(names)
+    more = f" and {len(ordered) - most} more" if len(ordered) > most else ""
+    return ", ".join(name[:80] for name in ordered[:most]) + more
+
+
+__all__ = ("ToolList",)

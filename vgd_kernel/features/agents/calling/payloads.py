@@ -1,0 +1,78 @@
+"""Payloads as bytes and back, for protocols that carry any bytes."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import re
+from typing import Any
+
+import msgspec
+
+from vgd_kernel.features.agents.calls import CallFailedError
+from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.well_formed import well_formed
+
+JSON = "application/json"
+
+
+def as_json(payload: Any) -> Any:
+    """Return a payload as JSON data: a table as rows, bytes as Base64, NaN as null.
+
+    Raises:
+        CallFailedError: It is none.
+    """
+    return msgspec.json.decode(_json_bytes(payload))
+
+
+def _json_bytes(payload: Any) -> bytes:
+    try:
+        with contextlib.suppress(UnicodeEncodeError):  # half a character, as JavaScript cuts them
+            return msgspec.json.encode(payload, enc_hook=_simpler)
+        return msgspec.json.encode(well_formed(payload))
+    except (TypeError, ValueError, RecursionError) as error:
+        text = f"the payload cannot be sent ({error}); expected JSON data. Convert it first."
+        raise CallFailedError(text, "EINVAL") from None
+
+
+def _simpler(value: Any) -> Any:
+    if value is UNDEFINED:
+        return None
+    if hasattr(value, "to_dict") and hasattr(value, "columns"):
+        return json.loads(value.to_json(orient="records", date_format="iso", double_precision=15))
+    if hasattr(value, "tolist"):
+        return value.tolist()
+    raise TypeError(f"it holds a value of the type {type(value).__name__}")
+
+
+def encode(payload: Any) -> tuple[bytes, str]:
+    """Return bytes as they are, a text as UTF-8 and all else as JSON, each with its media type."""
+    if isinstance(payload, (bytes, bytearray, memoryview)):
+        return bytes(payload), "application/octet-stream"
+    if isinstance(payload, str):
+        return well_formed(payload).encode(), "text/plain; charset=utf-8"
+    return _json_bytes(payload), JSON
+
+
+def decode(data: bytes, content_type: str) -> Any:
+    """Return JSON parsed and text decoded, by the media type; without one, whichever it is.
+
+    Raises:
+        CallFailedError: It is said to be JSON, and is not.
+    """
+    kind = content_type.partition(";")[0].strip().lower()
+    if data and (kind == JSON or kind.endswith("+json") or not kind):
+        try:
+            return json.loads(data)
+        except (ValueError, RecursionError) as error:
+            if kind:
+                text = f"the answer is no JSON ({error!s:.100}); expected {kind}, as it says."
+                raise CallFailedError(text, "EPROTO") from None
+    charset = re.search(r'charset="?([\w-]+)', content_type, re.IGNORECASE)
+    if charset or not data or not kind or kind.startswith("text/") or kind.endswith("xml"):
+        with contextlib.suppress(UnicodeError, LookupError):
+            return data.decode(charset[1] if charset else "utf-8").removeprefix("\ufeff")
+    return data
+
+
+__all__ = ("JSON", "as_json", "decode", "encode")

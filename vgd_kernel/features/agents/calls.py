@@ -1,0 +1,218 @@
+"""Calls to other services, in any protocol: what is asked, what comes back, what can go wrong.
+
+A protocol is a `Connection`. Everything around it stands once, in the router
+(`vgd_kernel.features.agents.router`): credentials, time-out, retries, circuit breaker, trace, dead letters.
+A package adds a protocol by an entry point that names a `Connect`::
+
+    [project.entry-points."vgd.protocols"]
+    amqp = "my_package:AmqpConnection"        # serves amqp://…
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Literal, Protocol
+
+from vgd_kernel.features.agents.addresses import Address
+from vgd_kernel.model.errors import CallError
+from vgd_kernel.model.node import FindService
+from vgd_kernel.model.secrecy import redact
+
+MEGABYTE = 1024 * 1024
+
+Outcome = Literal["unsent", "unknown", "refused"]
+"""What a failure means for the target: it has done nothing and may recover; it may have done the
+work; or it has answered, and will say the same again."""
+
+
+class CallFailedError(CallError):
+    """A call that gave no result.
+
+    Attributes:
+        code: For programs: ``ETIMEDOUT``, ``ECONNREFUSED``, ``ECONNRESET``, ``ECIRCUITOPEN``,
+            ``EAUTH``, ``ETOOLARGE``, ``ESTATUS``, ``EPROTO``, ``ESCHEMA``, ``ETOOL``, ``ECARD``, ….
+        outcome: Decides whether it is tried again.
+        retry_after_s: How long the target asked to be left alone.
+        cause: What a catch node finds in ``msg.error.cause``; the router adds the attempts.
+    """
+
+    def __init__(
+        self, text: str, code: str, outcome: Outcome = "refused", retry_after_s: float = 0.0
+    ) -> None:
+        """Keep the text, without secrets, and what belongs to it."""
+        super().__init__(redact(text))
+        self.code = code
+        self.outcome = outcome
+        self.retry_after_s = retry_after_s
+        self.cause: dict[str, Any] = {}
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Let it be copied and pickled."""
+        return type(self), (str(self), self.code), self.__dict__
+
+
+@dataclass(frozen=True, slots=True)
+class Policy:
+    """How patient the router is with a target.
+
+    Attributes:
+        timeout_s: For one attempt, connecting included.
+        attempts: Most attempts of one call.
+        backoff_s: Longest pause after the first attempt; it doubles with each.
+        repeats_all: Try again even what may have been done already.
+        trips_after: Failed attempts in a row that open the circuit; 0: it never opens.
+        open_s: How long it then stays open.
+        most_bytes: Largest answer.
+    """
+
+    timeout_s: float = 60.0
+    attempts: int = 3
+    backoff_s: float = 0.5
+    repeats_all: bool = False
+    trips_after: int = 5
+    open_s: float = 30.0
+    most_bytes: int = 16 * MEGABYTE
+
+
+@dataclass(frozen=True, slots=True)
+class Login:
+    """Who calls.
+
+    Attributes:
+        kind: ``token`` (bearer), ``key`` (in a header), ``password``, ``client`` (OAuth client
+            credentials), ``person`` (OAuth with a sign-in; MCP only), or ``none``.
+        name: The user, the header of a key, or the OAuth client id.
+        secret: The token, key, password or client secret.
+        url: OAuth: the token endpoint (``client``) or the issuer (``person``).
+        scopes: OAuth scopes, separated by spaces.
+    """
+
+    kind: str = "none"
+    name: str = ""
+    secret: str = field(default="", repr=False)
+    url: str = ""
+    scopes: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """Whom a connection leads to, and on what terms.
+
+    Attributes:
+        address: Where.
+        login: As whom.
+        policy: How patiently.
+        tls: Returns an ``ssl.SSLContext``; None: the usual checks.
+        options: What only its protocol understands.
+    """
+
+    address: Address
+    login: Login = Login()
+    policy: Policy = Policy()
+    tls: Callable[[], Any] | None = None
+    options: Mapping[str, Any] = field(default_factory=dict, repr=False)
+
+
+@dataclass(slots=True)
+class Call:
+    """One call, through all its attempts.
+
+    Attributes:
+        address: What is called.
+        payload: What is sent.
+        options: What only its protocol understands, such as ``method``.
+        on_piece: Takes parts of the answer as they come: payload and kind.
+        key: Random; the same in every attempt, so that a target can recognise a repetition.
+        trace: ``traceparent`` and ``tracestate`` of the present attempt.
+        notes: What a connection wants to remember from one attempt to the next.
+    """
+
+    address: Address
+    payload: Any = None
+    options: Mapping[str, Any] = field(default_factory=dict)
+    on_piece: Callable[[Any, str], None] | None = None
+    key: str = ""
+    trace: Mapping[str, str] = field(default_factory=dict)
+    notes: dict[str, Any] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
+class Reply:
+    """What came back.
+
+    Attributes:
+        payload: The answer.
+        properties: Further properties for the message, such as ``statusCode`` or ``task``.
+        is_cached: The target was not asked, so this says nothing about its health.
+    """
+
+    payload: Any
+    properties: dict[str, Any] = field(default_factory=dict)
+    is_cached: bool = False
+
+
+class Site(Protocol):
+    """What a connection may use of its surroundings."""
+
+    @property
+    def service(self) -> FindService:
+        """Returns the platform's services, such as ``HttpClient``."""
+
+    async def credentials(self) -> Mapping[str, str]:
+        """Return the headers that prove the target's `Login` now.
+
+        Raises:
+            CallFailedError: No token could be had.
+        """
+
+    def announce(self, text: str) -> None:
+        """Log that the target has changed, and let the nodes that use it look again."""
+
+
+class Connection(Protocol):
+    """The way to one target in one protocol; serves several calls at once.
+
+    It neither times out nor retries. What goes wrong is raised as `CallFailedError`.
+    """
+
+    async def open(self) -> None:
+        """Connect, unless connected; called before each attempt, and nothing is sent yet."""
+
+    async def call(self, call: Call) -> Reply:
+        """Make one attempt."""
+
+    def is_repeatable(self, call: Call) -> bool:
+        """Tell whether it is harmless when the target gets this call twice."""
+
+    async def close(self) -> None:
+        """Let go of everything, within a second."""
+
+
+Connect = Callable[[Target, Site], Connection]
+"""Makes a connection that is not open yet."""
+
+
+def too_large(target: Target) -> CallFailedError:
+    """Return the error for an answer beyond the limit."""
+    return CallFailedError(
+        f"the answer is larger than {target.policy.most_bytes / MEGABYTE:g} MB; expected a smaller "
+        "one. Ask for less, or raise Largest answer in the config node.",
+        "ETOOLARGE",
+    )
+
+
+__all__ = (
+    "MEGABYTE",
+    "Call",
+    "CallFailedError",
+    "Connect",
+    "Connection",
+    "Login",
+    "Outcome",
+    "Policy",
+    "Reply",
+    "Site",
+    "Target",
+    "too_large",
+)

@@ -1,0 +1,79 @@
+"""What the nodes that call share: several messages at once, pieces, and dead letters."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+from pydantic import Field
+
+from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply
+from vgd_kernel.features.agents.router import Link, Router
+from vgd_kernel.model import Context, Message, Node
+from vgd_kernel.model.form import Form, hint
+
+COLOR = "#A9D0F5"
+
+CALLING_FORM: Form = {name: hint(section="Messages") for name in ("stream", "at_once", "keep")}
+
+
+class CallingNode(Node):
+    """Base of the nodes that call through the router."""
+
+    stream: bool = Field(
+        default=False,
+        title="Send pieces as they come",
+        description="Text and progress, as messages with msg.piece, before the answer.",
+    )
+    at_once: int = Field(default=8, ge=1, le=1000, title="Calls at once")
+    keep: bool = Field(
+        default=True,
+        title="Keep dead letters",
+        description="A message whose call fails waits in the panel Calls.",
+    )
+
+
+def router_of(service: Callable[[Any], Any]) -> Router:
+    """Return the router, given ``ctx.service``."""
+    router: Router = service(Router)
+    return router
+
+
+def answered(msg: Message, reply: Reply) -> Message:
+    """Return a message with the reply in it."""
+    return {**msg, "payload": reply.payload, **reply.properties}
+
+
+class Calling:
+    """The handler of a node that makes one call for each message; answers keep their order.
+
+    Attributes:
+        caller: Has the node's status and dead letters.
+        receive: The handler.
+    """
+
+    def __init__(
+        self,
+        ctx: Context,
+        node: CallingNode,
+        prepare: Callable[[Message], Awaitable[tuple[Link, Call]]],
+    ) -> None:
+        """Take what makes the call of a message."""
+        self._ctx = ctx
+        self._stream = node.stream
+        self._prepare = prepare
+        self.receive = ctx.parallel(self._work, at_once=node.at_once)
+        self.caller = router_of(ctx.service).caller(ctx, self.receive if node.keep else None)
+
+    async def _work(self, msg: Message) -> Message:
+        try:
+            with self._ctx.pieces(msg, send=self._stream) as pieces:
+                link, call = await self._prepare(msg)
+                call.on_piece = pieces.add if pieces.is_heard else None
+                return pieces.end(answered(msg, await self.caller.call(link, call, msg)))
+        except CallFailedError as error:
+            await self.caller.keep(msg, error)
+            raise
+
+
+__all__ = ("CALLING_FORM", "COLOR", "Calling", "CallingNode", "answered", "router_of")

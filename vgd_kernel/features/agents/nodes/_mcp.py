@@ -1,0 +1,109 @@
+"""What the nodes of an MCP server share: its link, its lists, and its tools for agents."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from vgd_kernel.features.agents.calls import Call
+from vgd_kernel.features.agents.nodes._calling import router_of
+from vgd_kernel.features.agents.router import Caller, Link
+from vgd_kernel.model import Context
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.node import FindService, config_field
+from vgd_kernel.model.services import ConfigNodes
+from vgd_kernel.model.tools import ArgumentError, Effect, Tool, ToolResult, tool_name
+
+MODULES, EXTRA = ("mcp",), "agents"
+
+
+def server_field() -> Any:
+    """Declare the server of a node."""
+    return config_field(
+        "mcp server",
+        title="Server",
+        required=True,
+        description="Its URL or command, and credentials.",
+    )
+
+
+def call_of(link: Link, operation: str, payload: Any = None) -> Call:
+    """Return a call of an operation of the link's server."""
+    return Call(replace(link.target.address, operation=operation), payload)
+
+
+async def list_for_form(server: str, what: str, service: FindService) -> list[dict[str, Any]]:
+    """Return the ``tools``, ``resources`` or ``prompts`` of the server that a draft names.
+
+    Raises:
+        FlowError: It names none, or that does not answer.
+    """
+    config = service(ConfigNodes).get(server)
+    if config is None:
+        raise FlowError("no server is chosen; expected an mcp server. Choose or add one first.")
+    async with router_of(service).visit(config.target(None), service) as link:
+        return list((await link.call(call_of(link, f"list:{what}"))).payload)
+
+
+class ServerTools:
+    """What an ``mcp server`` shares; implements `vgd_kernel.model.tools.Toolbox`.
+
+    Attributes:
+        link: To the server.
+    """
+
+    def __init__(self, ctx: Context, link: Link, *, prefix: str, trusts_hints: bool) -> None:
+        """Take the server's context and link, and how its tools appear to agents."""
+        self.link = link
+        self._prefix = prefix
+        self._trusts_hints = trusts_hints
+        self._caller = router_of(ctx.service).caller(ctx)
+
+    async def listed(self) -> dict[str, dict[str, Any]]:
+        """Return the tools by name, as the protocol writes them.
+
+        Raises:
+            CallFailedError: The server does not answer.
+        """
+        reply = await self.link.call(call_of(self.link, "list:tools"))
+        return {tool["name"]: tool for tool in reply.payload}
+
+    async def tools(self) -> Sequence[Tool]:
+        """Return the tools that the server has now."""
+        return [self.as_tool(tool, self._caller) for tool in (await self.listed()).values()]
+
+    def as_tool(
+        self, listed: Mapping[str, Any], caller: Caller, fixed: Mapping[str, Any] | None = None
+    ) -> Tool:
+        """Return a tool for agents; its fixed arguments are hidden from them."""
+        fixed = fixed or {}
+
+        async def run(arguments: dict[str, Any], properties: Mapping[str, Any]) -> ToolResult:
+            call = call_of(self.link, listed["name"], {**arguments, **fixed})
+            reply = await caller.call(self.link, call, dict(properties))
+            return ToolResult(reply.payload, is_untrusted=True)
+
+        schema = dict(listed["inputSchema"])
+        if fixed:
+            fields = schema.get("properties", {})
+            schema["properties"] = {name: fields[name] for name in fields if name not in fixed}
+            schema["required"] = [name for name in schema.get("required", ()) if name not in fixed]
+        only_reads = self._trusts_hints and listed.get("annotations", {}).get("readOnlyHint")
+        effect: Effect = "reads" if only_reads else "changes"
+        name = tool_name(self._prefix + listed["name"])
+        return _ListedTool(
+            name, listed.get("description", ""), schema, run, effect, is_untrusted=True
+        )
+
+
+class _ListedTool(Tool):
+    """A tool whose schema is a stranger's, and may be broken."""
+
+    def check(self, arguments: Any) -> None:
+        """Check that the arguments are an object; the connection checks them by the schema."""
+        if not isinstance(arguments, Mapping):
+            raise ArgumentError(f'wrong arguments for the tool "{self.name}": expected an object')
+
+
+__all__ = ("EXTRA", "MODULES", "ServerTools", "call_of", "list_for_form", "server_field")

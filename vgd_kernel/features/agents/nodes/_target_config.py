@@ -1,0 +1,150 @@
+"""What the config nodes of the router share: who calls, and how patiently."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, ClassVar, Literal, Self
+
+from pydantic import Field
+
+from vgd_kernel.features.agents.addresses import Address, AddressError
+from vgd_kernel.features.agents.calls import MEGABYTE, Login, Policy, Target
+from vgd_kernel.model import Context, text_field
+from vgd_kernel.model.credentials import NodeWithCredentials
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.fields import checked, has_environment
+from vgd_kernel.model.form import Form, hint
+from vgd_kernel.model.node import config_field
+
+LOGINS = {
+    "none": "None",
+    "token": "Bearer token",
+    "key": "API key",
+    "password": "User and password",
+    "client": "OAuth client credentials",
+}
+
+_FAILING = "When calls fail"
+
+TARGET_FORM: Form = {
+    "login": hint(labels=LOGINS),
+    "header": hint(when={"login": ["key"]}),
+    "user": hint(when={"login": ["password"]}),
+    "client": hint(when={"login": ["client"]}),
+    "token_url": hint(when={"login": ["client"]}),
+    "scopes": hint(when={"login": ["client"]}),
+    "timeout": hint(section=_FAILING, half=True),
+    "attempts": hint(section=_FAILING, half=True),
+    "backoff": hint(section=_FAILING),
+    "repeat": hint(section=_FAILING),
+    "trips_after": hint(section=_FAILING, half=True),
+    "open_for": hint(section=_FAILING, half=True),
+    "largest": hint(section="Connection"),
+    "tls": hint(section="Connection"),
+}
+
+
+def login_field() -> Any:
+    """Declare the kind of credentials."""
+    description = "The token, key, password or client secret goes into Secret."
+    return Field(default="none", title="Authentication", description=description)
+
+
+class TargetConfig(NodeWithCredentials):
+    """Base of ``endpoint``, ``mcp server`` and ``a2a agent``; each shares an object with a link."""
+
+    credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"secret": "password"}
+
+    login: Literal["none", "token", "key", "password", "client"] = login_field()
+    header: str = text_field(title="Name of the key", description="Its header; empty: X-API-Key.")
+    user: str = text_field(title="User")
+    client: str = text_field(title="Client id")
+    token_url: str = text_field(title="Token URL")
+    scopes: str = text_field(title="Scopes", description="Separated by spaces.")
+    timeout: float = Field(default=60, gt=0, le=86400, title="Time-out (s)")
+    attempts: int = Field(default=3, ge=1, le=100, title="Attempts")
+    backoff: float = Field(
+        default=0.5, ge=0, le=60, title="First pause (s)", description="It doubles each time."
+    )
+    repeat: bool = Field(
+        default=False,
+        title="Repeat calls that may have been carried out",
+        description="Off: only those that are harmless twice, such as reading.",
+    )
+    trips_after: int = Field(
+        default=5, ge=0, title="Circuit opens after", description="Failures in a row; 0: never."
+    )
+    open_for: float = Field(default=30, ge=0, title="Stays open (s)")
+    largest: float = Field(default=16, gt=0, le=1024, title="Largest answer (MB)")
+    tls: str = config_field("tls-config", title="TLS configuration")
+
+    @checked
+    def _check_token_url(self) -> Self:
+        if self.login == "client" and not self.token_url.strip().startswith(("http", "$")):
+            raise ValueError("a token URL that begins with https://, for OAuth client credentials")
+        return self
+
+    def _target(self, address: Address, ctx: Context | None, **options: Any) -> Target:
+        """Return the target; without a context it is one for a form."""
+        name = {"key": self.header, "password": self.user}.get(self.login, self.client)
+        url = self.token_url if self.login == "client" else options.pop("issuer", "")
+        secret = self._credentials["secret"]
+        login = Login(self.login, name.strip(), secret, url.strip(), self.scopes.strip())
+        policy = Policy(
+            timeout_s=self.timeout,
+            attempts=self.attempts,
+            backoff_s=self.backoff,
+            repeats_all=self.repeat,
+            trips_after=self.trips_after,
+            open_s=self.open_for,
+            most_bytes=int(self.largest * MEGABYTE),
+        )
+        tls = ctx.config_node(self.tls) if ctx is not None and self.tls else None
+        return Target(address, login, policy, tls and tls.client_context, options)
+
+
+def check_address(text: str, protocol: str = "") -> None:
+    """Check an address of a form; an empty one is left to the start.
+
+    Raises:
+        ValueError: It is none.
+    """
+    if text.strip() and not has_environment(text):
+        try:
+            Address.parse(text, protocol=protocol)
+        except AddressError as error:
+            raise ValueError(str(error)) from None
+
+
+def own_url_field() -> Any:
+    """Declare the address at which others reach the flows' port."""
+    return text_field(
+        title="This flow's URL",
+        description="Where the flows' HTTP port is reached from outside; empty: 127.0.0.1.",
+    )
+
+
+def shared_by(ctx: Context, id: str, type_name: str) -> Any:
+    """Return what a config node shares.
+
+    Raises:
+        FlowError: It does not run.
+    """
+    shared = ctx.shared(id)
+    if shared is None:
+        raise FlowError(
+            f"no {type_name} is running for this node; expected one that is chosen and has no "
+            "findings. Choose or correct it in the node's form."
+        )
+    return shared
+
+
+__all__ = (
+    "LOGINS",
+    "TARGET_FORM",
+    "TargetConfig",
+    "check_address",
+    "login_field",
+    "own_url_field",
+    "shared_by",
+)

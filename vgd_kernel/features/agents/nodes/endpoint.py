@@ -1,0 +1,54 @@
+"""``endpoint``: a service that *call* nodes reach, with its credentials and patience."""
+
+from __future__ import annotations
+
+from typing import Self
+
+from vgd_kernel.features.agents.addresses import Address
+from vgd_kernel.features.agents.nodes._calling import COLOR, router_of
+from vgd_kernel.features.agents.nodes._target_config import TARGET_FORM, TargetConfig, check_address
+from vgd_kernel.model import Context, NodeSpec, text_field
+from vgd_kernel.model.fields import checked
+from vgd_kernel.model.form import hint
+from vgd_kernel.model.labels import Label
+
+
+class Endpoint(TargetConfig):
+    """A service that *call* nodes reach in any protocol: its address, credentials and patience.
+
+    **Address**: `https://api.example.com/v1`, `mqtt://broker`, `mcp://host/mcp`, `a2a://host`.
+    The credentials are sent to this host and port only.
+
+    **When calls fail**: each attempt has a time-out. A call that the service has not taken (no
+    connection, HTTP 429 or 503) is tried again after a growing pause, or as `Retry-After` asks. One
+    that it may have carried out (time-out, broken connection, HTTP 500) is repeated only when that
+    is harmless, such as a GET, unless you allow it. After several failures in a row the circuit
+    opens: calls fail at once for a while, then one is let through to see if the service is back.
+    """
+
+    spec = NodeSpec(
+        type="endpoint",
+        category="agents",
+        color=COLOR,
+        icon="plug",
+        inputs=0,
+        outputs=0,
+        config=True,
+        labels=(Label("{address}"),),
+        form={"address": hint(), **TARGET_FORM},
+    )
+
+    address: str = text_field(title="Address", description="Such as https://api.example.com/v1.")
+
+    @checked
+    def _check_address(self) -> Self:
+        check_address(self.address)
+        return self
+
+    def start(self, ctx: Context) -> None:
+        """Share a link."""
+        target = self._target(Address.parse(self.address), ctx)
+        ctx.share(router_of(ctx.service).link(target, ctx))
+
+
+__all__ = ("Endpoint",)

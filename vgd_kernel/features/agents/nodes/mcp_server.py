@@ -1,0 +1,131 @@
+"""``mcp server``: a server of the Model Context Protocol, by its URL or its command."""
+
+from __future__ import annotations
+
+import re
+from typing import Literal, Self
+
+from pydantic import Field
+
+from vgd_kernel.features.agents.addresses import Address
+from vgd_kernel.features.agents.calls import Target
+from vgd_kernel.features.agents.nodes._calling import COLOR, router_of
+from vgd_kernel.features.agents.nodes._mcp import EXTRA, MODULES, ServerTools
+from vgd_kernel.features.agents.nodes._target_config import (
+    LOGINS,
+    TARGET_FORM,
+    TargetConfig,
+    check_address,
+    login_field,
+    own_url_field,
+)
+from vgd_kernel.model import Context, NodeSpec, text_field
+from vgd_kernel.model.code_paths import command_paths
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.fields import checked
+from vgd_kernel.model.folders import NO_FOLDER, current, folder_of
+from vgd_kernel.model.form import hint
+from vgd_kernel.model.labels import Label
+
+_WORD = re.compile(r"""(?:"[^"]*"|'[^']*'|[^\s"'])+""")
+_QUOTED = re.compile(r""""([^"]*)"|'([^']*)'""")
+
+
+class McpServer(TargetConfig):
+    """An MCP server, for *mcp tool*, *mcp resource* and *mcp prompt* nodes and for an *agent*.
+
+    **URL** (`https://host/mcp`) or **Command** (`npx -y @modelcontextprotocol/server-memory`). A
+    command is started when it is first needed, again when it has ended, and without a shell; quotes
+    keep words together. It gets `PATH`, `HOME` and the variables that you list; an *API key* goes
+    into the variable that *Name of the key* names.
+
+    **OAuth sign-in**: the link appears in the panel *Questions* and in the log. The tokens stay on
+    this machine and are renewed. Client id and issuer are needed only where clients cannot register
+    themselves. What a server asks in the middle of a call appears under *Questions* too, until the
+    call times out.
+
+    **Agents**: list this node among the tools of an *agent* to give it all the server's tools, or
+    an *mcp tool* node for one. When the list changes, the log says how and agents get the new one.
+    What the tools return counts as untrusted text. Retries and the circuit are as in *endpoint*.
+    """
+
+    spec = NodeSpec(
+        type="mcp server",
+        category="agents",
+        color=COLOR,
+        icon="plug",
+        inputs=0,
+        outputs=0,
+        config=True,
+        modules=MODULES,
+        extra=EXTRA,
+        labels=(Label("{url}"), Label("{command}")),
+        form={
+            "url": hint(),
+            "command": hint(when={"url": [""]}),
+            "variables": hint(widget="pairs", section="Command"),
+            "folder": hint(section="Command"),
+            **TARGET_FORM,
+            "login": hint(labels={**LOGINS, "person": "OAuth sign-in"}),
+            "client": hint(when={"login": ["client", "person"]}),
+            "scopes": hint(when={"login": ["client", "person"]}),
+            "issuer": hint(when={"login": ["person"]}),
+            "own_url": hint(when={"login": ["person"]}),
+            "prefix": hint(section="Agents"),
+            "trust_hints": hint(section="Agents"),
+        },
+    )
+
+    url: str = text_field(title="URL", description="Of a server that runs; or give a command.")
+    command: str = text_field(title="Command", description="Starts a server that speaks on stdio.")
+    variables: dict[str, str] = Field(default={}, title="Environment variables")
+    folder: str = text_field(title="Working folder", description="Empty: the flow's folder.")
+    login: Literal["none", "token", "key", "password", "client", "person"] = login_field()  # type: ignore[assignment]  # one more
+    issuer: str = text_field(title="Issuer", description="URL of who gave out the client id.")
+    own_url: str = own_url_field()
+    prefix: str = text_field(title="Before the names of tools", description="Keeps servers apart.")
+    trust_hints: bool = Field(
+        default=True,
+        title="Believe tools that say they only read",
+        description="Off: after untrusted text, every tool needs a person's approval.",
+    )
+
+    @checked
+    def _check_target(self) -> Self:
+        check_address(self.url, "mcp")
+        if _WORD.sub("", self.command).strip():
+            raise ValueError("a command in which each quote is closed")
+        if self.command.strip() and not self.url.strip() and self.login not in ("none", "key"):
+            raise ValueError("no authentication or an API key, as a command takes no other")
+        is_registered = self.login == "person" and self.client and "://" not in self.client
+        if is_registered and not self.issuer:
+            raise ValueError("the issuer that gave out the client id")
+        return self
+
+    def target(self, ctx: Context | None) -> Target:
+        """Return where the server is.
+
+        Raises:
+            FlowError: Neither URL nor command is set.
+        """
+        if self.url.strip():
+            address, own_url = Address.parse(self.url, protocol="mcp"), self.own_url.rstrip("/ ")
+            return self._target(address, ctx, asks_people=True, issuer=self.issuer, own_url=own_url)
+        words = [_QUOTED.sub(r"\1\2", word) for word in _WORD.findall(self.command)]
+        if not words:
+            raise FlowError("the mcp server has no URL and no command; expected one. Enter it.")
+        address = Address("mcp", f"stdio://{self.name or words[0].rpartition('/')[2]}")
+        folder = current.folder if ctx is None else folder_of(ctx.service)
+        directory = folder.locate(self.folder)
+        if not directory and folder is not NO_FOLDER:
+            directory = str(folder.for_code(command_paths(self.command)).directory)
+        process = {"command": words, "env": self.variables, "cwd": directory}
+        return self._target(address, ctx, asks_people=True, **process)
+
+    def start(self, ctx: Context) -> None:
+        """Share the link and the tools."""
+        link = router_of(ctx.service).link(self.target(ctx), ctx)
+        ctx.share(ServerTools(ctx, link, prefix=self.prefix, trusts_hints=self.trust_hints))
+
+
+__all__ = ("McpServer",)

@@ -1,0 +1,104 @@
+"""``mcp tool``: calls one tool of an MCP server."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Sequence
+from types import SimpleNamespace
+from typing import Any
+
+from vgd_kernel.features.agents.calls import Call, CallFailedError
+from vgd_kernel.features.agents.nodes import _arguments, _mcp
+from vgd_kernel.features.agents.nodes._calling import CALLING_FORM, COLOR, Calling, CallingNode
+from vgd_kernel.features.agents.nodes._target_config import shared_by
+from vgd_kernel.features.agents.router import Link
+from vgd_kernel.model import Context, Message, NodeSpec, Receive, text_field
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.form import hint
+from vgd_kernel.model.labels import Label
+from vgd_kernel.model.node import FindService, hidden_field
+from vgd_kernel.model.tools import Tool
+
+
+class McpTool(CallingNode):
+    """Calls a tool of an MCP server. Choose the tool, and the form shows its arguments.
+
+    **Input**: arguments that the form leaves empty come from `payload`: an object of them, or the
+    value of the one that is still needed. They are checked against the tool's schema. With no tool
+    chosen, `msg.tool` names it.
+
+    **Output**: `payload` is the tool's structured result, else its text, a picture as bytes, or a
+    list of these. `msg.content` has the blocks as they came, `msg.call` the attempts. A result
+    that breaks the tool's own schema is an error (`ESCHEMA`), as is a tool that fails (`ETOOL`).
+    Errors, retries and dead letters are as in *call*. The status says when the tool is gone.
+
+    **Agents**: list this node among the tools of an *agent*; what the form has set is fixed, and
+    hidden from the model. The output is marked `untrusted` for agents further on.
+    """
+
+    spec = NodeSpec(
+        type="mcp tool",
+        category="agents",
+        color=COLOR,
+        icon="tool",
+        modules=_mcp.MODULES,
+        extra=_mcp.EXTRA,
+        labels=(Label("{tool}"),),
+        tags=("model context protocol",),
+        form={
+            "server": hint(),
+            "tool": hint(widget="offered"),
+            **_arguments.arguments_form("tool"),
+            **CALLING_FORM,
+        },
+    )
+
+    server: str = _mcp.server_field()
+    tool: str = text_field(title="Tool", description="Empty: msg.tool.")
+    arguments: dict[str, Any] = _arguments.arguments_field()
+    fields: dict[str, Any] = hidden_field({})
+
+    async def choices(self, field: str, service: FindService) -> Iterable[str]:
+        """Return the names of the tools; for ``arguments`` the schema of their form, as JSON."""
+        tools = await _mcp.list_for_form(self.server, "tools", service)
+        if field == "tool":
+            return [tool["name"] for tool in tools]
+        schemas = [tool["inputSchema"] for tool in tools if tool["name"] == self.tool.strip()]
+        return [json.dumps(_arguments.form_schema(schema)) for schema in schemas]
+
+    def start(self, ctx: Context) -> Receive:
+        """Offer the tool to agents, look for it whenever the list changes, return the handler."""
+        server: _mcp.ServerTools = shared_by(ctx, self.server, "mcp server")
+        fixed, own = _arguments.fixed_arguments(ctx, self.arguments), self.tool.strip()
+
+        async def prepare(msg: Message) -> tuple[Link, Call]:
+            name, payload = own or str(msg.get("tool") or ""), msg.get("payload")
+            listed = {} if isinstance(payload, dict) else await server.listed()
+            schema = listed.get(name, {}).get("inputSchema", {})
+            arguments = _arguments.with_payload(fixed(msg), payload, schema)
+            return server.link, _mcp.call_of(server.link, name, arguments)
+
+        calling = Calling(ctx, self, prepare)
+
+        async def tools() -> Sequence[Tool]:
+            if (listed := (await server.listed()).get(own)) is None:
+                raise FlowError(f"the MCP server has no tool {own!r}; expected one of its list.")
+            return [server.as_tool(listed, calling.caller, fixed({}))]
+
+        async def look() -> None:
+            try:
+                is_gone = own not in await server.listed()
+            except CallFailedError as error:
+                ctx.log(str(error), level="warn")
+                server.link.try_now()  # a server that starts late is not shut out for this look
+            else:
+                calling.caller.show("no such tool" * is_gone, is_problem=is_gone)
+
+        ctx.share(SimpleNamespace(tools=tools))
+        if own:
+            ctx.spawn(look(), source=True)
+            ctx.on_close(server.link.watch(lambda: ctx.spawn(look(), source=True)))
+        return calling.receive
+
+
+__all__ = ("McpTool",)

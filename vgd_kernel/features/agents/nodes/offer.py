@@ -1,0 +1,116 @@
+"""``offer``: lets others call tools of the flow by MCP, A2A and HTTP."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import ClassVar, Literal, Self
+
+from pydantic import Field
+
+from vgd_kernel.features.agents.nodes._calling import COLOR
+from vgd_kernel.features.agents.offers import PROTOCOLS, Offers, Terms
+from vgd_kernel.model import Context, NodeSpec, text_field
+from vgd_kernel.model.credentials import NodeWithCredentials
+from vgd_kernel.model.fields import checked
+from vgd_kernel.model.form import hint
+
+_OFFERED = ["tool", "offered resource", "offered prompt", "mcp server", "mcp tool", "a2a agent"]
+
+
+class Offer(NodeWithCredentials):
+    """Lets other programs call *tool* nodes: as MCP tools, as an A2A agent's skills, by HTTP.
+
+    **Address**: `/offers/NAME` on the flows' port; once deployed also
+    `/vgd/api/offers/DEPLOYMENT/NAME` on the server, which takes its own tokens and finds the
+    worker. Below it are `/mcp`, `/.well-known/agent-card.json`, `/openapi.json` and `/tools/TOOL`.
+
+    **Each call** leaves its tool node with `msg.caller`, `msg.session` (the conversation, if there
+    is one) and `msg.request`. What models write for it is streamed to the caller. Bytes go out as
+    a file (`msg.filename`, `msg.mimeType`), a list of MCP content blocks as it is. For A2A,
+    `msg.reply` may be `status` (no artifact), `message` (no task) or `rejected`.
+
+    **Key**: callers send it as `Authorization: Bearer`, or a token with a name and an end that
+    `offer.token("ada", days=30)` makes from it. Without a key only this machine is let in. Every
+    call and refusal is a line in the flow's log.
+
+    **Questions** of *ask a person* and approvals of tools reach the caller as MCP elicitation, A2A
+    `input-required` or HTTP 202, and stop the tool's time-out. Where the flow's state is kept,
+    they and A2A tasks outlive the process; a task that was being worked on begins again.
+
+    **Limits**: requests of 4 MB, answers of 16 MB; a question waits for 30 days (MCP: an hour);
+    the last 200 finished tasks are kept. Late and oversized answers and failed push notifications
+    reach *catch* nodes.
+    """
+
+    spec = NodeSpec(
+        type="offer",
+        category="agents",
+        color=COLOR,
+        icon="plug",
+        inputs=0,
+        outputs=0,
+        keeps=True,
+        modules=("a2a", "mcp"),
+        extra="agents",
+        tags=("publish", "serve", "mcp", "a2a", "openapi", "endpoint", "api"),
+        form={
+            "description": hint(),
+            "tools": hint(widget="links", types=_OFFERED),
+            **{name: hint() for name in PROTOCOLS},
+            "public": hint(section="Access"),
+            "questions": hint(
+                labels={"caller": "The caller", "owner": "People at the canvas"}, section="Access"
+            ),
+            "per_minute": hint(section="Access", half=True),
+            "at_once": hint(section="Access", half=True),
+            "push_hosts": hint(widget="texts", section="Network"),
+            "own_url": hint(section="Network"),
+        },
+    )
+    credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"key": "password"}
+
+    description: str = text_field(title="Description", description="Callers read it.")
+    tools: list[str] = Field(default=[], title="Offers")
+    mcp: bool = Field(default=True, title="As MCP server")
+    a2a: bool = Field(default=False, title="As A2A agent")
+    http: bool = Field(default=False, title="As HTTP endpoint with OpenAPI")
+    public: bool = Field(default=False, title="Without a key, let other machines in")
+    questions: Literal["caller", "owner"] = Field(default="caller", title="Questions go to")
+    per_minute: int = Field(
+        default=600, ge=0, title="Requests a minute", description="Of one caller. 0: no limit."
+    )
+    at_once: int = Field(default=100, gt=0, title="Calls at a time")
+    push_hosts: list[str] = Field(
+        default=[],
+        title="Push to own network",
+        description="Private hosts or networks that A2A callers may name, such as 10.1.0.0/16.",
+    )
+    own_url: str = text_field(
+        title="Public URL", description="Of the flows' port behind a proxy; for the agent's card."
+    )
+
+    @checked
+    def _check_url(self) -> Self:
+        if self.own_url.strip() and not self.own_url.strip().startswith(("http://", "https://")):
+            raise ValueError("a public URL that begins with http:// or https://")
+        return self
+
+    def start(self, ctx: Context) -> None:
+        """Serve the offer."""
+        terms = Terms(
+            name=ctx.name or ctx.id,
+            description=self.description.strip(),
+            nodes=tuple(dict.fromkeys(self.tools)),
+            protocols=[name for name in PROTOCOLS if getattr(self, name)],
+            key=self._credentials["key"].strip(),
+            is_public=self.public,
+            per_minute=self.per_minute,
+            at_once=self.at_once,
+            asks_caller=self.questions == "caller",
+            push_hosts=[host.strip().lower() for host in self.push_hosts],
+            own_url=self.own_url.strip().rstrip("/"),
+        )
+        ctx.service(Offers).open(ctx, terms)  # type: ignore[type-abstract]  # by protocol
+
+
+__all__ = ("Offer",)

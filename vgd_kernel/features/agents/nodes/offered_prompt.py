@@ -1,0 +1,53 @@
+"""``offered prompt``: a prompt that MCP clients fill in, written by the nodes behind it."""
+
+from __future__ import annotations
+
+from typing import Self
+
+from pydantic import Field
+
+from vgd_kernel.features.agents.nodes._calling import COLOR
+from vgd_kernel.features.agents.offers import Material
+from vgd_kernel.model import Context, Node, NodeSpec, text_field
+from vgd_kernel.model.fields import checked
+from vgd_kernel.model.schemas import Property, check_rows, object_schema, rows_form
+from vgd_kernel.model.tools import tool_name
+
+
+class OfferedPrompt(Node):
+    """A prompt that people pick in the MCP client of an *offer*.
+
+    **Output**: one message each time it is picked, with the arguments as an object in `payload`.
+    The prompt is the `payload` that reaches a *link out* node in *return* mode: a text, such as a
+    *template* node writes, or a list of `{"role": "user", "content": …}`.
+
+    Clients complete an argument of the type *one of* from its choices.
+    """
+
+    spec = NodeSpec(
+        type="offered prompt",
+        category="agents",
+        color=COLOR,
+        icon="chat",
+        inputs=0,
+        tags=("mcp", "publish"),
+        form={"description": {}, "parameters": {}, **rows_form("parameters")},
+    )
+
+    description: str = text_field(title="Description", description="Callers read it.")
+    parameters: list[Property] = Field(default=[], title="Arguments")
+    timeout_s: float = Field(default=60, gt=0, title="Time-out (seconds)")
+
+    @checked
+    def _check_parameters(self) -> Self:
+        check_rows(self.parameters)
+        return self
+
+    def start(self, ctx: Context) -> None:
+        """Share the prompt with the offers that name this node."""
+        name, schema = tool_name(ctx.name) or tool_name(ctx.id), object_schema(self.parameters)
+        about = self.description.strip()
+        ctx.share(Material("prompt", name, about, schema, self.timeout_s, ctx.send))
+
+
+__all__ = ("OfferedPrompt",)

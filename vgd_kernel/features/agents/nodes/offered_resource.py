@@ -1,0 +1,55 @@
+"""``offered resource``: something that MCP clients read, made by the nodes behind it."""
+
+from __future__ import annotations
+
+import re
+from typing import Self
+
+from pydantic import Field
+
+from vgd_kernel.features.agents.nodes._calling import COLOR
+from vgd_kernel.features.agents.offers import Material
+from vgd_kernel.model import Context, Node, NodeSpec, text_field
+from vgd_kernel.model.fields import checked
+from vgd_kernel.model.labels import Label
+
+_URI = re.compile(r"[A-Za-z][\w+.-]*:(?:[^{}\s]|\{[+#/?&]?\w+(?:,\w+)*\*?\})+")
+
+
+class OfferedResource(Node):
+    """A resource that MCP clients of an *offer* can read.
+
+    **Output**: one message each time it is read. With variables in the **URI**, as in
+    `orders://{number}`, `payload` is an object of their values. The content is the `payload` that
+    reaches a *link out* node in *return* mode: text, bytes, or anything else as JSON.
+    """
+
+    spec = NodeSpec(
+        type="offered resource",
+        category="agents",
+        color=COLOR,
+        icon="document",
+        inputs=0,
+        labels=(Label("{uri}"),),
+        tags=("mcp", "publish"),
+    )
+
+    uri: str = text_field("flow://resource", title="URI", description="May have {variables}.")
+    description: str = text_field(title="Description", description="Callers read it.")
+    media_type: str = text_field(title="Media type", description="Empty: by the content.")
+    timeout_s: float = Field(default=60, gt=0, title="Time-out (seconds)")
+
+    @checked
+    def _check_uri(self) -> Self:
+        if not _URI.fullmatch(self.uri.strip()):
+            raise ValueError("a URI with a scheme and no spaces, such as orders://{number}")
+        return self
+
+    def start(self, ctx: Context) -> None:
+        """Share the resource with the offers that name this node."""
+        uri, about = self.uri.strip(), self.description.strip()
+        name, media_type = ctx.name or uri, self.media_type.strip()
+        ctx.share(Material("resource", name, about, {}, self.timeout_s, ctx.send, uri, media_type))
+
+
+__all__ = ("OfferedResource",)

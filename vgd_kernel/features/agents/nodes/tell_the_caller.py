@@ -1,0 +1,71 @@
+"""``tell the caller``: news for the caller of an offer while the flow works on the call."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from pydantic import Field
+
+from vgd_kernel.features.agents.nodes._calling import COLOR
+from vgd_kernel.features.agents.offers import CHANGED, LOG, PROGRESS
+from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive, text_field
+from vgd_kernel.model.fields import field
+from vgd_kernel.model.form import hint
+from vgd_kernel.model.mustache import compile_template
+
+
+class TellTheCaller(Node):
+    """Tells the caller of an *offer* how its call is going, and passes the message on.
+
+    - **Progress**: the text, and how many percent are done; `msg.percent` overrides the form.
+    - **Log line**: the text, for MCP clients that want logs and for HTTP streams.
+    - **Part of the answer**: the text is streamed as the next part, as a model's words are.
+    - **Change**: the text is `tools`, `prompts`, `resources` or the URI of a resource. All MCP
+      clients that listen are told to read it again.
+
+    The text is a Mustache template. Nothing happens for a message that nobody has called for.
+    """
+
+    spec = NodeSpec(
+        type="tell the caller",
+        category="agents",
+        color=COLOR,
+        icon="chat",
+        passes_through=True,
+        tags=("mcp", "a2a", "progress", "notification", "stream"),
+        form={
+            "kind": hint(
+                labels={
+                    PROGRESS: "Progress",
+                    LOG: "Log line",
+                    "text": "Part of the answer",
+                    CHANGED: "Change",
+                }
+            ),
+            "text": hint(),
+            "percent": hint(when={"kind": [PROGRESS]}),
+        },
+    )
+
+    kind: Literal["progress", "log", "text", "changed"] = Field(default="progress", title="Tell")
+    text: str = text_field(title="Text", description="A Mustache template.")
+    percent: float = Field(default=50, ge=0, le=100, title="Percent done")
+
+    def start(self, ctx: Context) -> Receive:
+        """Return the handler."""
+        with field(ctx, "text"):
+            render = compile_template(self.text, lambda _: UNDEFINED, escape=False)
+
+        def receive(msg: Message) -> None:
+            percent = msg.get("percent")
+            if not isinstance(percent, (int, float)) or not 0 <= percent <= 100:
+                percent = self.percent
+            text = render(msg)
+            news = {"text": text, "percent": percent} if self.kind == PROGRESS else text
+            ctx.pieces(msg, send=False).add(news, self.kind)
+            ctx.send(msg)
+
+        return receive
+
+
+__all__ = ("TellTheCaller",)

@@ -1,0 +1,259 @@
+"""The operations of A2A 1.0, for the SDK's JSON-RPC and HTTP+JSON routes.
+
+The SDK's own handler ties a task to a coroutine of this process; these tasks outlive it.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import uuid
+from collections.abc import AsyncGenerator, Iterator
+from typing import Any
+
+from a2a import types
+from a2a.server.context import ServerCallContext
+from a2a.server.request_handlers.request_handler import RequestHandler, validate_request_params
+from a2a.server.tasks import InMemoryTaskStore
+from a2a.types import TaskState
+from a2a.utils import errors
+from a2a.utils.task import apply_history_length, validate_history_length, validate_page_size
+
+from vgd_kernel.features.agents.offering.a2a_parts import choose, request_of
+from vgd_kernel.features.agents.offering.a2a_push import Guard
+from vgd_kernel.features.agents.offering.a2a_tasks import ARTIFACT, ENDS, RESTS, Job, Tasks
+from vgd_kernel.features.agents.offering.gate import RefusalError
+from vgd_kernel.features.agents.offering.needs import answer_from
+from vgd_kernel.features.agents.offering.offering import CALLER, Offering
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.trace_context import TraceContext
+
+MOST_PUSHES = 10
+"""Addresses for the notifications of one task."""
+
+Config = types.TaskPushNotificationConfig
+
+
+class Handler(RequestHandler):
+    """Of one offer; see the specification for what each operation does."""
+
+    def __init__(self, offering: Offering, tasks: Tasks, guard: Guard) -> None:
+        """Take the tasks, and what checks push addresses."""
+        self._offering = offering
+        self._tasks = tasks
+        self._guard = guard
+
+    def _job(self, id: str, context: ServerCallContext) -> Job:
+        job = self._tasks.jobs.get(id)
+        if job is None or job.owner != context.state[CALLER]:
+            raise errors.TaskNotFoundError
+        return job
+
+    @validate_request_params
+    async def on_message_send(self, params: Any, context: ServerCallContext) -> Any:
+        """Begin a task or answer its question; wait until it rests, unless told not to."""
+        is_immediate = params.configuration.return_immediately
+        async with self._sending(params, context, is_told=is_immediate) as (job, queue, _):
+            if not is_immediate:
+                async for _ in self._tasks.events(job, queue, RESTS):
+                    pass
+                if job.task.status.state not in RESTS and not job.is_known:
+                    raise errors.InternalError("the flow was stopped. Send again when it runs.")
+        if job.is_message and not job.is_known:
+            message = types.Message()
+            message.CopyFrom(job.task.status.message)
+            message.ClearField("task_id")
+            return message
+        return apply_history_length(_snapshot(job), params.configuration)
+
+    @validate_request_params
+    async def on_message_send_stream(
+        self, params: Any, context: ServerCallContext
+    ) -> AsyncGenerator[Any]:
+        """Begin a task or answer its question; yield it, and its events until it rests."""
+        async with self._sending(params, context, is_told=True) as (job, queue, before):
+            yield apply_history_length(before, params.configuration)
+            async for event in self._tasks.events(job, queue, RESTS):
+                yield event
+
+    @contextlib.asynccontextmanager
+    async def _sending(
+        self, params: Any, context: ServerCallContext, *, is_told: bool
+    ) -> AsyncGenerator[tuple[Job, Any, types.Task]]:
+        """Hand a message to the flow; yield its task, the queue of its events, and it before."""
+        validate_history_length(params.configuration)
+        calls, tasks, message = self._offering.calls, self._tasks, params.message
+        request, push = request_of(message), params.configuration.task_push_notification_config
+        if push.url:
+            self._check_push(push, context)
+        skill, answer = None, None
+        with _as_protocol_error():
+            if message.task_id:
+                job = self._job(message.task_id, context)
+                answer = _answer_in(job, message, request)
+                tasks.note(job, message)
+            else:
+                skill, arguments = choose(await self._offering.catalogue.entries("tool"), request)
+                context_id = message.context_id or uuid.uuid4().hex
+                trace = TraceContext.parse(context.state["headers"])
+                who = context.state[CALLER]
+                new = calls.new(
+                    skill, arguments, caller=who, request=request, session=context_id, trace=trace
+                )
+                job = tasks.add(new, message, context_id)
+        if push.url:
+            _add_push(job, push)
+        call, before, queue = job.call, _snapshot(job), tasks.listen(job)
+        assert call is not None, "the task has not ended"
+        try:
+            if skill is None:
+                before.status.CopyFrom(types.TaskStatus(state=TaskState.TASK_STATE_WORKING))
+                with _as_protocol_error():
+                    await calls.answer(call, answer, request)
+            else:
+                tasks.set_status(job, TaskState.TASK_STATE_WORKING)
+                calls.send(call, skill)
+            if is_told or push.url:
+                await tasks.persist(job)
+            yield job, queue, before
+        finally:
+            job.listeners.remove(queue)
+
+    @validate_request_params
+    async def on_subscribe_to_task(
+        self, params: Any, context: ServerCallContext
+    ) -> AsyncGenerator[Any]:
+        """Yield a task, and its events until it ends."""
+        job = self._job(params.id, context)
+        if job.task.status.state in ENDS:
+            raise errors.UnsupportedOperationError("the task has ended; fetch it instead.")
+        queue = self._tasks.listen(job)
+        try:
+            yield _snapshot(job)
+            async for event in self._tasks.events(job, queue, ENDS):
+                yield event
+        finally:
+            job.listeners.remove(queue)
+
+    @validate_request_params
+    async def on_get_task(self, params: Any, context: ServerCallContext) -> types.Task:
+        """Return a task."""
+        validate_history_length(params)
+        return apply_history_length(_snapshot(self._job(params.id, context)), params)
+
+    @validate_request_params
+    async def on_list_tasks(self, params: Any, context: ServerCallContext) -> Any:
+        """Return a page of the caller's tasks."""
+        validate_history_length(params)
+        if params.HasField("page_size"):
+            validate_page_size(params.page_size)
+        store = InMemoryTaskStore(use_copying=False)  # for its filters and pages
+        for job in tuple(self._tasks.jobs.values()):
+            if job.owner == context.state[CALLER]:
+                await store.save(job.task, context)
+        page = await store.list(params, context)
+        for task in page.tasks:
+            if not params.include_artifacts:
+                task.ClearField("artifacts")
+            if (shortened := apply_history_length(task, params)) is not task:
+                task.CopyFrom(shortened)
+        return page
+
+    @validate_request_params
+    async def on_cancel_task(self, params: Any, context: ServerCallContext) -> types.Task:
+        """End a task, and what the flow does for it."""
+        job = self._job(params.id, context)
+        if job.call is None:
+            raise errors.TaskNotCancelableError
+        self._offering.calls.cancel(job.call)
+        return _snapshot(job)
+
+    def _check_push(self, config: Config, context: ServerCallContext) -> None:
+        try:
+            self._guard.check_url(config.url)
+        except FlowError as error:
+            self._offering.audit.refusal(context.state[CALLER], str(error))
+            raise errors.InvalidParamsError(str(error)) from None
+
+    @validate_request_params
+    async def on_create_task_push_notification_config(
+        self, params: Config, context: ServerCallContext
+    ) -> Config:
+        """Have the events of a task sent to an address."""
+        job = self._job(params.task_id, context)
+        self._check_push(params, context)
+        config = _add_push(job, params)
+        await self._tasks.persist(job)
+        return config
+
+    @validate_request_params
+    async def on_get_task_push_notification_config(
+        self, params: Any, context: ServerCallContext
+    ) -> Config:
+        """Return one address of a task."""
+        if (config := self._job(params.task_id, context).pushes.get(params.id)) is None:
+            raise errors.TaskNotFoundError("the task has no such push configuration.")
+        return config
+
+    @validate_request_params
+    async def on_list_task_push_notification_configs(
+        self, params: Any, context: ServerCallContext
+    ) -> Any:
+        """Return the addresses of a task."""
+        configs = self._job(params.task_id, context).pushes.values()
+        return types.ListTaskPushNotificationConfigsResponse(configs=configs)
+
+    @validate_request_params
+    async def on_delete_task_push_notification_config(
+        self, params: Any, context: ServerCallContext
+    ) -> None:
+        """Forget an address of a task."""
+        job = self._job(params.task_id, context)
+        job.pushes.pop(params.id, None)
+        await self._tasks.persist(job)
+
+    async def on_get_extended_agent_card(self, params: Any, context: ServerCallContext) -> Any:
+        """Refuse: all callers get the same card."""
+        raise errors.UnsupportedOperationError("this agent has no extended card.")
+
+
+def _answer_in(job: Job, message: types.Message, request: dict[str, Any]) -> Any:
+    """Return what a further message of a task answers."""
+    if message.context_id not in ("", job.task.context_id):
+        raise FlowError(f"the task is of the context {job.task.context_id}; expected that one.")
+    if job.call is None or job.call.question is None or not job.call.is_asking:
+        state = "has ended" if job.call is None else "asks nothing now"
+        raise errors.UnsupportedOperationError(f"the task {state}; send without taskId.")
+    value = request["text"] if request["data"] is None else request["data"]
+    return job.call.question.accept(answer_from(job.call.question, value))
+
+
+def _add_push(job: Job, config: Config) -> Config:
+    stored = Config()
+    stored.CopyFrom(config)
+    stored.task_id, stored.id = job.task.id, config.id or job.task.id
+    if stored.id not in job.pushes and len(job.pushes) >= MOST_PUSHES:
+        raise errors.InvalidParamsError(f"the task has {MOST_PUSHES} push addresses; delete one.")
+    job.pushes[stored.id] = stored
+    return stored
+
+
+def _snapshot(job: Job) -> types.Task:
+    task = types.Task()
+    task.CopyFrom(job.task)
+    if job.streamed:
+        parts = [types.Part(text="".join(job.streamed))]
+        task.artifacts.append(types.Artifact(artifact_id=ARTIFACT, name=ARTIFACT, parts=parts))
+    return task
+
+
+@contextlib.contextmanager
+def _as_protocol_error() -> Iterator[None]:
+    try:
+        yield
+    except RefusalError as error:
+        raise errors.InternalError(str(error)) from None
+    except FlowError as error:
+        raise errors.InvalidParamsError(str(error)) from None
+
+
+__all__ = ("Handler",)

@@ -1,0 +1,117 @@
+"""A2A's messages as calls, and answers as its parts."""
+
+from __future__ import annotations
+
+import uuid
+from base64 import b64decode
+from collections.abc import Iterable, Sequence
+from typing import Any
+
+from a2a import types
+from google.protobuf.json_format import MessageToDict, ParseDict, ParseError
+from google.protobuf.struct_pb2 import Value
+
+from vgd_kernel.features.agents.calling.a2a_task import whole_numbers
+from vgd_kernel.features.agents.offering.answers import Answer
+from vgd_kernel.features.agents.offering.catalogue import Entry
+from vgd_kernel.features.agents.offering.needs import arguments_from
+from vgd_kernel.model.errors import FlowError
+
+
+def request_of(message: types.Message) -> dict[str, Any]:
+    """Return ``msg.request``: all that a message has, for flows that want more than arguments."""
+    files = [
+        {"filename": part.filename, "mimeType": part.media_type}
+        | ({"content": part.raw} if part.HasField("raw") else {"url": part.url})
+        for part in message.parts
+        if part.HasField("raw") or part.HasField("url")
+    ]
+    data = [
+        whole_numbers(MessageToDict(part.data)) for part in message.parts if part.HasField("data")
+    ]
+    return {
+        "protocol": "a2a",
+        "messageId": message.message_id,
+        "text": "\n".join(part.text for part in message.parts if part.HasField("text")),
+        "data": data[0] if data else None,
+        "files": files,
+        "metadata": whole_numbers(MessageToDict(message.metadata))
+        if message.metadata.fields
+        else {},
+    }
+
+
+def choose(skills: Sequence[Entry], request: dict[str, Any]) -> tuple[Entry, Any]:
+    """Return the skill that a message is for, and its arguments.
+
+    It is the one that ``metadata.skill`` names, else the first whose schema the message fits.
+
+    Raises:
+        FlowError: There is none.
+    """
+    name = request["metadata"].get("skill")
+    named = [skill for skill in skills if name in (None, skill.name)]
+    if not named:
+        names = ", ".join(skill.name for skill in skills) or "(none)"
+        raise FlowError(f"no skill {name!r:.80}; expected one of {names}.")
+    choices = [(skill, _arguments(skill, request)) for skill in named]
+    if len(choices) == 1:
+        return choices[0]
+    mismatches = []
+    for skill, arguments in sorted(choices, key=lambda choice: not choice[1]):
+        try:
+            skill.check(arguments)
+        except FlowError as error:
+            mismatches.append(str(error))
+        else:
+            return skill, arguments
+    raise FlowError(f"the message fits no skill. {'; '.join(mismatches[:5])}")
+
+
+def _arguments(skill: Entry, request: dict[str, Any]) -> Any:
+    data, properties = request["data"], skill.schema.get("properties", {})
+    if data is None:
+        return arguments_from(request["text"], skill.schema)
+    is_bare = len(properties) == 1 and not (isinstance(data, dict) and properties.keys() & data)
+    return dict.fromkeys(properties, data) if is_bare else data
+
+
+def parts_of(answer: Answer) -> list[types.Part]:
+    """Return an answer as parts.
+
+    Raises:
+        FlowError: A2A cannot carry it.
+    """
+    value = answer.value
+    if isinstance(value, bytes):
+        return [types.Part(raw=value, filename=answer.filename, media_type=answer.media_type)]
+    if isinstance(value, str):
+        return [types.Part(text=value)]
+    try:
+        return [_of_block(block) for block in answer.blocks] or [data_part(value)]
+    except (ParseError, ValueError, TypeError, OverflowError) as error:
+        raise FlowError(f"A2A cannot carry the answer ({error!s:.200}).") from None
+
+
+def data_part(value: Any) -> types.Part:
+    """Return JSON data as a part."""
+    return types.Part(data=ParseDict(value, Value()))
+
+
+def _of_block(block: dict[str, Any]) -> types.Part:
+    block = block.get("resource", block)
+    media_type = block.get("mimeType", "")
+    if "text" in block:
+        return types.Part(text=block["text"], media_type=media_type)
+    if encoded := block.get("data") or block.get("blob"):
+        return types.Part(raw=b64decode(encoded), media_type=media_type)
+    return types.Part(url=block["uri"], filename=block.get("name", ""), media_type=media_type)
+
+
+def said(task: types.Task, parts: Iterable[types.Part]) -> types.Message:
+    """Return a message of the agent about a task."""
+    ids = {"message_id": uuid.uuid4().hex, "task_id": task.id, "context_id": task.context_id}
+    return types.Message(role=types.Role.ROLE_AGENT, parts=parts, **ids)
+
+
+__all__ = ("choose", "data_part", "parts_of", "request_of", "said")

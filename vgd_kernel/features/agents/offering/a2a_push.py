@@ -1,0 +1,158 @@
+"""Push notifications of A2A, which never go into the own network unless the offer allows it.
+
+An address is checked when a caller names it, as far as that needs no look-up, and again on each
+connection, with the very numbers that are connected to; redirects are not followed. That is why
+they do not leave by the router, whose targets the flow's author chooses.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import ipaddress
+import socket
+from collections import deque
+from collections.abc import Sequence
+from typing import Any
+
+import aiohttp
+from a2a import types
+from aiohttp.abc import ResolveResult
+from yarl import URL
+
+from vgd_kernel.features.agents.calls import CallFailedError
+from vgd_kernel.model.context import Context
+
+PAUSES_S = (0, 1, 5, 25)
+"""Before each attempt."""
+
+TIMEOUT_S = 10.0
+
+MOST_WAITING = 20
+"""Notifications for one address; beyond these the oldest is dropped, as later ones say more."""
+
+
+class Guard(aiohttp.ThreadedResolver):
+    """Resolves names, and refuses those of the own network."""
+
+    def __init__(self, allowed: Sequence[str]) -> None:
+        """Take the hosts and networks that are allowed all the same."""
+        super().__init__()
+        self._names = set(allowed)
+        self._networks = []
+        for text in allowed:
+            with contextlib.suppress(ValueError):  # a name
+                self._networks.append(ipaddress.ip_network(text, strict=False))
+
+    def check_url(self, text: str) -> None:
+        """Check what a URL shows by itself.
+
+        Raises:
+            CallFailedError: It is no HTTP address, or one of the own network.
+        """
+        try:
+            url = URL(text)
+            host = (url.host or "") if url.scheme in ("http", "https") else ""
+        except ValueError:
+            host = ""
+        if not host:
+            raise CallFailedError(f"the push address is {text!r:.80}; expected a URL.", "EINVAL")
+        if f".{host}".rstrip(".").endswith(".localhost"):
+            self._check(host, "127.0.0.1")
+        with contextlib.suppress(OSError, ValueError):  # a name
+            self._check(host, host if ":" in host else socket.inet_ntoa(socket.inet_aton(host)))
+
+    def _check(self, host: str, number: str) -> None:
+        address = ipaddress.ip_address(number.partition("%")[0])
+        address = getattr(address, "ipv4_mapped", None) or address
+        is_public = address.is_global and not (address.is_multicast or address.is_reserved)
+        if not (is_public or host in self._names or any(address in n for n in self._networks)):
+            raise CallFailedError(
+                f"the push address {host} is inside the agent's own network; expected a public "
+                'one. The owner can allow it under "Push to own network" in the offer.',
+                "EDENIED",
+            )
+
+    async def resolve(
+        self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_INET
+    ) -> list[ResolveResult]:
+        """Return the numbers of a name, if all of them are allowed."""
+        results = await super().resolve(host, port, family)
+        for result in results:
+            self._check(host, result["host"])
+        return results
+
+
+class Pusher:
+    """Sends the notifications of one offer, in order for each task and address."""
+
+    def __init__(self, ctx: Context, guard: Guard) -> None:
+        """Prepare; `close` ends its connections."""
+        self._ctx = ctx
+        self._guard = guard
+        connector = aiohttp.TCPConnector(resolver=guard, use_dns_cache=False)
+        self._session = aiohttp.ClientSession(
+            connector=connector,
+            timeout=aiohttp.ClientTimeout(total=TIMEOUT_S),
+            cookie_jar=aiohttp.DummyCookieJar(),
+        )
+        self._waiting: dict[tuple[str, str], deque[Any]] = {}
+
+    async def close(self) -> None:
+        """Close the connections."""
+        await self._session.close()
+
+    def push(self, config: types.TaskPushNotificationConfig, event: Any) -> None:
+        """Send a ``StreamResponse`` as JSON; a failure reaches the catch nodes."""
+        key = (config.task_id, config.id)
+        if key not in self._waiting:
+            self._waiting[key] = deque(maxlen=MOST_WAITING)
+            self._ctx.spawn(self._drain(key, config))
+        self._waiting[key].append(event)
+
+    async def _drain(self, key: tuple[str, str], config: types.TaskPushNotificationConfig) -> None:
+        waiting = self._waiting[key]
+        try:
+            while waiting:
+                event = waiting.popleft()
+                try:
+                    await self._post(config, event)
+                except CallFailedError as error:
+                    msg = {"_msgid": self._ctx.new_id(), "topic": config.task_id, "payload": event}
+                    self._ctx.error(error, msg)
+        finally:
+            del self._waiting[key]
+
+    async def _post(self, config: types.TaskPushNotificationConfig, event: Any) -> None:
+        self._guard.check_url(config.url)
+        headers = {"Content-Type": "application/a2a+json"}
+        if config.token:
+            headers["X-A2A-Notification-Token"] = config.token
+        if (login := config.authentication).scheme and login.credentials:
+            headers["Authorization"] = f"{login.scheme} {login.credentials}"
+        for pause_s in PAUSES_S:
+            await asyncio.sleep(pause_s)
+            try:
+                async with self._session.post(
+                    config.url, json=event, headers=headers, allow_redirects=False
+                ) as response:
+                    status = response.status
+            except (aiohttp.ClientError, TimeoutError) as error:
+                reason = type(error).__name__
+            except ValueError:
+                reason = "a token that is no header value"
+                break
+            else:
+                if status < 300:
+                    return
+                reason = f"status {status}"
+                if status < 500 and status != 429:
+                    break
+        raise CallFailedError(
+            f"the push notification to {URL(config.url).host} failed ({reason}); expected it to "
+            "be taken. The caller can still ask for the task.",
+            "EPUSH",
+        )
+
+
+__all__ = ("Guard", "Pusher")

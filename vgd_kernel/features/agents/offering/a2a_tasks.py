@@ -1,0 +1,261 @@
+"""The tasks of an A2A agent: each follows a call, and lies in the state of the offer's node.
+
+A caller learns of a task, and of a question in it, only when that is kept; so whatever it has
+heard of is there on the next worker.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any
+
+from a2a import types
+from a2a.types import TaskState
+from a2a.utils.proto_utils import to_stream_response
+from google.protobuf.json_format import MessageToDict
+
+from vgd_kernel.features.agents.calls import CallFailedError
+from vgd_kernel.features.agents.offering.a2a_parts import data_part, parts_of, said
+from vgd_kernel.features.agents.offering.a2a_push import Pusher
+from vgd_kernel.features.agents.offering.answers import Answer
+from vgd_kernel.features.agents.offering.call import TURN, Call
+from vgd_kernel.features.agents.offering.offering import Offering
+from vgd_kernel.features.agents.offers import PROGRESS
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.people import LASTING
+from vgd_kernel.model.pieces import TEXT
+
+MOST_FINISHED = 200
+MOST_FINISHED_BYTES = 32_000_000
+"""Of the finished tasks that can still be fetched; the oldest go first."""
+
+ARTIFACT = "answer"
+
+ENDS = (
+    TaskState.TASK_STATE_COMPLETED,
+    TaskState.TASK_STATE_FAILED,
+    TaskState.TASK_STATE_CANCELED,
+    TaskState.TASK_STATE_REJECTED,
+)
+RESTS = (*ENDS, TaskState.TASK_STATE_INPUT_REQUIRED)
+"""States in which a request that waits gets its answer."""
+
+_ENDS_BY_CODE = {
+    "ECANCELED": TaskState.TASK_STATE_CANCELED,
+    "EDENIED": TaskState.TASK_STATE_REJECTED,
+}
+_KEY = f"{LASTING}task:"
+
+
+@dataclass(eq=False)
+class Job:
+    """A task and what belongs to it.
+
+    Attributes:
+        task: As callers see it.
+        owner: The only caller who sees it.
+        call: What the flow works on; None after the end.
+        pushes: Where its events go, by id.
+        listeners: Get its events, and None when the node stops.
+        streamed: The texts that were sent as parts of its artifact.
+        is_message: The flow wants it answered by a message instead.
+        is_known: Its caller has been told its id.
+    """
+
+    task: types.Task
+    owner: str
+    call: Call | None = None
+    pushes: dict[str, types.TaskPushNotificationConfig] = field(default_factory=dict)
+    listeners: list[asyncio.Queue[Any]] = field(default_factory=list)
+    streamed: list[str] = field(default_factory=list)
+    is_message: bool = False
+    is_known: bool = True
+
+
+class Tasks:
+    """Of one offer.
+
+    Attributes:
+        jobs: By the id of their task, oldest first.
+    """
+
+    def __init__(self, offering: Offering, pusher: Pusher) -> None:
+        """Take up the tasks that the state has."""
+        self.jobs: dict[str, Job] = {}
+        self._ctx, self._calls, self._pusher = offering.ctx, offering.calls, pusher
+        self._finished: dict[str, int] = {}
+        for key, record in list(self._ctx.state.items()):
+            if key.startswith(_KEY):
+                job = Job(types.Task.FromString(record["task"]), record["owner"])
+                configs = map(types.TaskPushNotificationConfig.FromString, record["pushes"])
+                job.pushes = {config.id: config for config in configs}
+                self.jobs[job.task.id] = job
+        for job in sorted(self.jobs.values(), key=lambda job: job.task.status.timestamp.seconds):
+            if job.task.status.state in ENDS:
+                self._finished[job.task.id] = job.task.ByteSize()
+            elif call := self._calls.get(job.task.id, job.owner, "a2a"):
+                self._attach(job, call)
+                self._turn(job, call)
+            else:
+                self._finish(job, TaskState.TASK_STATE_FAILED, "it was lost in a restart.")
+
+    def close(self) -> None:
+        """End the streams; the tasks go on when the node starts again."""
+        for job in self.jobs.values():
+            for queue in job.listeners:
+                queue.put_nowait(None)
+
+    def add(self, call: Call, message: types.Message, context_id: str) -> Job:
+        """Return the task for a new call."""
+        task = types.Task(id=call.id, context_id=context_id)
+        job = self.jobs[call.id] = Job(task, call.caller, is_known=False)
+        self.note(job, message)
+        task.status.state = TaskState.TASK_STATE_SUBMITTED
+        task.status.timestamp.FromNanoseconds(int(self._ctx.time() * 1000) * 10**6)
+        self._attach(job, call)
+        return job
+
+    def note(self, job: Job, message: types.Message) -> None:
+        """Add a message to the history of a task."""
+        job.task.history.append(message)
+        job.task.history[-1].task_id = job.task.id
+        job.task.history[-1].context_id = job.task.context_id
+
+    def _attach(self, job: Job, call: Call) -> None:
+        job.call, call.listener = call, partial(self._hear, job, call)
+
+    async def persist(self, job: Job) -> None:
+        """Return when a task is kept as it is now."""
+        job.is_known = True
+        await self._ctx.persist(*self._store(job))
+
+    def _store(self, job: Job) -> list[str]:
+        if job.task.id not in self.jobs:
+            return []
+        pushes = [config.SerializeToString() for config in job.pushes.values()]
+        record = {"owner": job.owner, "task": job.task.SerializeToString(), "pushes": pushes}
+        self._ctx.state[_KEY + job.task.id] = record
+        return [_KEY + job.task.id, *([self._calls.keep(job.call)] if job.call else [])]
+
+    def listen(self, job: Job) -> asyncio.Queue[Any]:
+        """Return a queue of the events from now on, for `events`."""
+        job.listeners.append(asyncio.Queue())
+        return job.listeners[-1]
+
+    async def events(
+        self, job: Job, queue: asyncio.Queue[Any], until: tuple[int, ...]
+    ) -> AsyncIterator[Any]:
+        """Yield the events of a queue up to one of these states, or until the node stops."""
+        while (event := await queue.get()) is not None:
+            is_status = isinstance(event, types.TaskStatusUpdateEvent)
+            if is_status and event.status.state == TaskState.TASK_STATE_INPUT_REQUIRED:
+                await self.persist(job)
+            yield event
+            if is_status and event.status.state in until:
+                return
+
+    def set_status(self, job: Job, state: Any, parts: list[types.Part] | None = None) -> None:
+        """Change the state of a task, and tell who listens."""
+        task = job.task
+        status = types.TaskStatus(state=state, message=said(task, parts) if parts else None)
+        status.timestamp.FromNanoseconds(int(self._ctx.time() * 1000) * 10**6)
+        task.status.CopyFrom(status)
+        ids = {"task_id": task.id, "context_id": task.context_id}
+        self._publish(job, types.TaskStatusUpdateEvent(status=status, **ids))
+
+    def _publish(self, job: Job, event: Any, *, is_pushed: bool = True) -> None:
+        for queue in job.listeners:
+            queue.put_nowait(event)
+        for config in job.pushes.values() if is_pushed else ():
+            self._pusher.push(config, MessageToDict(to_stream_response(event)))
+
+    def _artifact(self, job: Job, parts: list[types.Part], *, append: bool, is_last: bool) -> Any:
+        return types.TaskArtifactUpdateEvent(
+            task_id=job.task.id,
+            context_id=job.task.context_id,
+            artifact=types.Artifact(artifact_id=ARTIFACT, name=ARTIFACT, parts=parts),
+            append=append,
+            last_chunk=is_last,
+        )
+
+    def _hear(self, job: Job, call: Call, kind: str, payload: Any) -> None:
+        if kind == TURN:
+            self._turn(job, call)
+        elif kind == PROGRESS:
+            text = payload["text"] or f"{payload['percent']:g} %"
+            self.set_status(job, TaskState.TASK_STATE_WORKING, [types.Part(text=text)])
+        elif kind == TEXT:
+            parts, append = [types.Part(text=payload)], bool(job.streamed)
+            job.streamed.append(payload)
+            event = self._artifact(job, parts, append=append, is_last=False)
+            self._publish(job, event, is_pushed=False)
+
+    def _turn(self, job: Job, call: Call) -> None:
+        outcome, question, state = call.outcome, call.question, job.task.status.state
+        if isinstance(outcome, CallFailedError):
+            self._finish(job, _ENDS_BY_CODE.get(outcome.code, TaskState.TASK_STATE_FAILED), outcome)
+        elif outcome is not None:
+            try:
+                self._complete(job, outcome)
+            except FlowError as error:
+                self._finish(job, TaskState.TASK_STATE_FAILED, error)
+        elif question is None or not call.is_asking:
+            waits = [types.Part(text="Waiting for a person.")] if question else None
+            self.set_status(job, TaskState.TASK_STATE_WORKING, waits)
+        elif state != TaskState.TASK_STATE_INPUT_REQUIRED or self._is_new(job, question.id):
+            choices = f" ({', '.join(question.choices)})" if question.choices else ""
+            about = {"question": question.id, "choices": list(question.choices)}
+            part = types.Part(text=question.text + choices)
+            part.metadata.CopyFrom(
+                data_part({**about, "details": question.details}).data.struct_value
+            )
+            self.set_status(job, TaskState.TASK_STATE_INPUT_REQUIRED, [part])
+            job.task.history.append(job.task.status.message)
+            self._ctx.spawn(self.persist(job))
+
+    def _is_new(self, job: Job, question: str) -> bool:
+        return bool(job.task.status.message.parts[0].metadata["question"] != question)
+
+    def _complete(self, job: Job, answer: Answer) -> None:
+        parts, streamed = parts_of(answer), "".join(job.streamed)
+        if answer.reply in ("status", "message", "rejected"):
+            job.is_message = answer.reply == "message"
+            is_rejected = answer.reply == "rejected"
+            state = TaskState.TASK_STATE_REJECTED if is_rejected else TaskState.TASK_STATE_COMPLETED
+            self._finish(job, state, parts)
+            return
+        whole = self._artifact(job, parts, append=False, is_last=True)
+        job.task.artifacts.append(whole.artifact)
+        if streamed and isinstance(answer.value, str) and answer.value.startswith(streamed):
+            rest = [types.Part(text=answer.value[len(streamed) :])]
+            self._publish(
+                job, self._artifact(job, rest, append=True, is_last=True), is_pushed=False
+            )
+            for config in job.pushes.values():
+                self._pusher.push(config, MessageToDict(to_stream_response(whole)))
+        else:
+            self._publish(job, whole)
+        self._finish(job, TaskState.TASK_STATE_COMPLETED, [])
+
+    def _finish(self, job: Job, state: Any, remark: object) -> None:
+        parts = remark if isinstance(remark, list) else [types.Part(text=str(remark))]
+        self.set_status(job, state, parts)
+        keys = [self._calls.release(job.call)] if job.call else []
+        job.call, job.streamed = None, []
+        keys += self._store(job)
+        self._finished[job.task.id] = job.task.ByteSize()
+        while len(self._finished) > 1 and (
+            len(self._finished) > MOST_FINISHED
+            or sum(self._finished.values()) > MOST_FINISHED_BYTES
+        ):
+            oldest = next(iter(self._finished))
+            del self._finished[oldest], self.jobs[oldest]
+            self._ctx.state.pop(_KEY + oldest, None)
+        if job.is_known:  # else a restart would run it again
+            self._ctx.spawn(self._ctx.persist(*keys))
+
+
+__all__ = ("ARTIFACT", "ENDS", "RESTS", "Job", "Tasks")

@@ -1,0 +1,111 @@
+"""What a call ends in, ready for any protocol."""
+
+from __future__ import annotations
+
+import mimetypes
+from dataclasses import dataclass
+from typing import Any
+
+import msgspec
+
+from vgd_kernel.features.agents.calling.payloads import encode
+from vgd_kernel.features.agents.calls import CallFailedError
+from vgd_kernel.model.message import UNDEFINED, Message
+
+MOST_ANSWER_BYTES = 16_000_000
+"""As much as the router takes of an answer, so that flows can call each other."""
+
+_BLOCKS = {
+    "text": ("text",),
+    "image": ("data", "mimeType"),
+    "audio": ("data", "mimeType"),
+    "resource": (),
+    "resource_link": ("uri", "name"),
+}
+"""Types of MCP's content blocks, and the texts that each must have."""
+
+_MAGIC = (
+    (b"\x89PNG", "image/png"),
+    (b"\xff\xd8\xff", "image/jpeg"),
+    (b"GIF8", "image/gif"),
+    (b"%PDF", "application/pdf"),
+    (b"WAVE", "audio/wav"),
+    (b"WEBP", "image/webp"),
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    """What the flow answered.
+
+    Attributes:
+        value: Text, bytes or JSON data.
+        data: The same as bytes.
+        media_type: Of these.
+        filename: Of bytes; may be empty.
+        reply: ``msg.reply``, which chooses the form of an A2A answer.
+    """
+
+    value: Any
+    data: bytes
+    media_type: str
+    filename: str = ""
+    reply: str = ""
+
+    @property
+    def blocks(self) -> list[dict[str, Any]]:
+        """The value, if it is a list of MCP content blocks; else nothing."""
+        is_list = isinstance(self.value, list)
+        return self.value if is_list and all(map(_is_block, self.value)) else []
+
+
+def answer_of(msg: Message) -> Answer:
+    """Return the answer in a message that has come back.
+
+    Raises:
+        CallFailedError: It is too large, or no JSON data.
+    """
+    payload = msg.get("payload")
+    payload = None if payload is UNDEFINED else payload
+    if isinstance(payload, (str, bytes, bytearray)):
+        check_size(len(payload))  # before it is copied
+    data, media_type = encode(payload)
+    check_size(len(data))
+    filename, named, reply = (
+        value if isinstance(value := msg.get(key), str) and value.isprintable() else ""
+        for key in ("filename", "mimeType", "reply")
+    )
+    if not isinstance(payload, (bytes, bytearray, memoryview)):
+        value = data.decode() if isinstance(payload, str) else msgspec.json.decode(data)
+        return Answer(value, data, media_type, reply=reply)
+    filename = filename.replace("\\", "/").rpartition("/")[2]  # folders are the flow's own matter
+    start = data[8:12] if data.startswith(b"RIFF") else data[:4]
+    sniffed = next((kind for magic, kind in _MAGIC if start.startswith(magic)), "")
+    guessed = mimetypes.types_map.get(f".{filename.rpartition('.')[2].lower()}")
+    named = named if named.isascii() else ""
+    return Answer(data, data, named or sniffed or guessed or media_type, filename, reply)
+
+
+def check_size(size_bytes: int) -> None:
+    """Refuse an answer above `MOST_ANSWER_BYTES`.
+
+    Raises:
+        CallFailedError: It is larger.
+    """
+    if size_bytes > MOST_ANSWER_BYTES:
+        raise CallFailedError(
+            f"the answer has {size_bytes / 1e6:,.1f} MB; expected at most "
+            f"{MOST_ANSWER_BYTES // 10**6} MB. Ask for less, or have the flow answer with a link.",
+            "ETOOLARGE",
+        )
+
+
+def _is_block(block: Any) -> bool:
+    if not isinstance(block, dict) or not isinstance(kind := block.get("type"), str):
+        return False
+    if kind == "resource":
+        return isinstance(block.get("resource"), dict) and "uri" in block["resource"]
+    return kind in _BLOCKS and all(isinstance(block.get(key), str) for key in _BLOCKS[kind])
+
+
+__all__ = ("MOST_ANSWER_BYTES", "Answer", "answer_of", "check_size")

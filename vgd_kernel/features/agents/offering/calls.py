@@ -1,0 +1,330 @@
+"""The open calls of an offer: sent into the flow, timed, asked about, kept and ended.
+
+A call is a message whose ``_linkSource`` names the offer's node, so its answer finds the way back
+even when a question has carried the message over a restart. A call that must outlive the process
+(an A2A task, or one that waits for an answer) has a record in the node's state.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import secrets
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import Any
+
+from vgd_kernel.features.agents.calls import CallFailedError
+from vgd_kernel.features.agents.offering.answers import Answer, answer_of, check_size
+from vgd_kernel.features.agents.offering.audit import Audit
+from vgd_kernel.features.agents.offering.call import RECORDED, TURN, Call
+from vgd_kernel.features.agents.offering.catalogue import Catalogue, Entry
+from vgd_kernel.features.agents.offering.gate import ANONYMOUS, RefusalError
+from vgd_kernel.features.agents.offering.needs import is_for_caller
+from vgd_kernel.features.agents.offers import CHANGED, LOG, PROGRESS, Terms
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.errors import CallError, FlowError, VgdError
+from vgd_kernel.model.message import Message, clone_value
+from vgd_kernel.model.people import LASTING, QUESTION, Question
+from vgd_kernel.model.pieces import END, TEXT, Piece, piece_of
+from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.tools import ArgumentError, Tool
+from vgd_kernel.model.trace_context import TraceContext
+
+MOST_OPEN = 5000
+"""Calls that work or wait."""
+
+MOST_ATTEMPTS = 3
+"""A task whose worker has died this often may be what kills it."""
+
+HOUR_S = 3600.0
+WAIT_S = 30 * 24 * HOUR_S
+"""How long a question waits, and an answer that nobody fetches; an hour for MCP's clients."""
+
+LOOK_S = 2.0
+
+_KEY = f"{LASTING}call:"
+
+
+class Calls:
+    """Of one offer.
+
+    Attributes:
+        on_change: Told what a *tell the caller* node says has changed.
+    """
+
+    def __init__(self, ctx: Context, terms: Terms, catalogue: Catalogue, audit: Audit) -> None:
+        """Listen for answers, also to the calls that the state has."""
+        self.on_change: Callable[[str], None] | None = None
+        self._ctx = platform(ctx)
+        self._terms = terms
+        self._catalogue = catalogue
+        self._audit = audit
+        self._open: dict[str, Call] = {}
+        self._working: set[str] = set()
+        self._others: dict[str, asyncio.Task[Any] | None] = {}  # calls of other servers' tools
+        self._ctx.on_link_return(self._come_back)
+        self._ctx.on_uncaught(self._fail)
+        for key, record in ctx.state.items():
+            if key.startswith(_KEY):
+                fields = {name: clone_value(record[name]) for name in RECORDED}
+                self._add(Call(key.removeprefix(_KEY), **fields, changed_s=record["changed_s"]))
+        self._people = ctx.people(self._approved)
+        ctx.every(LOOK_S, self._look)
+        ctx.on_close(self._close)
+
+    async def resume(self) -> None:
+        """Go on with the calls of before; to be called once, when all nodes run."""
+        questions = {each.msg.get("_msgid"): each for each in self._ctx.open_questions()}
+        for call in [call for call in self._open.values() if call.outcome is None]:
+            record = self._ctx.state[_KEY + call.id]
+            call.timeout_s = record["timeout_s"]
+            if call.id in questions:
+                self._wait(call, questions[call.id])
+                call.changed_s = record["changed_s"]
+            elif record["run"] == self._ctx.run_id or call.protocol != "a2a":
+                self._work(call)  # its message may be on its way
+            elif call.attempts >= MOST_ATTEMPTS:
+                text = f"the flow ended {call.attempts} times while it worked on this task."
+                self._end(call, CallFailedError(text, "ECONNRESET"), is_caught=True)
+            else:
+                await self._send_again(call)
+
+    async def _send_again(self, call: Call) -> None:
+        try:
+            entry = await self._catalogue.find(call.kind, call.name)
+        except VgdError as error:
+            self._end(call, CallFailedError(str(error), "ENOTOOL"))
+            return
+        call.attempts += 1
+        await self._ctx.persist(self.keep(call))
+        self.send(call, entry)
+
+    def get(self, id: str, caller: str, protocol: str) -> Call | None:
+        """Return an open call to who made it."""
+        call = self._open.get(id)
+        return call if call and (call.caller, call.protocol) == (caller, protocol) else None
+
+    def new(
+        self,
+        entry: Entry,
+        arguments: Any,
+        *,
+        caller: str,
+        request: Mapping[str, Any],
+        session: str = "",
+        trace: TraceContext | None = None,
+    ) -> Call:
+        """Return a call that `send` then begins; its ``request`` names the ``protocol``.
+
+        Raises:
+            ArgumentError: The arguments do not match the schema.
+            RefusalError: The flow has too many calls.
+        """
+        try:
+            entry.check(arguments)
+            if len(self._working) >= self._terms.at_once or len(self._open) >= MOST_OPEN:
+                text = f"the flow is busy with {len(self._open):,} calls. Try again in a moment."
+                raise RefusalError(503, text, {"Retry-After": "1"})
+        except FlowError as error:
+            is_wrong = isinstance(error, ArgumentError)  # whose text would show the arguments
+            self._audit.refusal(caller, f"wrong arguments for {entry.name}" if is_wrong else "busy")
+            raise
+        id = secrets.token_hex(16)
+        properties = {"caller": caller, "request": dict(request)}
+        properties |= (trace or TraceContext.of({"_msgid": id})).headers()
+        if session:  # nobody can name the conversation of another
+            properties["session"] = session if caller == ANONYMOUS else f"{caller!r}:{session}"
+        protocol, now_s = request["protocol"], self._ctx.time()
+        call = Call(id, caller, protocol, entry.kind, entry.name, arguments, properties, 1, now_s)
+        call.timeout_s = entry.entrance.timeout_s if entry.entrance else HOUR_S
+        self._add(call)
+        self._working.add(id)
+        return call
+
+    def _add(self, call: Call) -> None:
+        self._open[call.id] = call
+        call.leave = self._ctx.follow(call.id, partial(self._hear, call))
+
+    def send(self, call: Call, entry: Entry, *, is_approved: bool = False) -> None:
+        """Hand a call to the flow."""
+        if call.outcome is not None:
+            return
+        self._work(call)
+        if entry.effect == "asks" and not is_approved:
+            details = {"tool": call.name, "args": call.arguments, "caller": call.caller}
+            msg, text = {"_msgid": call.id}, f"Run {call.name}?"
+            self._ctx.spawn(self._people.ask(msg, text, choices=("yes", "no"), details=details))
+        elif entry.entrance is None:
+            assert isinstance(entry.source, Tool), "resources and prompts are entrances"
+            self._ctx.spawn(self._call_other(call, entry.source))
+        else:
+            back = {"_msgid": call.id, "_linkSource": [{"id": call.id, "node": self._ctx.id}]}
+            try:
+                entry.entrance.send(call.arguments, {**clone_value(call.properties), **back})
+            except CallError as error:
+                self._end(call, CallFailedError(str(error), "ENOTOOL"))
+            except (VgdError, RecursionError) as error:
+                self._end(call, CallFailedError(f"wrong arguments: {error}", "EINVAL"))
+
+    async def _approved(self, question: Question, answer: Any) -> None:
+        call = self._open.get(str(question.msg["_msgid"]))
+        if call is not None and answer == "yes":
+            self.send(call, await self._catalogue.find(call.kind, call.name), is_approved=True)
+        elif call is not None:
+            self._end(call, CallFailedError(f'the call of "{call.name}" was declined.', "EDENIED"))
+
+    async def _call_other(self, call: Call, tool: Tool) -> None:
+        self._others[call.id] = asyncio.current_task()
+        try:
+            result = await tool.run(call.arguments, call.properties)
+        except VgdError as error:
+            self._end(call, CallFailedError(str(error), getattr(error, "code", "ETOOL")))
+        else:
+            self._come_back(call.id, {"payload": result.value})
+        finally:
+            del self._others[call.id]
+
+    def keep(self, call: Call) -> str:
+        """Put a call into the node's state, and return its key there."""
+        record = {name: getattr(call, name) for name in (*RECORDED, "changed_s", "timeout_s")}
+        self._ctx.state[_KEY + call.id] = {**record, "run": self._ctx.run_id}
+        return _KEY + call.id
+
+    async def answer(
+        self, call: Call, answer: Any, request: Mapping[str, Any] | None = None
+    ) -> None:
+        """Answer the question that a call waits for, and let it go on.
+
+        Raises:
+            FlowError: The question does not take this answer, and stays open.
+        """
+        question = call.question
+        if question is None or not call.is_asking:
+            raise FlowError("the call waits for no answer; somebody may have given it already.")
+        question.accept(answer)
+        if request is not None:
+            question.msg["request"] = dict(request)
+        self._work(call)
+        await self._ctx.answer_question(question.id, answer)
+
+    def cancel(self, call: Call, reason: str = "the caller gave the call up.") -> None:
+        """End a call that nobody waits for any more, and what the flow does for it."""
+        self._end(call, CallFailedError(reason, "ECANCELED"))
+
+    def release(self, call: Call) -> str:
+        """Forget a call, cancelling it if it still goes on; return its key in the state."""
+        if self._open.pop(call.id, None) is not None:
+            self.cancel(call)
+            self._ctx.state.pop(_KEY + call.id, None)
+        return _KEY + call.id
+
+    def _work(self, call: Call) -> None:
+        has_waited = call.question is not None
+        self._pause(call)
+        self._working.add(call.id)
+        call.timer = self._ctx.after(call.timeout_s, self._time_out, call)
+        if has_waited:
+            call.tell(TURN)
+
+    def _pause(self, call: Call) -> None:
+        if call.timer is not None:
+            call.timer.cancel()
+        call.timer, call.question, call.is_asking = None, None, False
+        call.changed_s = self._ctx.time()
+        self._working.discard(call.id)
+
+    def _wait(self, call: Call, question: Question) -> None:
+        self._pause(call)
+        call.question = question
+        call.is_asking = self._terms.asks_caller or is_for_caller(question)
+        call.tell(TURN)
+
+    def _time_out(self, call: Call) -> None:
+        text = (
+            f'the {call.kind} "{call.name}" gave no answer within {call.timeout_s:g} s; expected '
+            "one by a link out node in return mode."
+        )
+        self._end(call, CallFailedError(text, "ETIMEDOUT"), is_caught=True)
+
+    def _hear(self, call: Call, piece: Piece, payload: Any) -> None:
+        if piece.kind == QUESTION:
+            questions = self._ctx.open_questions()
+            if question := next((each for each in questions if each.id == piece.id), None):
+                self._wait(call, question)
+        elif piece.kind == CHANGED and self.on_change is not None:
+            self.on_change(payload.strip())
+        elif piece.kind in (PROGRESS, LOG):
+            call.tell(piece.kind, payload)
+        elif piece.kind == TEXT and isinstance(payload, str):
+            call.streamed += len(payload)
+            try:
+                check_size(call.streamed)
+            except CallFailedError as error:
+                self._end(call, error, is_caught=True)
+            else:
+                call.tell(TEXT, payload)
+
+    def _come_back(self, id: str, msg: Message) -> None:
+        call, piece = self._open.get(id), piece_of(msg)
+        if call is not None and call.outcome is None and (piece is None or piece.kind == END):
+            try:
+                self._end(call, answer_of(msg))
+            except CallFailedError as error:
+                self._end(call, error, is_caught=True)
+
+    def _fail(self, text: str, msg: Message) -> None:
+        sources = msg.get("_linkSource")
+        innermost = sources[-1:] if isinstance(sources, list) else ()
+        for id in (msg.get("_msgid"), *(s.get("id") for s in innermost if isinstance(s, dict))):
+            if isinstance(id, str) and (call := self._open.get(id)):
+                self._end(call, CallFailedError(f'"{call.name}" failed: {text:.4000}', "ETOOL"))
+
+    def _end(
+        self, call: Call, outcome: Answer | CallFailedError, *, is_caught: bool = False
+    ) -> None:
+        if call.outcome is not None:
+            return
+        self._pause(call)
+        call.outcome = outcome
+        if call.leave is not None:
+            call.leave()
+        is_failed = isinstance(outcome, CallFailedError)
+        if is_failed or call.attempts > 1:
+            self._ctx.cancel(call.id)
+            if (task := self._others.get(call.id)) and task is not asyncio.current_task():
+                task.cancel()
+        row = {"id": call.id, "caller": call.caller, "protocol": call.protocol, "name": call.name}
+        row["trace"] = call.properties["traceparent"].split("-")[1]
+        self._audit.call(row, self._ctx.time() - call.since_s, getattr(outcome, "code", ""))
+        if is_caught and isinstance(outcome, CallFailedError):
+            about = {"_msgid": call.id, "topic": call.name, "payload": call.arguments}
+            self._ctx.error(outcome, clone_value({**call.properties, **about}))
+        call.tell(TURN)
+
+    def _look(self) -> None:
+        """Notice questions that were answered elsewhere, and calls that have waited too long."""
+        resting = [call for call in self._open.values() if call.id not in self._working]
+        still_open = {each.id for each in self._ctx.open_questions()} if resting else set()
+        for call in resting:
+            is_awaited = call.question is not None or _KEY + call.id in self._ctx.state
+            wait_s = WAIT_S if is_awaited and call.protocol != "mcp" else HOUR_S
+            if call.question is not None and call.question.id not in still_open:
+                self._work(call)
+            elif self._ctx.time() - call.changed_s > wait_s:
+                self.cancel(call, "nobody answered the question in time.")
+                self.release(call)
+
+    def _close(self) -> None:
+        stopped = CallFailedError("the flow was stopped. Call again when it runs.", "ESTOPPED")
+        for call in tuple(self._open.values()):
+            if _KEY + call.id not in self._ctx.state:
+                self._end(call, stopped)
+            elif call.listener is None and call.outcome is None:
+                call.outcome = stopped  # for a request that waits; the record goes on
+                call.tell(TURN)
+            if call.leave is not None:
+                call.leave()
+        self._open.clear()
+
+
+__all__ = ("Calls",)

@@ -1,0 +1,142 @@
+"""What an offer has now: the tools, resources and prompts of the nodes that it names."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any
+
+from vgd_kernel.features.agents.offers import Entrance, Material
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.errors import FlowError, VgdError
+from vgd_kernel.model.schemas import Validator
+from vgd_kernel.model.tools import ArgumentError, Tool, Toolbox
+
+
+class UnknownEntryError(FlowError):
+    """The offer has no tool, resource or prompt of this name."""
+
+
+@dataclass(frozen=True)
+class Entry:
+    """One thing that can be called.
+
+    Attributes:
+        node: Id of the node that shares it.
+        source: What that node says about it.
+        entrance: Sends a call into the flow; None for the tool of another server or agent.
+    """
+
+    node: str
+    source: Tool | Material
+    entrance: Entrance | None
+
+    @property
+    def kind(self) -> str:
+        """``tool``, ``resource`` or ``prompt``."""
+        return "tool" if isinstance(self.source, Tool) else self.source.kind
+
+    @property
+    def name(self) -> str:
+        """What callers name it by."""
+        return self.source.name
+
+    @property
+    def description(self) -> str:
+        """What it does; clients want one, so the name stands in for none."""
+        return self.source.description or self.name.replace("_", " ")
+
+    @property
+    def schema(self) -> Mapping[str, Any]:
+        """Of its arguments."""
+        return self.source.schema
+
+    @property
+    def effect(self) -> str:
+        """See `vgd_kernel.model.tools.Effect`."""
+        return self.source.effect if isinstance(self.source, Tool) else "reads"
+
+    @cached_property
+    def _validator(self) -> Validator:
+        return Validator(self.schema)
+
+    def check(self, arguments: Any) -> None:
+        """Check arguments against the schema.
+
+        Raises:
+            ArgumentError: They do not match; says where.
+        """
+        try:
+            mismatch = self._validator.mismatch(arguments)
+        except RecursionError:
+            mismatch = "they are nested too deeply"
+        if mismatch:
+            raise ArgumentError(f'wrong arguments for the {self.kind} "{self.name}": {mismatch}')
+
+
+class Catalogue:
+    """Follows edits of the flow; a node that fails leaves the others offered."""
+
+    def __init__(self, ctx: Context, nodes: Sequence[str]) -> None:
+        """Take the ids of the nodes; nothing is asked of them before it is needed."""
+        self._ctx = ctx
+        self._nodes = nodes
+        self._entries: dict[tuple[str, str], Entry] = {}
+        self._problems: dict[str, str] = {}
+
+    async def entries(self, kind: str | None = None) -> list[Entry]:
+        """Return all, or all of a kind, in the order of their nodes."""
+        entries: dict[tuple[str, str], Entry] = {}
+        problems = {}
+        for node in self._nodes:
+            try:
+                for entry in await self._of(node):
+                    if entries.setdefault((entry.kind, entry.name), entry) is not entry:
+                        problems[node] = f'another {entry.kind} is called "{entry.name}" too.'
+            except VgdError as error:
+                problems[node] = str(error)
+        for node, text in problems.items() - self._problems.items():
+            self._ctx.log(f'node "{node}" is not offered: {text}', level="warn")
+        self._entries, self._problems = entries, problems
+        return [entry for entry in entries.values() if kind in (None, entry.kind)]
+
+    async def find(self, kind: str, name: str) -> Entry:
+        """Return one by its name.
+
+        Raises:
+            UnknownEntryError: There is none.
+        """
+        known = self._entries.get((kind, name))
+        try:
+            if known is not None and any(each is known for each in await self._of(known.node)):
+                return known
+        except VgdError:
+            del self._entries[kind, name]
+        by_name = {entry.name: entry for entry in await self.entries(kind)}
+        if name not in by_name:
+            names = ", ".join(list(by_name)[:30]) or "(none)"
+            raise UnknownEntryError(f"no {kind} {name!r:.80}; expected one of {names}.")
+        return by_name[name]
+
+    def schema_of(self, tool: str) -> Mapping[str, Any] | None:
+        """Return the schema that a tool had when it was last seen."""
+        entry = self._entries.get(("tool", tool))
+        return None if entry is None else entry.schema
+
+    async def _of(self, node: str) -> list[Entry]:
+        shared = self._ctx.shared(node)
+        known = [entry for entry in self._entries.values() if entry.node == node]
+        if known and shared is not None and id(known[0].entrance) == id(shared):
+            sources = [shared] if isinstance(shared, Material) else await shared.tools()
+            if sources[0] is known[0].source:
+                return known  # spares the slow checks of protocols below
+        if isinstance(shared, Material):
+            return [Entry(node, shared, shared)]
+        if not isinstance(shared, Toolbox):
+            raise FlowError("it does not run here; expected an enabled tool, resource or prompt.")
+        entrance = shared if isinstance(shared, Entrance) else None
+        return [Entry(node, tool, entrance) for tool in await shared.tools()]
+
+
+__all__ = ("Catalogue", "Entry", "UnknownEntryError")

@@ -1,0 +1,197 @@
+"""Who is let in: keys and tokens, hosts and origins, requests a minute. The same for all protocols.
+
+A *token* is a JWT (RFC 7519, HS256) that names a caller and ends; it is signed with the offer's
+key. A *pass* is the same for somebody whom the Jupyter server has let in; it is signed with a
+secret that ends with the node, and the server gets it over its link to the worker.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import hmac
+import ipaddress
+import math
+import secrets
+from collections.abc import Mapping
+from dataclasses import dataclass
+from urllib.parse import urlsplit
+
+from vgd_kernel.features.agents.offers import Terms
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.errors import FlowError
+
+MOST_CALLERS = 10_000
+"""Whose rate and token are remembered; beyond these the oldest is forgotten."""
+
+PASS_DAYS = 1 / 24
+
+ANONYMOUS, KEY_HOLDER = "anonymous", "key holder"
+
+_CHALLENGE = {"WWW-Authenticate": 'Bearer error="invalid_token"'}
+
+
+class RefusalError(FlowError):
+    """A request that does not reach the flow.
+
+    Attributes:
+        status: Of HTTP.
+        headers: That go with it.
+    """
+
+    def __init__(self, status: int, text: str, headers: Mapping[str, str] | None = None) -> None:
+        """Keep what the caller is told."""
+        super().__init__(text)
+        self.status = status
+        self.headers = dict(headers or {})
+
+
+@dataclass(frozen=True, slots=True)
+class Caller:
+    """Who calls.
+
+    Attributes:
+        name: From the token; `KEY_HOLDER` with the key itself, `ANONYMOUS` without any.
+        ends_s: When the token ends, in epoch seconds.
+        is_by_server: The Jupyter server hands the request on.
+    """
+
+    name: str
+    ends_s: float = math.inf
+    is_by_server: bool = False
+
+
+class Gate:
+    """Of one offer."""
+
+    def __init__(self, ctx: Context, terms: Terms) -> None:
+        """Take the key and the limits."""
+        self._ctx = ctx
+        self._terms = terms
+        self._signing = hashlib.sha256(f"vgd offer {terms.key}".encode()).digest()
+        self._passing = secrets.token_bytes(32)
+        self._known: dict[str, Caller] = {}
+        self._allowances: dict[str, tuple[float, float]] = {}
+
+    def token(self, caller: str, days: float = 30) -> str:
+        """Return a token that names a caller; a new key ends all of them.
+
+        Raises:
+            FlowError: The offer has no key, or the name or the days will not do.
+        """
+        if not self._terms.key:
+            raise FlowError("the offer has no key; expected one to sign tokens with. Set it first.")
+        return self._sign(caller, days, self._signing)
+
+    def server_pass(self, caller: str) -> str:
+        """Return a pass for somebody whom the server has let in."""
+        return self._sign(caller, PASS_DAYS, self._passing)
+
+    def _sign(self, caller: str, days: float, secret: bytes) -> str:
+        import jwt
+
+        if not (isinstance(caller, str) and caller.isprintable() and 0 < len(caller) <= 200):
+            raise FlowError(f"the caller is {caller!r:.80}; expected a name of 1 to 200 letters.")
+        if not isinstance(days, (int, float)) or not math.isfinite(days):
+            raise FlowError(f"days is {days!r:.80}; expected a number.")
+        return jwt.encode({"sub": caller, "exp": int(self._ctx.time() + days * 86400)}, secret)
+
+    def identify(self, headers: Mapping[str, str], peer: str, *, is_open: bool = False) -> Caller:
+        """Return who sends a request.
+
+        Args:
+            headers: Names in small letters.
+            peer: The address that it comes from.
+            is_open: What it asks for needs no key, like an agent's card.
+
+        Raises:
+            RefusalError: Nobody who may.
+        """
+        scheme, _, token = headers.get("authorization", "").partition(" ")
+        token = token.strip() if scheme.lower() == "bearer" else ""
+        caller = self._holder(token) if token else None
+        if caller is not None and caller.ends_s <= self._ctx.time():
+            text = f"the token of {caller.name} has expired; expected a valid one. Ask for another."
+            raise RefusalError(401, text, _CHALLENGE)
+        if caller is not None:
+            return caller
+        if token and "x-vgd-base" in headers:
+            raise RefusalError(401, "the pass is from before a restart.", _CHALLENGE)
+        if not self._terms.key:
+            self._check_keyless(headers, peer)
+        elif not is_open:
+            seen = "the token is not one of this offer" if token else "no token"
+            text = f"{seen}; expected the header Authorization: Bearer with its key or a token."
+            raise RefusalError(401, text, _CHALLENGE if token else {"WWW-Authenticate": "Bearer"})
+        return Caller(ANONYMOUS)
+
+    def _holder(self, token: str) -> Caller | None:
+        import jwt
+
+        key = self._terms.key
+        if key and hmac.compare_digest(token.encode("latin-1"), key.encode()):
+            return Caller(KEY_HOLDER)
+        if token in self._known:
+            return self._known[token]
+        for secret in (self._passing, self._signing) if key else (self._passing,):
+            try:
+                claims = jwt.decode(
+                    token, secret, ["HS256"], {"verify_exp": False, "require": ["sub", "exp"]}
+                )
+            except jwt.InvalidTokenError:
+                continue
+            self._known[token] = Caller(claims["sub"], claims["exp"], secret is self._passing)
+            if len(self._known) > MOST_CALLERS:
+                del self._known[next(iter(self._known))]
+            return self._known[token]
+        return None
+
+    def _check_keyless(self, headers: Mapping[str, str], peer: str) -> None:
+        """Keep other machines out, and pages in a browser that reach here by DNS rebinding."""
+        host, origin = _host(f"//{headers.get('host', '')}"), headers.get("origin")
+        if not self._terms.is_public and not (_is_loopback(peer) and _is_loopback(host)):
+            raise RefusalError(
+                403,
+                "the offer has no key, so only its own machine may call it, as localhost. Give it "
+                "a key, or let other machines in.",
+            )
+        is_own = origin is None or _host(origin) == host
+        if not is_own and not (_is_loopback(host) and _is_loopback(_host(origin or ""))):
+            text = "a page of another site calls an offer that has no key; expected a key."
+            raise RefusalError(403, text)
+
+    def count(self, caller: Caller, peer: str) -> None:
+        """Take one request from a caller's allowance, which refills evenly.
+
+        Raises:
+            RefusalError: It is used up.
+        """
+        most, now_s = self._terms.per_minute, self._ctx.now()
+        if not most:
+            return
+        name = f"{ANONYMOUS} {peer}" if caller.name == ANONYMOUS else caller.name
+        left, then_s = self._allowances.pop(name, (most, now_s))
+        left = min(most, left + (now_s - then_s) * most / 60)
+        self._allowances[name] = (left - 1 if left >= 1 else left, now_s)
+        if len(self._allowances) > MOST_CALLERS:
+            del self._allowances[next(iter(self._allowances))]
+        if left < 1:
+            wait_s = math.ceil((1 - left) * 60 / most)
+            text = f"too many requests; expected at most {most:,} a minute. Wait {wait_s} s."
+            raise RefusalError(429, text, {"Retry-After": str(wait_s)})
+
+
+def _host(url: str) -> str:
+    try:
+        return urlsplit(url).hostname or ""
+    except ValueError:
+        return ""
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        return ipaddress.ip_address(host.removeprefix("::ffff:")).is_loopback
+    except ValueError:
+        return host == "localhost"
+
+
+__all__ = ("ANONYMOUS", "Caller", "Gate", "RefusalError")

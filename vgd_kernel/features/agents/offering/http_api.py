@@ -1,0 +1,156 @@
+"""An offer as an HTTP API: ``POST /tools/NAME``, and ``/calls/ID`` for calls that ask something."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import AsyncIterator
+from typing import Any
+from urllib.parse import quote
+
+import msgspec
+from starlette.applications import Starlette
+from starlette.requests import Request
+from starlette.responses import JSONResponse, Response, StreamingResponse
+from starlette.routing import Route
+
+from vgd_kernel.features.agents.calls import CallFailedError
+from vgd_kernel.features.agents.offering.answers import Answer
+from vgd_kernel.features.agents.offering.call import Call
+from vgd_kernel.features.agents.offering.catalogue import UnknownEntryError
+from vgd_kernel.features.agents.offering.gate import RefusalError
+from vgd_kernel.features.agents.offering.needs import answer_from
+from vgd_kernel.features.agents.offering.offering import BASE, CALLER, Offering
+from vgd_kernel.features.agents.offering.openapi import describe
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.network import AsgiApp
+from vgd_kernel.model.trace_context import TraceContext
+
+_STATUS = {"EINVAL": 400, "EDENIED": 403, "ECANCELED": 409, "ESTOPPED": 503, "ETIMEDOUT": 504}
+"""Of a call that failed, by its code; 500 for any other."""
+
+
+@contextlib.asynccontextmanager
+async def serving(offering: Offering) -> AsyncIterator[AsgiApp]:
+    """Yield the application."""
+    api = _Api(offering)
+    routes = [
+        Route("/openapi.json", api.openapi),
+        Route("/tools/{name}", api.begin, methods=["POST"]),
+        Route("/calls/{id}", api.go_on, methods=["GET", "POST", "DELETE"]),
+    ]
+    yield Starlette(routes=routes, exception_handlers={FlowError: _refused})
+
+
+async def _refused(request: Request, error: Exception) -> Response:
+    if isinstance(error, RefusalError):
+        return JSONResponse({"error": str(error)}, error.status, error.headers)
+    return JSONResponse({"error": str(error)}, 404 if isinstance(error, UnknownEntryError) else 400)
+
+
+class _Api:
+    def __init__(self, offering: Offering) -> None:
+        self._offering = offering
+        self._calls = offering.calls
+
+    async def openapi(self, request: Request) -> Response:
+        tools, terms = await self._offering.catalogue.entries("tool"), self._offering.terms
+        is_locked = bool(terms.key) or request.scope[CALLER].is_by_server
+        return JSONResponse(describe(terms, tools, request.scope[BASE], is_locked=is_locked))
+
+    async def begin(self, request: Request) -> Response:
+        entry = await self._offering.catalogue.find("tool", request.path_params["name"])
+        call = self._calls.new(
+            entry,
+            await _body(request),
+            caller=request.scope[CALLER].name,
+            request={"protocol": "http"},
+            session=request.query_params.get("session", "")[:200],
+            trace=TraceContext.parse(request.headers),
+        )
+        self._calls.send(call, entry)
+        return await self._follow(request, call)
+
+    async def go_on(self, request: Request) -> Response:
+        call = self._calls.get(request.path_params["id"], request.scope[CALLER].name, "http")
+        if call is None:
+            raise RefusalError(404, "no such call is open; it may have ended. Call the tool anew.")
+        if request.method == "DELETE":
+            self._calls.release(call)
+            return Response(status_code=204)
+        if call.outcome is None and not call.is_asking:
+            raise RefusalError(409, "the call is being worked on; another request waits for it.")
+        if request.method == "POST" and call.question is not None:
+            body = await _body(request)
+            if not isinstance(body, dict) or "answer" not in body:
+                raise FlowError('no answer in the body; expected JSON such as {"answer": "yes"}.')
+            await self._calls.answer(call, answer_from(call.question, body["answer"]))
+        return await self._follow(request, call)
+
+    async def _follow(self, request: Request, call: Call) -> Response:
+        if "text/event-stream" in request.headers.get("accept", ""):
+            events = self._events(request, call)
+            return StreamingResponse(events, media_type="text/event-stream")
+        leaving = asyncio.create_task(self._cancel_when_left(request, call))
+        try:
+            while await call.news():
+                pass
+        finally:
+            leaving.cancel()
+            await self._rest(call)
+        outcome = call.outcome
+        if not isinstance(outcome, Answer):
+            status, body = _without_answer(request, call)
+            return JSONResponse(body, status, {"Location": body["url"]} if status == 202 else {})
+        if not isinstance(outcome.value, bytes):
+            return Response(msgspec.json.encode(outcome.value), media_type="application/json")
+        saved = f"attachment; filename*=UTF-8''{quote(outcome.filename or call.name)}"
+        return Response(outcome.data, 200, {"Content-Disposition": saved}, outcome.media_type)
+
+    async def _cancel_when_left(self, request: Request, call: Call) -> None:
+        while (await request.receive())["type"] != "http.disconnect":
+            pass
+        self._calls.cancel(call)
+
+    async def _events(self, request: Request, call: Call) -> AsyncIterator[bytes]:
+        try:
+            while news := await call.news():
+                yield _event(*news)
+        finally:
+            await self._rest(call)
+        if isinstance(call.outcome, Answer):
+            yield _event("end", call.outcome.value)
+        else:
+            status, body = _without_answer(request, call)
+            yield _event("question" if status == 202 else "error", body)
+
+    async def _rest(self, call: Call) -> None:
+        if call.is_asking:
+            await self._offering.ctx.persist(self._calls.keep(call))
+        else:
+            self._calls.release(call)
+
+
+def _without_answer(request: Request, call: Call) -> tuple[int, dict[str, Any]]:
+    if isinstance(error := call.outcome, CallFailedError):
+        return _STATUS.get(error.code, 500), {"error": str(error), "code": error.code}
+    url = f"{request.scope[BASE]}/calls/{call.id}"
+    if (question := call.question) is None:  # answered at the canvas just now
+        return 202, {"url": url}
+    about = {"choices": list(question.choices), "details": question.details}
+    return 202, {"question": question.text, **about, "url": url}
+
+
+async def _body(request: Request) -> Any:
+    data = (await request.body()).removeprefix(b"\xef\xbb\xbf")
+    try:
+        return msgspec.json.decode(data) if data.strip() else {}
+    except (ValueError, RecursionError) as error:
+        raise FlowError(f"the body is no JSON ({error}); expected an object in UTF-8.") from None
+
+
+def _event(kind: str, payload: Any) -> bytes:
+    return b"event: %s\ndata: %s\n\n" % (kind.encode(), msgspec.json.encode(payload))
+
+
+__all__ = ("serving",)

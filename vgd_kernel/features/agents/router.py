@@ -1,0 +1,94 @@
+"""The router, as nodes see it: the one way out for calls in any protocol.
+
+A config node opens a `Link` to its target; the nodes that use it call through their `Caller`::
+
+    link = router.link(target, ctx)
+    caller = router.caller(ctx, send_again)
+    reply = await caller.call(link, Call(address, payload), msg)
+
+The nouns are those of `vgd_kernel.features.agents.calls`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from contextlib import AbstractAsyncContextManager
+from typing import Any, Protocol, runtime_checkable
+
+from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Target
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.message import Message
+from vgd_kernel.model.node import FindService
+from vgd_kernel.model.trace_context import TraceContext
+
+
+class Link(Protocol):
+    """A connection with its credentials, policy and circuit breaker."""
+
+    @property
+    def target(self) -> Target:
+        """Where it leads."""
+
+    async def call(self, call: Call, trace: TraceContext | None = None) -> Reply:
+        """Call by the target's policy; the property ``call`` of the reply lists the attempts.
+
+        Raises:
+            CallFailedError: No attempt gave a result; its ``cause`` lists them.
+        """
+
+    def watch(self, on_change: Callable[[], None]) -> Callable[[], None]:
+        """Hear when the target has changed, such as its list of tools; return what ends that."""
+
+    def try_now(self) -> None:
+        """Let the next call through, even if the circuit is open."""
+
+    async def close(self) -> None:
+        """Close the connection."""
+
+
+class Caller(Protocol):
+    """The calls of one node: its recent ones, its dead letters, and its status."""
+
+    async def call(self, link: Link, call: Call, msg: Message) -> Reply:
+        """Call in the trace of a message, and list the call among the recent ones.
+
+        Raises:
+            CallFailedError: See `Link.call`.
+        """
+
+    async def keep(self, msg: Message, error: CallFailedError) -> None:
+        """Keep a message as a dead letter; the error's ``cause`` gets the id as ``letter``."""
+
+    def lasting(self, msg: Message) -> Message:
+        """Return a copy of what the node's state can keep of a message, with its trace."""
+
+    def show(self, text: str, *, is_problem: bool = False) -> None:
+        """Say something in the status, before the number of dead letters; empty: nothing."""
+
+
+@runtime_checkable
+class Router(Protocol):
+    """The service."""
+
+    def link(self, target: Target, ctx: Context) -> Link:
+        """Return a link that lasts until the node stops; it connects for its first call.
+
+        Raises:
+            AddressError: No such protocol is installed.
+        """
+
+    def visit(self, target: Target, service: FindService) -> AbstractAsyncContextManager[Link]:
+        """Return a link for a form, outside of any run: one attempt, and nobody is asked."""
+
+    def caller(
+        self, ctx: Context, send_again: Callable[[Message], Awaitable[Any]] | None = None
+    ) -> Caller:
+        """Return what a node calls through; once, in ``start``.
+
+        Args:
+            ctx: The node's context.
+            send_again: Handles the message of a dead letter anew; None: the node keeps none.
+        """
+
+
+__all__ = ("Caller", "Link", "Router")

@@ -1,0 +1,134 @@
+"""Messages whose call has failed, kept in the state of their node until a person decides."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Any
+
+from vgd_kernel.engine.snapshot import is_plain
+from vgd_kernel.features.agents.calls import CallFailedError
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.message import SHARED_KEYS, Message, clone_value
+from vgd_kernel.model.people import LASTING
+from vgd_kernel.model.preview import preview
+from vgd_kernel.model.trace_context import TraceContext
+
+MOST_LETTERS = 10_000
+"""Of one node: a night of one failure in three seconds. The catch nodes still get further ones."""
+
+_KEY = f"{LASTING}dead letter:"
+"""Before the id, in the state; the value has ``id``, ``time``, ``error``, ``code``, ``call`` (the
+attempts) and ``msg``."""
+
+
+def summary_of(error: CallFailedError) -> dict[str, Any]:
+    """Return what people see of a failed call; its cause may also hold a whole answer."""
+    names = ("address", "traceId", "ms", "attempts", "outcome", "status")
+    return {name: clone_value(error.cause[name]) for name in names if name in error.cause}
+
+
+def plain_message(msg: Message) -> tuple[Message, list[str]]:
+    """Return a copy of what a state can keep of a message, and the names of what it cannot."""
+    names = [name for name in msg if name not in SHARED_KEYS]
+    plain = {name: clone_value(msg[name]) for name in names if is_plain(msg[name])}
+    if "req" in msg:  # which may name the trace, and is not kept
+        plain |= TraceContext.of(msg).headers()
+    return plain, [name for name in names if name not in plain]
+
+
+class DeadLetters:
+    """Those of one node. A letter that is sent again stays until that has come to an end."""
+
+    def __init__(
+        self,
+        ctx: Context,
+        send_again: Callable[[Message], Awaitable[Any]],
+        on_change: Callable[[], None],
+    ) -> None:
+        """Take up the letters of before."""
+        self._ctx = ctx
+        self._send_again = send_again
+        self._on_change = on_change
+        letters = [letter for key, letter in ctx.state.items() if key.startswith(_KEY)]
+        letters.sort(key=lambda letter: letter["time"])
+        self._waiting: dict[str, dict[str, Any]] = {letter["id"]: letter for letter in letters}
+        self._unkept: dict[str, Message] = {}  # properties that only this process can hold
+
+    def __len__(self) -> int:
+        """Return how many wait."""
+        return len(self._waiting)
+
+    async def keep(self, msg: Message, error: CallFailedError) -> None:
+        """Keep a message; its id goes into the error's cause."""
+        ctx = self._ctx
+        if len(self._waiting) >= MOST_LETTERS:
+            text = f"not kept: {MOST_LETTERS:,} dead letters wait. Send them again or drop them."
+            ctx.log(text, level="warn", msg=msg)
+            return
+        id, (plain, others) = ctx.new_id(), plain_message(msg)
+        if others:
+            names = ", ".join(f"msg.{name}" for name in others)
+            text = f"no plain data, and lost from the dead letter by a restart: {names}"
+            ctx.log(text, level="warn", msg=msg)
+            self._unkept[id] = {name: msg[name] for name in others}
+        letter = {"id": id, "time": ctx.time(), "error": str(error), "code": error.code}
+        letter |= {"call": summary_of(error), "msg": plain}
+        ctx.state[_KEY + id] = letter
+        error.cause["letter"] = id
+        try:
+            await ctx.persist(_KEY + id)
+        finally:  # what people see is kept
+            self._waiting[id] = letter
+            self._on_change()
+
+    def newest(self, most: int) -> list[dict[str, Any]]:
+        """Return what people see of the last ones, oldest first: long payloads are cut."""
+        letters = list(self._waiting.values())[-most:] if most > 0 else []
+        return [self._shown(letter) for letter in letters]
+
+    def _shown(self, letter: dict[str, Any]) -> dict[str, Any]:
+        msg = letter["msg"] | self._unkept.get(letter["id"], {})
+        shown = {name: value for name, value in letter.items() if name != "msg"}
+        payload = preview(msg.get("payload"))
+        return {**shown, "node": self._ctx.id, "msgid": msg.get("_msgid", ""), "payload": payload}
+
+    def send_again(self, ids: Sequence[str] | None = None) -> list[str]:
+        """Hand letters (None: all) to the node again, oldest first; return those that it had."""
+        letters = self._take(ids)
+        for letter in letters:
+            self._ctx.spawn(self._send(letter))
+        return [letter["id"] for letter in letters]
+
+    async def drop(self, ids: Sequence[str] | None = None) -> list[str]:
+        """Forget letters (None: all); return those that the node had."""
+        dropped = [letter["id"] for letter in self._take(ids)]
+        await self._forget(dropped)
+        return dropped
+
+    def _take(self, ids: Sequence[str] | None) -> list[dict[str, Any]]:
+        chosen = set(self._waiting if ids is None else ids)
+        letters = [self._waiting.pop(id) for id in tuple(self._waiting) if id in chosen]
+        if letters:
+            self._on_change()
+        return letters
+
+    async def _send(self, letter: dict[str, Any]) -> None:
+        msg = clone_value(letter["msg"]) | self._unkept.get(letter["id"], {})
+        try:
+            await self._send_again(msg)
+        except Exception as error:  # noqa: BLE001 - the boundary of a node
+            self._ctx.error(error, msg)
+            if not (isinstance(error, CallFailedError) and "letter" in error.cause):
+                self._waiting[letter["id"]] = letter  # no new letter has taken its place
+                self._on_change()
+                return
+        await self._forget([letter["id"]])
+
+    async def _forget(self, ids: Sequence[str]) -> None:
+        for id in ids:
+            self._ctx.state.pop(_KEY + id, None)
+            self._unkept.pop(id, None)
+        await self._ctx.persist(*(_KEY + id for id in ids))
+
+
+__all__ = ("MOST_LETTERS", "DeadLetters", "plain_message", "summary_of")

@@ -1,0 +1,203 @@
+"""The driver of calls: makes the attempts that `Breaker` and `Retries` decide on."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import random
+import secrets
+import time
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any, Self
+
+from vgd_kernel.features.agents.breaker import Breaker
+from vgd_kernel.features.agents.calls import Call, CallFailedError, Connection, Reply, Target
+from vgd_kernel.features.agents.routing.credentials import Credentials
+from vgd_kernel.features.agents.routing.inquiries import Inquiries
+from vgd_kernel.features.agents.routing.protocols import find_protocol, load_protocol
+from vgd_kernel.features.agents.routing.retries import Retries
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.node import FindService
+from vgd_kernel.model.secrecy import redact
+from vgd_kernel.model.trace_context import TraceContext
+
+logger = logging.getLogger(__name__)
+
+
+class RouterLink:
+    """Implements `vgd_kernel.features.agents.router.Link`, and `Site` for its connection.
+
+    Attributes:
+        target: Where it leads.
+        service: Returns the platform's services.
+        ctx: Of the node that owns it; None for a form.
+        inquiries: Asks people in the middle of a call; None where nobody can be asked.
+        token_folder: Where tokens of sign-ins are kept.
+    """
+
+    def __init__(
+        self,
+        target: Target,
+        service: FindService,
+        ctx: Context | None,
+        token_folder: Path,
+        breaker: Breaker | None = None,
+    ) -> None:
+        """Connect to nothing yet.
+
+        Raises:
+            AddressError: No such protocol is installed.
+        """
+        self.target = target
+        self.service = service
+        self.ctx = ctx
+        self.inquiries = Inquiries(ctx) if ctx and target.options.get("asks_people") else None
+        self.token_folder = token_folder
+        self._protocol = find_protocol(target.address.protocol)
+        self._breaker = breaker or Breaker(target.policy)
+        self._now = ctx.now if ctx is not None else time.monotonic
+        self._credentials = Credentials(target, service)
+        self._connection: Connection | None = None
+        self._last_failure = ""
+        self._watchers: list[Callable[[], None]] = []
+
+    async def credentials(self) -> Mapping[str, str]:
+        """See `Site`."""
+        return await self._credentials.headers()
+
+    def announce(self, text: str) -> None:
+        """See `Site`."""
+        if self.ctx is not None:
+            self.ctx.log(text)
+        for on_change in tuple(self._watchers):
+            on_change()
+
+    def watch(self, on_change: Callable[[], None]) -> Callable[[], None]:
+        """See `Link`."""
+        self._watchers.append(on_change)
+        return lambda: self._watchers.remove(on_change)
+
+    def try_now(self) -> None:
+        """See `Link`."""
+        self._breaker.reset()
+
+    async def close(self) -> None:
+        """See `Link`."""
+        connection, self._connection = self._connection, None
+        if connection is not None:
+            await connection.close()
+
+    async def __aenter__(self) -> Self:
+        """Return itself."""
+        return self
+
+    async def __aexit__(self, *ended: object) -> None:
+        """Close."""
+        await self.close()
+
+    async def call(self, call: Call, trace: TraceContext | None = None) -> Reply:
+        """See `Link`."""
+        trace = trace or TraceContext(secrets.token_hex(16), secrets.token_hex(8))
+        call.key = call.key or secrets.token_hex(16)
+        retries = Retries(self.target.policy, self._credentials.can_renew)
+        attempts: list[dict[str, Any]] = []
+        began_s = time.monotonic()
+
+        def summary() -> dict[str, Any]:
+            address = redact(str(call.address))
+            ms = _ms(time.monotonic() - began_s)
+            return {"address": address, "traceId": trace.trace_id, "ms": ms, "attempts": attempts}
+
+        while True:
+            span = trace if trace.is_recorded else trace.child(secrets.token_hex(8))
+            started_s = time.monotonic()
+            call.trace = span.headers()
+            result = await self._attempt(call)
+            attempts.append(
+                attempt := {"spanId": span.span_id, "startMs": _ms(started_s - began_s)}
+            )
+            attempt["ms"] = _ms(time.monotonic() - started_s)
+            if isinstance(result, Reply):
+                return Reply(result.payload, {**result.properties, "call": summary()})
+            attempt |= {"code": result.code, "error": f"{result!s:.500}"}
+            is_repeatable = self._connection is not None and self._connection.is_repeatable(call)
+            chance = random.random()  # noqa: S311 - jitter is no secret
+            pause_s = retries.after(result, is_repeatable=is_repeatable, chance=chance)
+            if pause_s is None or self._breaker.until_s is not None:
+                raise _final(result, summary())
+            await asyncio.sleep(pause_s)
+
+    async def _attempt(self, call: Call) -> Reply | CallFailedError:
+        permit = self._breaker.admit(self._now())
+        if permit == "open":
+            return self._refusal()
+        is_alive, is_sent = None, False
+        try:
+            if self._connection is None:  # loading libraries is not the target's time
+                connect = await asyncio.to_thread(load_protocol, self._protocol)
+                self._connection = self._connection or connect(self.target, self)
+            async with asyncio.timeout(self.target.policy.timeout_s):
+                await self._connection.open()
+                await self.credentials()
+                is_sent = True
+                reply = await self._connection.call(call)
+            is_alive = None if reply.is_cached else True
+            return reply
+        except Exception as error:  # noqa: BLE001 - the boundary of a protocol
+            failure = self._failure(error, is_sent=is_sent)
+            is_alive = failure.outcome == "refused"
+            if not is_alive:
+                self._last_failure = str(failure).partition("; expected")[0]
+            if failure.code == "EAUTH":
+                self._credentials.forget()
+            return failure
+        finally:
+            self._breaker.settle(permit, self._now(), is_alive=is_alive)
+
+    def _failure(self, error: Exception, *, is_sent: bool) -> CallFailedError:
+        if isinstance(error, TimeoutError):
+            error = CallFailedError(
+                f"no {'answer' if is_sent else 'connection'} within "
+                f"{self.target.policy.timeout_s:g} s; expected a service that responds. Check it, "
+                "or raise Time-out in the config node.",
+                "ETIMEDOUT",
+                "unknown",
+            )
+        elif not isinstance(error, CallFailedError):
+            logger.debug("a protocol raised", exc_info=error)
+            text = f"{type(error).__name__}: {error!s:.500}; expected a valid answer."
+            error = CallFailedError(
+                text, "EPROTO", "unknown" if isinstance(error, OSError) else "refused"
+            )
+        if error.outcome == "unknown" and not is_sent:
+            error.outcome = "unsent"
+        return error
+
+    def _refusal(self) -> CallFailedError:
+        left_s = self._breaker.left_s(self._now())
+        why = "the circuit was opened"
+        if self._breaker.failures:
+            why = f"the last {self._breaker.failures} attempts failed ({self._last_failure:.200})"
+        return CallFailedError(
+            f"not tried, as {why}; expected a service that works. The circuit lets a call "
+            f"through in {left_s:.0f} s.",
+            "ECIRCUITOPEN",
+            "unsent",
+        )
+
+
+def _final(error: CallFailedError, summary: dict[str, Any]) -> CallFailedError:
+    """Return the error of a whole call, from that of its last attempt."""
+    count = len(summary["attempts"])
+    text = f"{summary['address']:.200}{f' ({count} attempts)' if count > 1 else ''}: {error}"
+    final = CallFailedError(text, error.code, error.outcome)
+    final.cause = {**error.cause, **summary, "outcome": error.outcome}
+    return final
+
+
+def _ms(seconds: float) -> float:
+    return round(seconds * 1000, 2)
+
+
+__all__ = ("RouterLink",)

@@ -1,0 +1,55 @@
+"""Which protocols there are: those of this package, and the entry points ``vgd.protocols``."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from importlib.metadata import EntryPoint, entry_points
+
+from vgd_kernel.features.agents.addresses import AddressError
+from vgd_kernel.features.agents.calls import CallFailedError, Connect
+
+GROUP = "vgd.protocols"
+
+_CALLING = "vgd_kernel.features.agents.calling"
+_OWN = {
+    name: EntryPoint(name, f"{_CALLING}.{name}_connection:{name.capitalize()}Connection", GROUP)
+    for name in ("a2a", "http", "mcp", "mqtt")
+}
+
+
+def find_protocol(name: str) -> EntryPoint:
+    """Return the entry point of a protocol; nothing is imported.
+
+    Raises:
+        AddressError: There is none.
+    """
+    points: Mapping[str, EntryPoint] = _OWN
+    if name not in points:
+        points = {**{point.name.lower(): point for point in entry_points(group=GROUP)}, **_OWN}
+    if name not in points:
+        raise AddressError(
+            f"no protocol {name!r}; expected one of {', '.join(sorted(points))}. Correct the "
+            "address, or install the package that brings it."
+        )
+    return points[name]
+
+
+def load_protocol(point: EntryPoint) -> Connect:
+    """Import a protocol, which can take a second.
+
+    Raises:
+        CallFailedError: Its libraries are missing.
+    """
+    try:
+        connect: Connect = point.load()
+    except ImportError as error:
+        package = '"visualgriddev[agents]"' if point.name in _OWN else "its package"
+        raise CallFailedError(
+            f"the protocol {point.name} cannot be loaded ({error}); expected its libraries. "
+            f"Install {package} with pip.",
+            "ENOPROTOOPT",
+        ) from None
+    return connect
+
+
+__all__ = ("GROUP", "find_protocol", "load_protocol")

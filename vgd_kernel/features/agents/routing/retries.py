@@ -1,0 +1,57 @@
+"""Whether a call is tried again, and when; pure.
+
+What the target has not taken is tried again. What it may have done is tried again only when that is
+harmless, or the policy says so: better a dead letter than a second payment. What it has refused is
+not, but for credentials that can be renewed, once.
+
+Pauses double and are drawn from their upper half, so that callers who failed together do not come
+back together (Brooker, "Exponential Backoff And Jitter": equal jitter).
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from vgd_kernel.features.agents.calls import CallFailedError, Policy
+
+LONGEST_PAUSE_S = 60.0
+"""Pauses grow no further; a target that asks for a longer one is not waited for."""
+
+
+@dataclass(slots=True)
+class Retries:
+    """The attempts of one call.
+
+    Attributes:
+        policy: How many, and how far apart.
+        can_renew: New credentials can be had, and were not tried yet.
+        failures: Attempts that count.
+    """
+
+    policy: Policy
+    can_renew: bool = False
+    failures: int = 0
+
+    def after(self, error: CallFailedError, *, is_repeatable: bool, chance: float) -> float | None:
+        """Return the pause before the next attempt in seconds; None when there is none.
+
+        Args:
+            error: Of the last attempt.
+            is_repeatable: The target may get the call twice.
+            chance: A random number from 0 to 1.
+        """
+        if error.code == "EAUTH" and self.can_renew:
+            self.can_renew = False
+            return 0.0
+        self.failures += 1
+        is_safe = error.outcome == "unsent" or (
+            error.outcome == "unknown" and (is_repeatable or self.policy.repeats_all)
+        )
+        is_over = self.failures >= self.policy.attempts or error.retry_after_s > LONGEST_PAUSE_S
+        if is_over or not is_safe:
+            return None
+        longest_s = min(LONGEST_PAUSE_S, self.policy.backoff_s * 2.0 ** (self.failures - 1))
+        return max(error.retry_after_s, longest_s * (1 + chance) / 2)
+
+
+__all__ = ("LONGEST_PAUSE_S", "Retries")

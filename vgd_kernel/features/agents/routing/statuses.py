@@ -1,0 +1,64 @@
+"""What HTTP statuses and network errors mean for a call, in every protocol over HTTP."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping
+from email.utils import mktime_tz, parsedate_tz
+from http.client import responses
+from typing import Any
+
+from vgd_kernel.features.agents.calls import CallFailedError, Outcome
+
+_OUTCOMES: Mapping[int, Outcome] = {
+    408: "unsent", 429: "unsent", 503: "unsent", 500: "unknown", 502: "unknown", 504: "unknown",
+}  # fmt: skip
+_NEVER_CONNECTED = ("ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN", "EHOSTUNREACH", "ENETUNREACH")
+_CUT = ("ECONNRESET", "EPIPE", "ETIMEDOUT", "EUNKNOWN")
+
+
+def status_failure(status: int, headers: Mapping[str, Any], body: str = "") -> CallFailedError:
+    """Return the error for a status that is no success; header names are in small letters."""
+    text = f"HTTP {status} {responses.get(status, '')}".strip()
+    if reason := " ".join((body[:300] or str(headers.get("www-authenticate", ""))[:300]).split()):
+        text += f" ({reason})"
+    if status in (401, 403):
+        error = CallFailedError(
+            f"{text}; expected credentials that are accepted. They may be missing, wrong or "
+            "expired: enter new ones under Authentication in the config node.",
+            "EAUTH",
+        )
+    elif "location" in headers and status < 400:
+        text += f" to {headers['location']:.200}; expected an answer. Call that address instead."
+        error = CallFailedError(text, "ESTATUS")
+    else:
+        outcome = _OUTCOMES.get(status, "refused")
+        delay_s = _delay_s(str(headers.get("retry-after", "")).strip())
+        error = CallFailedError(f"{text}; expected a success.", "ESTATUS", outcome, delay_s)
+    error.cause["status"] = status
+    return error
+
+
+def network_failure(text: str, code: str) -> CallFailedError:
+    """Return the error for a request without an answer; the code is the system's."""
+    if code in _NEVER_CONNECTED:
+        advice = "expected a service that listens there. Start it, or correct the address."
+        return CallFailedError(f"{text}; {advice}", code, "unsent")
+    if code in _CUT:
+        advice = "expected an answer. The service may have stopped; see its log."
+        return CallFailedError(f"the connection broke ({text}); {advice}", code, "unknown")
+    return CallFailedError(f"{text}; expected a valid answer. Check address and TLS.", code)
+
+
+def _delay_s(text: str) -> float:
+    """Read ``Retry-After``: seconds or a date (RFC 9110, 10.2.3)."""
+    if text.isascii() and text.isdigit():
+        return float(text)
+    try:
+        date = parsedate_tz(text)
+        return max(0.0, mktime_tz(date) - time.time()) if date else 0.0
+    except (ValueError, OverflowError):
+        return 0.0
+
+
+__all__ = ("network_failure", "status_failure")

@@ -1,1 +1,0 @@
-"""The way in: tools of flows served by MCP, A2A and HTTP; see `vgd_kernel.model.offers`."""
