@@ -202,6 +202,7 @@ class Platform:
         """
         # a process that only runs flows starts without these
         from vgd_kernel.features.healing.service import Healing
+        from vgd_kernel.features.serving.registry import Registry as TrainedModels
         from vgd_kernel.services.cluster.addresses import is_local
         from vgd_kernel.services.cluster.cluster import DaskCluster
         from vgd_kernel.services.cluster.deployments import Deployments
@@ -216,7 +217,6 @@ class Platform:
         from vgd_kernel.services.schedule.running.folder import KERNEL_START_VARIABLE
         from vgd_kernel.services.schedule.running.runner import Runner
         from vgd_kernel.services.schedule.service import Schedule
-        from vgd_kernel.services.serving.registry import Registry as TrainedModels
         from vgd_kernel.services.states.moving import settle
         from vgd_kernel.services.store import Store
         from vgd_kernel.services.telemetry.alerts import Alerts

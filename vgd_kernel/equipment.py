@@ -15,6 +15,7 @@ from vgd_kernel.features.ai.graphs import LangGraphs
 from vgd_kernel.features.documents.model import DocumentReader, Vectors
 from vgd_kernel.features.documents.vectors.service import SharedVectors
 from vgd_kernel.features.libp2p.model import Libp2p
+from vgd_kernel.features.serving.model import Predictions
 from vgd_kernel.features.sql.model import Databases
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.model.backups import Backups
@@ -23,7 +24,6 @@ from vgd_kernel.model.edge import EdgeFiles
 from vgd_kernel.model.edge_tables import EdgeTables
 from vgd_kernel.model.graphs import Graphs
 from vgd_kernel.model.javascript_companion import Companions
-from vgd_kernel.model.predictions import Predictions
 from vgd_kernel.model.services import (
     FlowLimits,
     HeavyWork,
@@ -209,8 +209,8 @@ def _edge_tables(settings: Settings) -> EdgeTables:
 
 def _predictions(settings: Settings) -> Predictions:
     """Return the trained models of this machine."""
-    from vgd_kernel.services.serving.registry import Registry
-    from vgd_kernel.services.serving.service import RegisteredModels
+    from vgd_kernel.features.serving.registry import Registry
+    from vgd_kernel.features.serving.service import RegisteredModels
 
     return RegisteredModels(Registry(models_folder(settings)))
 

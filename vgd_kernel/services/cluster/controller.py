@@ -53,8 +53,8 @@ from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.store import PlacedCopy, Store
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.serving.registry import Registry
     from vgd_kernel.services.cluster.trust import Trust
-    from vgd_kernel.services.serving.registry import Registry
 
 LOOK_AGAIN_S = 2.0
 """How often a worker is looked for that was out of reach when the server started."""

@@ -16,8 +16,8 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.serving.model import Predictions
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
-from vgd_kernel.model.predictions import Predictions
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.channel import Channel
 from vgd_kernel.services.cluster.host import FlowHost

@@ -7,6 +7,8 @@ import logging
 from collections.abc import Callable, Iterable
 from typing import Any, Protocol
 
+from vgd_kernel.features.serving.registry import Registry
+from vgd_kernel.features.serving.shipping import ship
 from vgd_kernel.model.errors import VgdError, WorkerLostError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.partitions import Crossing
@@ -35,8 +37,6 @@ from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.cluster.type_names import named_for
 from vgd_kernel.services.cluster.wirer import Wirer
 from vgd_kernel.services.contexts.config import ContextSettings
-from vgd_kernel.services.serving.registry import Registry
-from vgd_kernel.services.serving.shipping import ship
 from vgd_kernel.services.store import Revision, Store
 
 FOLLOW_AGAIN_S = 2.0

@@ -1,0 +1,133 @@
+"""Files and names as people have them, checked and added to the registry."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+from vgd_kernel.features.serving.function_model import check_function
+from vgd_kernel.features.serving.loading import load, needing
+from vgd_kernel.features.serving.onnx_weights import with_weights
+from vgd_kernel.features.serving.registry import Registry
+from vgd_kernel.features.serving.versions import Kind, Recipe, Signature, Version, check_name
+from vgd_kernel.model.errors import FlowError
+
+MOST_FILE_BYTES = 2 * 2**30
+"""A model is read into memory whole; one ONNX file cannot be larger either."""
+
+PICKLE_ADVICE = (
+    "Loading a pickle runs whatever code is in it. Where you trust it, load it and save it again: "
+    'skops.io.dump(model, "model.skops") for scikit-learn, torch.onnx.export for PyTorch.'
+)
+
+_KINDS: dict[str, Kind] = {".onnx": "onnx", ".skops": "sklearn", ".py": "python"}
+_PICKLES = frozenset({".pkl", ".pickle", ".joblib", ".sav", ".dill", ".pt", ".pth", ".ckpt"})
+_EXPECTED = "a .onnx, .skops or .py file, or a name on Hugging Face such as Xenova/all-MiniLM-L6-v2"
+
+
+def read_source(source: str) -> tuple[bytes, Kind]:
+    """Return the content and kind of a file, a folder, or a name on Hugging Face.
+
+    Raises:
+        VgdError: It is none of them, or a pickle.
+    """
+    path = Path(source).expanduser()
+    suffix = path.suffix.lower()
+    is_name = re.fullmatch(r"\w[\w.-]*/\w[\w.-]*", source) and suffix not in {*_KINDS, *_PICKLES}
+    if (path / "MLmodel").is_file():
+        raise FlowError(f"{source} is a model of MLflow. Use: vgd model import {source}")
+    if path.is_dir() or (is_name and not path.exists()):
+        with needing("vectors"):
+            from vgd_kernel.features.serving.hub_model import archive_of
+
+            return archive_of(source), "huggingface"
+    content = read_file(path)
+    if suffix in _PICKLES or re.match(rb"\x80[\x02-\x05]", content):
+        raise FlowError(f"{source} is a pickle; expected {_EXPECTED}. {PICKLE_ADVICE}")
+    if suffix not in _KINDS:
+        raise FlowError(f"the kind of {source} is not known; expected {_EXPECTED}.")
+    if suffix == ".onnx":
+        content = with_weights(content, lambda name: read_file(path.parent / name))
+    return content, _KINDS[suffix]
+
+
+def read_file(path: Path) -> bytes:
+    """Return the file of a model.
+
+    Raises:
+        FlowError: It cannot be read, or is too large.
+    """
+    try:
+        if (size := path.stat().st_size) > MOST_FILE_BYTES:
+            raise FlowError(f"{path} has {size / 2**30:.1f} GiB; expected 2 GiB at most.")
+        return path.read_bytes()
+    except OSError as error:
+        raise FlowError(f"{path} cannot be read: {error.strerror}; expected {_EXPECTED}.") from None
+
+
+def add_content(
+    registry: Registry,
+    name: str,
+    content: bytes,
+    recipe: Recipe,
+    *,
+    source: str,
+    metrics: Mapping[str, float] | None = None,
+    features: Sequence[str] = (),
+) -> Version:
+    """Add a model that has been seen to load; a function is read, not run.
+
+    Raises:
+        VgdError: It does not load, or the features are not as many as it takes.
+    """
+    check_name(name)
+    if recipe.kind == "python":
+        check_function(content, recipe.function)
+        signature = Signature()
+    else:
+        signature = load(content, recipe, tuple(features)).signature
+    shapes = [each.shape[1:] for each in signature.inputs]
+    if features and (shapes != [(len(features),)] or signature.features != tuple(features)):
+        takes = ", ".join(signature.features) if shapes == [(len(features),)] else f"rows {shapes}"
+        raise FlowError(
+            f"saw the features {', '.join(features)}; expected a name for each column of a model "
+            f"that takes one table. This one takes {takes if shapes else 'rows as they come'}."
+        )
+    return registry.add(name, content, recipe, signature, source=source, metrics=metrics)
+
+
+def add_source(
+    registry: Registry,
+    name: str,
+    source: str,
+    *,
+    metrics: Mapping[str, float] | None = None,
+    features: Sequence[str] = (),
+    function: str = "predict",
+    batched: bool = False,
+    trust: Sequence[str] = (),
+) -> Version:
+    """Add a file, a folder, or a name on Hugging Face; see `Recipe` for the last arguments.
+
+    Raises:
+        VgdError: It is refused.
+    """
+    check_name(name)
+    content, kind = read_source(source)
+    recipe = Recipe(kind, trusted=tuple(sorted(trust)) if kind == "sklearn" else ())
+    if kind == "python":
+        recipe = Recipe(kind, function, batched)
+    return add_content(
+        registry, name, content, recipe, source=source, metrics=metrics, features=features
+    )
+
+
+__all__ = (
+    "MOST_FILE_BYTES",
+    "PICKLE_ADVICE",
+    "add_content",
+    "add_source",
+    "read_file",
+    "read_source",
+)

@@ -1,0 +1,271 @@
+"""The HTTP interface of served models, a FastAPI application."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import time
+from collections.abc import Mapping
+from importlib import metadata
+from typing import Annotated, Any
+
+from fastapi import FastAPI, Query, Request, Response
+from fastapi.exceptions import RequestValidationError
+from prometheus_client import CONTENT_TYPE_LATEST
+from starlette.exceptions import HTTPException
+
+from vgd_kernel.features.serving import bodies, open_inference
+from vgd_kernel.features.serving.batching import MOST_WAITING_ROWS, Batcher
+from vgd_kernel.features.serving.bodies import PredictRequest, PredictResponse, answer, documented
+from vgd_kernel.features.serving.errors import (
+    BusyError,
+    DataError,
+    TooLargeError,
+    UnknownModelError,
+)
+from vgd_kernel.features.serving.gate import Gate
+from vgd_kernel.features.serving.jobs import MOST_JOBS, MOST_RUNNING, Jobs
+from vgd_kernel.features.serving.metrics import Metrics
+from vgd_kernel.features.serving.open_inference import InferenceRequest
+from vgd_kernel.features.serving.predictor import Predictor
+from vgd_kernel.features.serving.registry import Registry
+from vgd_kernel.features.serving.rows import (
+    MOST_DEPTH,
+    Outputs,
+    Rows,
+    plain,
+    prediction_of,
+    rows_of,
+)
+from vgd_kernel.model.errors import PeerError, VgdError
+
+_VERSION = metadata.version("visualgriddev")
+
+LIMITS = (
+    f"A request has at most {bodies.MOST_BODY_BYTES >> 20} MiB, {MOST_DEPTH} levels of nesting and "
+    f"{bodies.MOST_ROWS:,} rows, a job {bodies.MOST_JOB_ROWS:,} rows (413 beyond). At most "
+    f"{MOST_WAITING_ROWS:,} rows wait for a version and {MOST_RUNNING} jobs run (503 beyond). The "
+    f"last {MOST_JOBS} jobs are kept for an hour, in memory."
+)
+
+_STATUSES = (
+    (TooLargeError, 413),
+    (DataError, 400),
+    (UnknownModelError, 404),
+    ((BusyError, PeerError), 503),
+)
+
+
+class _Routes:
+    """The operations; their docstrings are what OpenAPI shows."""
+
+    def __init__(self, predictors: Mapping[str, Predictor], registry: Registry, jobs: Jobs) -> None:
+        self._predictors = predictors
+        self._registry = registry
+        self._jobs = jobs
+        self._metrics = Metrics(predictors.values(), jobs)
+
+    async def predict(self, request: Request) -> Response:
+        """Predict one row or several. Requests that arrive together are run as one batch."""
+        body = await bodies.read(request, PredictRequest)
+        batcher = await self._chosen(body)
+        rows, is_single = rows_of(plain(body.data), batcher.version.signature)
+        it = prediction_of(batcher.version, await self._run(batcher, rows), is_single=is_single)
+        fields = it.model, it.model_type, it.version, it.prediction, it.outputs
+        return answer(PredictResponse(*fields, body.node_id))
+
+    async def start_job(self, request: Request) -> Response:
+        """Predict in the background. Fetch the result from the address in `Location`."""
+        body = await bodies.read(request, PredictRequest)
+        data = await asyncio.to_thread(plain, body.data)
+        batcher = await self._chosen(body)
+        rows, is_single = rows_of(data, batcher.version.signature)
+        _check_count(rows, bodies.MOST_JOB_ROWS, "Send several jobs.")
+        job = self._jobs.start(batcher, rows, node_id=body.node_id, is_single=is_single)
+        return answer(job.to_json(), 202, {"Location": f"/jobs/{job.id}"})
+
+    async def job(self, id: str, wait_s: Annotated[float, Query(ge=0, le=60)] = 0) -> Response:
+        """Tell how far a job is, with its `result` or `error`; wait so long for its end."""
+        job = self._jobs.get(id)
+        with contextlib.suppress(TimeoutError):
+            await asyncio.wait_for(job.ended.wait(), wait_s)
+        return answer(job.to_json())
+
+    async def remove_job(self, id: str) -> Response:
+        """Cancel a job, or drop its result."""
+        return answer({"id": id, "state": (await self._jobs.remove(id)).state})
+
+    async def health(self) -> Response:
+        """Tell whether the versions that should be in use are: `ok`, else `degraded`."""
+        is_degraded = any(each.problem for each in self._predictors.values())
+        return answer({"status": "degraded" if is_degraded else "ok"})
+
+    async def models(self) -> Response:
+        """Tell for each model the versions' shares of the traffic, their replicas, any problem."""
+        return answer([_status(each) for each in self._predictors.values()])
+
+    async def metrics(self) -> Response:
+        """Give the metrics in the format of Prometheus."""
+        return Response(self._metrics.text(), media_type=CONTENT_TYPE_LATEST)
+
+    async def server_metadata(self) -> Response:
+        """Describe the server."""
+        return answer({"name": "visualgriddev", "version": _VERSION, "extensions": []})
+
+    async def server_ready(self) -> Response:
+        """Tell that it answers; it listens only once its models are loaded."""
+        return answer({"live": True, "ready": True})
+
+    async def model_metadata(self, name: str, request: Request) -> Response:
+        """Describe a model: its versions, inputs and outputs."""
+        self._predictor(name)
+        version = await asyncio.to_thread(self._registry.version, name, _number(request))
+        versions = await asyncio.to_thread(self._registry.versions, name)
+        return answer(open_inference.metadata(version, versions))
+
+    async def model_ready(self, name: str, request: Request) -> Response:
+        """Tell whether a model answers; a version that is not in use is loaded for that."""
+        predictor = self._predictor(name)
+        try:
+            if number := _number(request):
+                await predictor.choose(number)
+        except UnknownModelError:
+            raise
+        except VgdError as error:
+            return answer({"name": name, "ready": False, "error": str(error)}, 400)
+        return answer({"name": name, "ready": True})
+
+    async def infer(self, name: str, request: Request) -> Response:
+        """Predict the rows of some tensors."""
+        body = await bodies.read(request, InferenceRequest)
+        batcher = await self._predictor(name).choose(_number(request))
+        outputs = await self._run(batcher, open_inference.rows_in(body, batcher.version))
+        return answer(open_inference.response(body, batcher.version, outputs))
+
+    async def refuse(self, request: Request, error: Exception) -> Response:
+        """Answer every failure as the Open Inference Protocol does."""
+        status = next((code for kind, code in _STATUSES if isinstance(error, kind)), 500)
+        text, headers = str(error), {"Retry-After": "1"} if status == 503 else {}
+        if isinstance(error, HTTPException):
+            status, headers = error.status_code, dict(error.headers or {})
+            text = f"{error.detail}: {request.method} {request.url.path[:200]}. See /docs."
+        elif isinstance(error, RequestValidationError):
+            first = error.errors()[0]
+            status, text = 400, f"{first['loc'][-1]}: {first['msg']}."
+        self._metrics.failed(status)
+        return answer({"error": text.encode(errors="replace").decode()}, status, headers)
+
+    async def _run(self, batcher: Batcher, rows: Rows) -> Outputs:
+        _check_count(rows, bodies.MOST_ROWS, "Send them to /jobs.")
+        began_s = time.perf_counter()
+        outputs = await batcher.run(rows)
+        self._metrics.answered(batcher.version, time.perf_counter() - began_s)
+        return outputs
+
+    def _predictor(self, name: str) -> Predictor:
+        if name not in self._predictors:
+            raise UnknownModelError(
+                f"the model {name[:80]!r} is not served here; expected "
+                f"{' or '.join(self._predictors)}."
+            )
+        return self._predictors[name]
+
+    async def _chosen(self, body: PredictRequest) -> Batcher:
+        """Return the version for a request; its model type is a kind, or the name of a model."""
+        name, kind = body.model, body.model_type
+        if kind in self._predictors and name in ("", kind):
+            name, kind = kind, ""
+        if not name:
+            names = [n for n, p in self._predictors.items() if not kind or kind in _kinds(p)]
+            if len(names) != 1:
+                served = (f"{n} ({', '.join(_kinds(p))})" for n, p in self._predictors.items())
+                raise DataError(
+                    f"{len(names)} models fit the model_type {kind[:80]!r}; expected one. Name it "
+                    f"as model: {', '.join(served)}."
+                )
+            name = names[0]
+        batcher = await self._predictor(name).choose(body.version)
+        if kind and kind not in _kinds(self._predictors[name]):
+            raise DataError(
+                f"saw the model_type {kind[:80]!r}; expected {batcher.version.recipe.kind}, which "
+                f"{name} is."
+            )
+        return batcher
+
+
+def make_app(
+    predictors: Mapping[str, Predictor], registry: Registry, jobs: Jobs, token: str = ""
+) -> FastAPI:
+    """Return the application for some loaded models; see `Gate` for the token."""
+    routes = _Routes(predictors, registry, jobs)
+    app = FastAPI(title="VisualGridDev models", version=_VERSION, description=LIMITS)
+    app.post("/predict", openapi_extra=documented(PredictRequest, PredictResponse))(routes.predict)
+    app.post("/jobs", status_code=202, openapi_extra=documented(PredictRequest))(routes.start_job)
+    app.get("/jobs/{id}")(routes.job)
+    app.delete("/jobs/{id}")(routes.remove_job)
+    app.get("/health")(routes.health)
+    app.get("/models")(routes.models)
+    app.get("/metrics", response_class=Response)(routes.metrics)
+    protocol: dict[str, Any] = {"tags": ["Open Inference Protocol"]}
+    app.get("/v2", **protocol)(routes.server_metadata)
+    app.get("/v2/health/live", name="server_live", **protocol)(routes.server_ready)
+    app.get("/v2/health/ready", **protocol)(routes.server_ready)
+    version = {"name": "version", "in": "path", "required": True, "schema": {"type": "string"}}
+    for path, extra in (
+        ("/v2/models/{name}", {}),
+        ("/v2/models/{name}/versions/{version}", {"parameters": [version]}),
+    ):
+        app.get(path, openapi_extra=extra, **protocol)(routes.model_metadata)
+        app.get(f"{path}/ready", openapi_extra=extra, **protocol)(routes.model_ready)
+        extra_of_post = extra | documented(InferenceRequest)
+        app.post(f"{path}/infer", openapi_extra=extra_of_post, **protocol)(routes.infer)
+    for kind in (VgdError, HTTPException, RequestValidationError):
+        app.add_exception_handler(kind, routes.refuse)
+    app.add_middleware(Gate, token=token)
+    _complete(app, has_token=bool(token))
+    return app
+
+
+def _complete(app: FastAPI, *, has_token: bool) -> None:
+    """Add to the OpenAPI document what FastAPI does not see; it is made when first asked for."""
+    generate = app.openapi
+
+    def openapi() -> dict[str, Any]:
+        document = generate()
+        parts = document.setdefault("components", {})
+        schemas = bodies.components(PredictRequest, PredictResponse, InferenceRequest)
+        parts.setdefault("schemas", {}).update(schemas)
+        if has_token:
+            parts["securitySchemes"] = {"token": {"type": "http", "scheme": "bearer"}}
+            document["security"] = [{"token": []}]
+        return document
+
+    app.openapi = openapi  # type: ignore[method-assign]  # FastAPI's documented way
+
+
+def _status(predictor: Predictor) -> dict[str, Any]:
+    versions = [
+        {"version": number, "share": predictor.traffic.get(number, 0), "replicas": each.replicas}
+        for number, each in sorted(predictor.batchers.items())
+    ]
+    return {"model": predictor.name, "versions": versions, "problem": predictor.problem}
+
+
+def _kinds(predictor: Predictor) -> set[str]:
+    return {batcher.version.recipe.kind for batcher in predictor.batchers.values()}
+
+
+def _number(request: Request) -> int:
+    """Return the version in the path, 0 when there is none."""
+    text = request.path_params.get("version")
+    if text is not None and not (text.isdecimal() and len(text) < 10 and int(text)):
+        raise UnknownModelError(f"there is no version {text[:40]!r}; expected a number from 1.")
+    return int(text or 0)
+
+
+def _check_count(rows: Rows, most: int, advice: str) -> None:
+    if len(rows) > most:
+        raise TooLargeError(f"saw {len(rows):,} rows; expected {most:,} at most. {advice}")
+
+
+__all__ = ("LIMITS", "make_app")

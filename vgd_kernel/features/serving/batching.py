@@ -1,0 +1,213 @@
+"""The queue of one version, and the replicas that take batches from it.
+
+Nothing waits for a batch to fill. A free replica takes what is there, and what arrives while it
+works is the next batch: a lone request has no delay, and batches grow with the load.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import math
+import time
+from collections import deque
+from dataclasses import dataclass
+
+from vgd_kernel.features.serving.errors import BusyError, brief
+from vgd_kernel.features.serving.loading import check_outputs
+from vgd_kernel.features.serving.replicas import Replica, StartReplica
+from vgd_kernel.features.serving.rows import Outputs, Rows
+from vgd_kernel.features.serving.scaling import Scaler
+from vgd_kernel.features.serving.versions import Version
+from vgd_kernel.model.errors import FlowError, PeerError, VgdError
+
+BATCH_ROWS = 64
+"""Requests are joined up to so many rows; a larger request is a batch by itself."""
+
+MOST_WAITING_ROWS = 50_000
+"""Beyond this a request is refused at once, rather than answered when nobody waits any more."""
+
+LOOK_EVERY_S = 0.1
+RETRY_AFTER_S = 5.0
+"""Pause after a further replica could not be started."""
+
+logger = logging.getLogger(__name__)
+
+_Request = tuple[Rows, "asyncio.Future[Outputs]"]
+
+
+@dataclass(frozen=True, slots=True)
+class Capacity:
+    """How a version is run: least and most replicas, and most rows in a batch."""
+
+    least: int = 1
+    most: int = 1
+    batch_rows: int = BATCH_ROWS
+
+    def __post_init__(self) -> None:
+        """Refuse what cannot be."""
+        if not (1 <= self.least <= self.most <= 256 and 1 <= self.batch_rows <= 10_000):
+            raise FlowError(
+                f"saw {self.least} to {self.most} replicas and batches of {self.batch_rows} rows; "
+                "expected 1 to 256 replicas, the smaller number first, and 1 to 10,000 rows."
+            )
+
+
+class Batcher:
+    """Answers requests for one version.
+
+    Attributes:
+        version: Which.
+        waiting_rows: Rows that no replica has taken yet.
+        batches: How many have been run.
+        rows: How many rows they had.
+        users: Requests and jobs that rely on it; it is not unloaded before they end.
+        used_s: When it was last asked, by the monotonic clock.
+    """
+
+    def __init__(
+        self, version: Version, first: Replica, start: StartReplica, capacity: Capacity
+    ) -> None:
+        """Begin to work with one replica; ``start`` gives further ones."""
+        self.version = version
+        self.waiting_rows = self.batches = self.rows = self.users = 0
+        self.used_s = time.monotonic()
+        self._capacity = capacity
+        self._queue: deque[_Request] = deque()
+        self._arrived = asyncio.Event()
+        self._working: dict[Replica, asyncio.Task[None]] = {}
+        self._busy: set[Replica] = set()
+        self._employ(first)
+        self._scaling = asyncio.ensure_future(self._scale(start)) if capacity.most > 1 else None
+
+    @property
+    def replicas(self) -> int:
+        """How many are loaded."""
+        return len(self._working)
+
+    async def run(self, rows: Rows) -> Outputs:
+        """Return the outputs of some rows.
+
+        Raises:
+            VgdError: The queue is full, or the model failed for these rows.
+        """
+        if self._queue and self.waiting_rows + len(rows) > MOST_WAITING_ROWS:
+            raise BusyError(
+                f"{self.waiting_rows:,} rows wait for {self.version.name}; expected "
+                f"{MOST_WAITING_ROWS:,} at most. Try again later, or allow more replicas."
+            )
+        answer: asyncio.Future[Outputs] = asyncio.get_running_loop().create_future()
+        self._queue.append((rows, answer))
+        self.waiting_rows += len(rows)
+        self._arrived.set()
+        self.users += 1
+        try:
+            return await answer
+        finally:
+            self.users -= 1
+            self.used_s = time.monotonic()
+
+    async def close(self) -> None:
+        """Unload all replicas; requests that still wait fail."""
+        if self._scaling is not None:
+            self._scaling.cancel()
+            await asyncio.wait([self._scaling])
+        for replica in tuple(self._working):
+            await self._dismiss(replica)
+        _fail(list(self._queue), _stopped())
+
+    def _employ(self, replica: Replica) -> None:
+        self._working[replica] = asyncio.ensure_future(self._work(replica))
+
+    async def _dismiss(self, replica: Replica) -> None:
+        self._working.pop(replica).cancel()
+        await replica.close()
+
+    async def _work(self, replica: Replica) -> None:
+        while True:
+            while not self._queue:
+                self._arrived.clear()
+                await self._arrived.wait()
+            batch = self._take()
+            self._busy.add(replica)
+            try:
+                await self._answer(replica, batch)
+            except asyncio.CancelledError:
+                _fail(batch, _stopped())
+                raise
+            finally:
+                self._busy.discard(replica)
+
+    def _take(self) -> list[_Request]:
+        """Return the next batch; of several replicas each takes its part of the queue."""
+        part = math.ceil(self.waiting_rows / len(self._working))
+        room, batch = min(self._capacity.batch_rows, part), list[_Request]()
+        while self._queue and (not batch or len(self._queue[0][0]) <= room):
+            rows, answer = request = self._queue.popleft()
+            self.waiting_rows -= len(rows)
+            if not answer.done():  # else its caller has gone
+                room -= len(rows)
+                batch.append(request)
+        return batch
+
+    async def _answer(self, replica: Replica, batch: list[_Request]) -> None:
+        rows = [row for request, _ in batch for row in request]
+        if not rows:
+            return
+        try:
+            outputs = check_outputs(await replica.run(rows), rows)
+        except Exception as error:  # noqa: BLE001 - the boundary of a model; its callers get it
+            if len(batch) > 1 and not isinstance(error, PeerError):
+                # Halves find the request at fault, and the others get their answers.
+                await self._answer(replica, batch[: len(batch) // 2])
+                await self._answer(replica, batch[len(batch) // 2 :])
+            elif isinstance(error, VgdError):
+                _fail(batch, error)
+            else:
+                _fail(batch, FlowError(f"the model raised {type(error).__name__}: {brief(error)}"))
+            return
+        self.batches += 1
+        self.rows += len(rows)
+        end = 0
+        for request, answer in batch:
+            start, end = end, end + len(request)
+            if not answer.done():
+                answer.set_result({name: values[start:end] for name, values in outputs.items()})
+
+    async def _scale(self, start: StartReplica) -> None:
+        scaler = Scaler(self._capacity.least, self._capacity.most)
+        while True:
+            await asyncio.sleep(LOOK_EVERY_S)
+            count = scaler.look(
+                time.monotonic(),
+                replicas=self.replicas,
+                busy=len(self._busy),
+                waiting=len(self._queue),
+            )
+            if count < self.replicas:
+                with contextlib.suppress(StopIteration):
+                    await self._dismiss(next(r for r in self._working if r not in self._busy))
+            elif count > self.replicas:
+                try:
+                    replica = await start(self.version)
+                except VgdError as error:
+                    logger.warning("no further replica of %s: %s", self.version.name, error)
+                    replica = None
+                if replica is None:
+                    await asyncio.sleep(RETRY_AFTER_S)
+                else:
+                    self._employ(replica)
+
+
+def _stopped() -> BusyError:
+    return BusyError("the model was unloaded before it answered. Try again.")
+
+
+def _fail(batch: list[_Request], error: Exception) -> None:
+    for _, answer in batch:
+        if not answer.done():
+            answer.set_exception(error)
+
+
+__all__ = ("BATCH_ROWS", "MOST_WAITING_ROWS", "Batcher", "Capacity")

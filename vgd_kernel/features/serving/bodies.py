@@ -1,0 +1,111 @@
+"""The JSON of requests and answers, within limits; by msgspec, which is several times faster."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Annotated, Any, TypeVar
+
+import msgspec
+from starlette.requests import ClientDisconnect, Request
+from starlette.responses import Response
+
+from vgd_kernel.features.serving.errors import DataError, TooLargeError, brief
+from vgd_kernel.model.errors import FlowError
+
+BodyT = TypeVar("BodyT")
+
+MOST_BODY_BYTES = 16 * 2**20
+MOST_ROWS = 10_000
+MOST_JOB_ROWS = 1_000_000
+BODY_LIMIT_S = 60.0
+
+
+class PredictRequest(msgspec.Struct, forbid_unknown_fields=True):
+    """Data for a model."""
+
+    data: Annotated[Any, msgspec.Meta(description="One row, or a list of rows.")]
+    model: Annotated[str, msgspec.Meta(description="Its name, where several are served.")] = ""
+    model_type: Annotated[
+        str, msgspec.Meta(description="onnx, sklearn, python, huggingface, or a model's name.")
+    ] = ""
+    node_id: Annotated[str, msgspec.Meta(max_length=200, description="Who asks; echoed.")] = ""
+    version: Annotated[int, msgspec.Meta(ge=0, description="0: the one in use.")] = 0
+
+
+class PredictResponse(msgspec.Struct):
+    """The first output of the model as prediction, the others by name; lists for several rows."""
+
+    model: str
+    model_type: str
+    version: int
+    prediction: Any
+    outputs: dict[str, Any]
+    node_id: str
+
+
+async def read(request: Request, kind: type[BodyT]) -> BodyT:
+    """Return the body of a request, whatever content type it claims.
+
+    Raises:
+        DataError: It is too large, too slow, or not of this kind.
+    """
+    body, size = bytearray(), int(request.headers.get("content-length", 0))
+    try:
+        async with asyncio.timeout(BODY_LIMIT_S):
+            if size <= MOST_BODY_BYTES:
+                async for chunk in request.stream():
+                    body += chunk
+                    if (size := len(body)) > MOST_BODY_BYTES:
+                        break
+    except (TimeoutError, ClientDisconnect):
+        raise DataError(f"the request did not arrive whole within {BODY_LIMIT_S:g} s.") from None
+    if size > MOST_BODY_BYTES:
+        raise TooLargeError("the request has more than 16 MiB. Send its rows in several requests.")
+    try:
+        return msgspec.json.decode(body.removeprefix(b"\xef\xbb\xbf"), type=kind)
+    except RecursionError:
+        raise TooLargeError("the request is nested too deeply; expected rows.") from None
+    except ValueError as error:
+        raise DataError(
+            f"the request cannot be read: {brief(error)}; expected JSON in UTF-8 as /docs shows it."
+        ) from None
+
+
+def answer(content: Any, status: int = 200, headers: dict[str, str] | None = None) -> Response:
+    """Return a JSON response; what is not a number becomes null.
+
+    Raises:
+        FlowError: A model gave something that JSON cannot hold.
+    """
+    try:
+        return Response(msgspec.json.encode(content), status, headers, "application/json")
+    except (TypeError, ValueError) as error:
+        raise FlowError(f"the model's answer cannot be sent as JSON: {brief(error)}.") from None
+
+
+def documented(request: type, response: type | None = None) -> dict[str, Any]:
+    """Return what OpenAPI says of an operation's bodies; the schemas are in `components`."""
+
+    def content(kind: type) -> dict[str, Any]:
+        return {"application/json": {"schema": {"$ref": f"#/components/schemas/{kind.__name__}"}}}
+
+    responses = {"responses": {"200": {"content": content(response)}}} if response else {}
+    return {"requestBody": {"required": True, "content": content(request)}, **responses}
+
+
+def components(*kinds: type) -> dict[str, Any]:
+    """Return the schemas of bodies by name."""
+    return msgspec.json.schema_components(kinds, ref_template="#/components/schemas/{name}")[1]
+
+
+__all__ = (
+    "MOST_BODY_BYTES",
+    "MOST_JOB_ROWS",
+    "MOST_ROWS",
+    "PredictRequest",
+    "PredictResponse",
+    "answer",
+    "components",
+    "documented",
+    "read",
+)

@@ -1,0 +1,165 @@
+"""Replicas on the workers of a Dask cluster, one for each version and worker.
+
+A batch is a task that prefers the worker of its replica. When that worker is lost, Dask gives the
+task to another one, which says that it lacks the model and is sent the file: the replica has moved,
+and no request has failed.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import uuid
+from collections import Counter
+from collections.abc import Callable
+from typing import Any
+
+from vgd_kernel.features.serving.errors import brief
+from vgd_kernel.features.serving.loading import Loaded, load
+from vgd_kernel.features.serving.registry import Registry
+from vgd_kernel.features.serving.replicas import Replica
+from vgd_kernel.features.serving.rows import Outputs, Rows
+from vgd_kernel.features.serving.versions import Version
+from vgd_kernel.model.errors import VgdError, WorkerLostError
+from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
+
+WORKER_WAIT_S = 60.0
+"""How long the first replica waits for a cluster to have a worker."""
+
+TASK_LIMIT_S = 300.0
+UNLOAD_LIMIT_S = 2.0
+
+_loaded: dict[str, Loaded] = {}
+"""On a worker: its models by the key of their replica."""
+
+
+class DaskReplicas:
+    """Starts replicas on the workers that have the fewest."""
+
+    def __init__(self, tasks: ClusterTasks, registry: Registry) -> None:
+        """Take the way to the cluster, which is open for as long as replicas are."""
+        self.tasks = tasks
+        self.registry = registry
+        self.running: set[DaskReplica] = set()
+
+    async def start(self, version: Version) -> Replica | None:
+        """See `StartReplica`."""
+        taken = {each.worker for each in self.running if each.version == version}
+        workers = await self._workers(wait_s=0 if taken else WORKER_WAIT_S)
+        crowd = Counter(each.worker for each in self.running)
+        free = sorted(set(workers) - taken, key=lambda worker: (crowd[worker], worker))
+        if not free and taken:
+            return None
+        if not free:
+            raise WorkerLostError(
+                "the Dask cluster has no worker; expected one for the model. Start one: vgd worker"
+            )
+        replica = DaskReplica(self, version, free[0])
+        await replica.run([])
+        self.running.add(replica)
+        return replica
+
+    async def on_client(self, work: Callable[[Any], Any], limit_s: float = TASK_LIMIT_S) -> Any:
+        """Await ``work(client)`` on the loop of the client.
+
+        Raises:
+            VgdError: The work raised it, or the cluster failed.
+        """
+        client = await self.tasks.client()
+
+        async def limited() -> Any:
+            try:
+                async with asyncio.timeout(limit_s):
+                    return await work(client)
+            except VgdError:
+                raise
+            except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001 - Dask's, of any type
+                raise WorkerLostError(
+                    f"the Dask cluster did not run the model ({brief(error)}); expected an answer "
+                    f"within {limit_s:g} s from a worker with visualgriddev[serving]."
+                ) from None
+
+        running = asyncio.run_coroutine_threadsafe(limited(), client.loop.asyncio_loop)
+        return await asyncio.wrap_future(running)
+
+    async def _workers(self, *, wait_s: float) -> list[str]:
+        async def addresses(client: Any) -> list[str]:
+            if wait_s:
+                with contextlib.suppress(TimeoutError):
+                    await client.wait_for_workers(1, timeout=wait_s)
+            return list(await client.scheduler.ncores())
+
+        workers: list[str] = await self.on_client(addresses)
+        return workers
+
+
+class DaskReplica:
+    """A version on one worker."""
+
+    def __init__(self, cluster: DaskReplicas, version: Version, worker: str) -> None:
+        """Load nothing yet; the first batch does, also an empty one."""
+        self.version = version
+        self.worker = worker
+        self._cluster = cluster
+        self._key = uuid.uuid4().hex
+
+    async def run(self, rows: Rows) -> Outputs:
+        """See `Replica`."""
+        outputs = await self._submit(rows, None)
+        if outputs is None:
+            content = await asyncio.to_thread(self._cluster.registry.read, self.version)
+            outputs = await self._submit(rows, content)
+        assert outputs is not None, "with its file a worker loads the model"
+        return outputs
+
+    async def close(self) -> None:
+        """See `Replica`."""
+        self._cluster.running.discard(self)
+        with contextlib.suppress(VgdError):  # a worker that is gone has unloaded it
+            await self._cluster.on_client(
+                lambda client: client.run(_unload, self._key, workers=[self.worker]), UNLOAD_LIMIT_S
+            )
+
+    async def _submit(self, rows: Rows, content: bytes | None) -> Outputs | None:
+        async def task(client: Any) -> Any:
+            file = content and await client.scatter(content, hash=False, direct=False)
+            future = client.submit(
+                _answer, _Batch(self._key, self.version, rows), file,
+                key=f"predict-{uuid.uuid4().hex}", workers=[self.worker], allow_other_workers=True,
+            )  # fmt: skip
+            return await client.gather(future, direct=False)
+
+        outputs: Outputs | VgdError | None
+        self.worker, outputs = await self._cluster.on_client(task)
+        if isinstance(outputs, VgdError):
+            raise outputs
+        return outputs
+
+
+class _Batch:
+    """The arguments of a task, in a form that Dask does not search for keys and tasks."""
+
+    def __init__(self, key: str, version: Version, rows: Rows) -> None:
+        self.key, self.version, self.rows = key, version, rows
+
+
+def _answer(batch: _Batch, content: bytes | None) -> tuple[str, Outputs | VgdError | None]:
+    """Return this worker's address and the outputs; None for them if it needs the file."""
+    from distributed import get_worker
+
+    worker, version = get_worker().address, batch.version
+    try:
+        if content is not None:
+            _loaded[batch.key] = load(bytes(content), version.recipe, version.signature.features)
+        if batch.key not in _loaded:
+            return worker, None
+        return worker, _loaded[batch.key](batch.rows) if batch.rows else {}
+    except VgdError as error:  # returned, since a worker logs what a task raises with its data
+        return worker, error
+
+
+def _unload(key: str) -> None:
+    _loaded.pop(key, None)
+
+
+__all__ = ("DaskReplica", "DaskReplicas")

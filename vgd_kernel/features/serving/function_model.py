@@ -1,0 +1,74 @@
+"""A Python function as a model."""
+
+from __future__ import annotations
+
+import ast
+import sys
+import traceback
+import types
+import weakref
+
+from vgd_kernel.features.serving.errors import brief
+from vgd_kernel.features.serving.rows import Outputs, Rows, plain
+from vgd_kernel.features.serving.versions import Recipe, Signature
+from vgd_kernel.model.errors import FlowError
+
+_FILE = "<model>"
+
+
+class FunctionModel:
+    """The function of a file, which runs once, when it is loaded."""
+
+    signature = Signature()
+
+    def __init__(self, content: bytes, recipe: Recipe) -> None:
+        """Run the file.
+
+        Raises:
+            FlowError: It raised.
+        """
+        module = types.ModuleType(f"vgd_model_{id(self):x}")
+        sys.modules[module.__name__] = module  # where dataclasses look for their annotations
+        weakref.finalize(self, sys.modules.pop, module.__name__, None)
+        try:
+            exec(compile(content, _FILE, "exec", dont_inherit=True), vars(module))  # noqa: S102 - it is the model
+            self._function = getattr(module, recipe.function)
+        except (Exception, SystemExit) as error:
+            raise _failure(error) from error
+        self._is_batched = recipe.batched
+
+    def __call__(self, rows: Rows) -> Outputs:
+        """Return what the function returns for each row."""
+        try:
+            results = self._function(rows) if self._is_batched else list(map(self._function, rows))
+        except (Exception, SystemExit) as error:
+            raise _failure(error) from error
+        return {"prediction": plain(results)}
+
+
+def check_function(content: bytes, function: str) -> None:
+    """Look for a function in a file, without running it.
+
+    Raises:
+        FlowError: It is no Python, or lacks the function.
+    """
+    try:
+        statements = ast.parse(content).body
+    except (SyntaxError, ValueError, RecursionError) as error:
+        raise FlowError(f"the file is not Python: {brief(error)}.") from None
+    names = [each.name for each in statements if isinstance(each, ast.FunctionDef)]
+    if function not in names:
+        raise FlowError(
+            f"the file has no `def {function}(row)`; it defines: {', '.join(names) or 'nothing'}. "
+            "Name a plain function of it with --function."
+        )
+
+
+def _failure(error: BaseException) -> FlowError:
+    frames = traceback.extract_tb(error.__traceback__)
+    lines = [frame.lineno for frame in frames if frame.filename == _FILE]
+    where = f" in line {lines[-1]}" if lines else ""
+    return FlowError(f"the model raised {type(error).__name__}{where}: {brief(error)}")
+
+
+__all__ = ("FunctionModel", "check_function")

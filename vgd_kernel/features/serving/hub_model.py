@@ -1,0 +1,105 @@
+"""Text models from Hugging Face: embeddings and classifiers, by the encoders of `vectors`.
+
+A version holds the files themselves, as one archive, so that it stays what it was when the hub's
+copy changes, and a worker needs no network for it.
+"""
+
+from __future__ import annotations
+
+import io
+import json
+import tempfile
+import zipfile
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from vgd_kernel.features.documents.vectors.encoders import Encoder
+from vgd_kernel.features.documents.vectors.model_files import model_files
+from vgd_kernel.features.serving.errors import DataError, brief
+from vgd_kernel.features.serving.rows import Outputs, Rows
+from vgd_kernel.features.serving.versions import Signature, Tensor
+from vgd_kernel.model.errors import FlowError
+
+_MEMBERS = ("config.json", "tokenizer.json", "model.onnx", "model.safetensors")
+
+
+def archive_of(model: str) -> bytes:
+    """Return the files of a model, by its name or folder; the same files give the same bytes.
+
+    Raises:
+        FlowError: It cannot be had.
+    """
+    folder, weights = model_files(model)
+    files = {name: folder / name for name in _MEMBERS[:2]} | {f"model{weights.suffix}": weights}
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(buffer, "w") as archive:
+        for name, file in files.items():
+            if not file.is_file():
+                raise FlowError(f"{model} has no {name}; expected the files of a text model.")
+            archive.writestr(zipfile.ZipInfo(name), file.read_bytes())
+    return buffer.getvalue()
+
+
+class HubModel:
+    """A row is a text, or for a pair an object with ``text`` and ``text_pair``."""
+
+    def __init__(self, content: bytes) -> None:
+        """Load it.
+
+        Raises:
+            FlowError: It is damaged, or made for another task.
+        """
+        with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
+            try:
+                with zipfile.ZipFile(io.BytesIO(content)) as archive:
+                    archive.extractall(folder, set(archive.namelist()) & set(_MEMBERS))
+                config = json.loads(Path(folder, "config.json").read_bytes())
+            except (zipfile.BadZipFile, OSError, ValueError) as error:
+                raise FlowError(f"the model's files cannot be read: {brief(error)}.") from None
+            task = str((config.get("architectures") or ["Model"])[0])
+            is_classifier = task.endswith("ForSequenceClassification")
+            if not is_classifier and (not task.endswith("Model") or "LMHead" in task):
+                raise FlowError(
+                    f"the model is a {task}; expected one that embeds or classifies texts. Use a "
+                    "chat model node for one that writes, or export it to ONNX and add that file."
+                )
+            self._encoder = Encoder(folder)
+        size = self._encoder("a").shape[-1]
+        labels = config.get("id2label", {})
+        self._labels = [labels.get(str(at), str(at)) for at in range(size)] if is_classifier else []
+        outputs: tuple[Tensor, ...] = (Tensor("embedding", "FP32", (-1, size)),)
+        if is_classifier and size == 1:
+            outputs = (Tensor("score", "FP32", (-1,)),)
+        elif is_classifier:
+            outputs = Tensor("label", "BYTES", (-1,)), Tensor("probabilities", "FP32", (-1, size))
+        self.signature = Signature((Tensor("text", "BYTES", (-1,)),), outputs)
+
+    def __call__(self, rows: Rows) -> Outputs:
+        """Return unit vectors (the mean of the tokens), scores from 0 to 1, or labels."""
+        results = [self._encoder(*_texts(row)) for row in rows]
+        if not self._labels:
+            means = (each.mean(0) if each.ndim == 2 else each for each in results)
+            return {"embedding": [(mean / np.linalg.norm(mean)).tolist() for mean in means]}
+        logits = np.array(results)
+        if len(self._labels) == 1:
+            return {"score": (0.5 + 0.5 * np.tanh(logits[:, 0] / 2)).tolist()}
+        odds = np.exp(logits - logits.max(1, keepdims=True))
+        return {
+            "label": [self._labels[at] for at in logits.argmax(1)],
+            "probabilities": (odds / odds.sum(1, keepdims=True)).tolist(),
+        }
+
+
+def _texts(row: Any) -> list[str]:
+    is_object = isinstance(row, dict) and "text" in row
+    texts = [row[key] for key in ("text", "text_pair") if key in row] if is_object else [row]
+    if not all(isinstance(text, str) for text in texts):
+        raise DataError(
+            f"saw {str(row)[:80]} as a row; expected a text, or an object with text and text_pair."
+        )
+    return texts
+
+
+__all__ = ("HubModel", "archive_of")

@@ -1,0 +1,80 @@
+"""The file of a version as a function of rows; each kind's library is imported when it is met."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterator
+from typing import Protocol
+
+from vgd_kernel.features.serving.rows import Outputs, Rows
+from vgd_kernel.features.serving.versions import Recipe, Signature
+from vgd_kernel.model.errors import FlowError, PlatformError
+
+
+class Loaded(Protocol):
+    """A model in memory."""
+
+    signature: Signature
+
+    def __call__(self, rows: Rows) -> Outputs:
+        """Return its outputs."""
+
+
+@contextlib.contextmanager
+def needing(extra: str) -> Iterator[None]:
+    """Say what to install when an import fails.
+
+    Raises:
+        PlatformError: One did.
+    """
+    try:
+        yield
+    except ModuleNotFoundError as error:
+        raise PlatformError(
+            f"{error.name} is not installed here; expected it for this model. "
+            f'Install it: pip install "visualgriddev[{extra}]"'
+        ) from None
+
+
+def load(content: bytes, recipe: Recipe, features: tuple[str, ...] = ()) -> Loaded:
+    """Return a model; the file of a function is run for that.
+
+    Raises:
+        VgdError: It cannot be loaded, or its library is missing.
+    """
+    with needing("vectors" if recipe.kind == "huggingface" else "serving"):
+        match recipe.kind:
+            case "onnx":
+                from vgd_kernel.features.serving.onnx_model import OnnxModel
+
+                return OnnxModel(content, features)
+            case "sklearn":
+                from vgd_kernel.features.serving.sklearn_model import SklearnModel
+
+                return SklearnModel(content, recipe.trusted, features)
+            case "python":
+                from vgd_kernel.features.serving.function_model import FunctionModel
+
+                return FunctionModel(content, recipe)
+            case "huggingface":
+                from vgd_kernel.features.serving.hub_model import HubModel
+
+                return HubModel(content)
+
+
+def check_outputs(outputs: Outputs, rows: Rows) -> Outputs:
+    """Return outputs that have a value for each row; else one request would get another's.
+
+    Raises:
+        FlowError: They have not.
+    """
+    for name, values in outputs.items():
+        if not isinstance(values, list) or len(values) != len(rows):
+            seen = f"{len(values)} values" if isinstance(values, list) else "no list"
+            raise FlowError(
+                f"the model gave {seen} as {name} for {len(rows)} rows; expected one for each row."
+            )
+    return outputs
+
+
+__all__ = ("Loaded", "check_outputs", "load", "needing")

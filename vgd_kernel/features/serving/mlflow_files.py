@@ -1,0 +1,124 @@
+"""A version as the files of an MLflow model, and back; MLflow itself is not needed for that.
+
+ONNX and scikit-learn use MLflow's own flavors. A function and a model of Hugging Face use the
+flavor ``python_function`` with this module as its loader, so MLflow runs them where VisualGridDev
+is installed. The flavor ``vgd`` keeps what the others have no place for.
+"""
+
+from __future__ import annotations
+
+import platform
+from collections.abc import Callable
+from importlib.metadata import version as installed_version
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import msgspec
+import yaml
+
+from vgd_kernel.features.serving.adding import PICKLE_ADVICE
+from vgd_kernel.features.serving.errors import brief
+from vgd_kernel.features.serving.loading import load
+from vgd_kernel.features.serving.onnx_weights import neighbour, with_weights
+from vgd_kernel.features.serving.rows import plain, rows_of
+from vgd_kernel.features.serving.versions import Recipe, Version
+from vgd_kernel.model.errors import FlowError
+
+MANIFEST = "MLmodel"
+_FILES = {"onnx": "model.onnx", "sklearn": "model.skops", "python": "model.py"}
+
+
+class Imported(NamedTuple):
+    """What an MLflow model holds."""
+
+    content: bytes
+    recipe: Recipe
+    features: tuple[str, ...]
+    metrics: dict[str, float]
+
+
+class _OwnFlavor(msgspec.Struct):
+    data: str
+    recipe: Recipe
+    features: tuple[str, ...] = ()
+    metrics: dict[str, float] = {}
+
+
+def files_of(version: Version, content: bytes) -> dict[str, bytes]:
+    """Return the files of an MLflow model by name."""
+    recipe, file = version.recipe, _FILES.get(version.recipe.kind, "model.zip")
+    own = _OwnFlavor(file, recipe, version.signature.features, version.metrics)
+    flavors: dict[str, Any] = {"vgd": msgspec.json.decode(msgspec.json.encode(own))}
+    function = {"loader_module": __name__, "python_version": platform.python_version()}
+    needs = ["visualgriddev[serving,vectors]"]
+    if recipe.kind == "onnx":
+        flavors["onnx"] = {"data": file, "providers": ["CPUExecutionProvider"]}
+        function |= {"loader_module": "mlflow.onnx", "data": file}
+        needs = ["onnx", "onnxruntime"]
+    elif recipe.kind == "sklearn":
+        flavors["sklearn"] = {
+            "pickled_model": file,
+            "serialization_format": "skops",
+            "sklearn_version": installed_version("scikit-learn"),
+            "skops_trusted_types": list(recipe.trusted),
+        }
+        function |= {"loader_module": "mlflow.sklearn", "model_path": file, "predict_fn": "predict"}
+        needs = [f"{name}=={installed_version(name)}" for name in ("scikit-learn", "skops")]
+    manifest = {"flavors": {**flavors, "python_function": function}}
+    return {
+        MANIFEST: yaml.safe_dump(manifest).encode(),
+        "requirements.txt": "".join(f"{name}\n" for name in ("mlflow", *needs)).encode(),
+        file: content,
+    }
+
+
+def read_model(read: Callable[[str], bytes], trust: tuple[str, ...] = ()) -> Imported:
+    """Return the model whose files a function reads by name.
+
+    The types that the model itself calls trusted do not count: only those in ``trust`` do.
+
+    Raises:
+        FlowError: It is a pickle, of another flavor, or damaged.
+    """
+    try:
+        flavors = dict(yaml.safe_load(read(MANIFEST))["flavors"])
+        if "vgd" in flavors:
+            own = msgspec.convert(flavors["vgd"], _OwnFlavor)
+        elif "onnx" in flavors:
+            own = _OwnFlavor(flavors["onnx"]["data"], Recipe("onnx"))
+        elif flavors.get("sklearn", {}).get("serialization_format") == "skops":
+            own = _OwnFlavor(flavors["sklearn"]["pickled_model"], Recipe("sklearn"))
+        else:
+            raise FlowError(
+                f"the MLflow model has the flavors {', '.join(map(str, flavors))}; expected onnx, "
+                f'or sklearn with serialization_format="skops", not a pickle. {PICKLE_ADVICE}'
+            )
+        path = neighbour(own.data)
+    except (yaml.YAMLError, LookupError, TypeError, ValueError, AttributeError) as error:
+        raise FlowError(f"the file {MANIFEST} is not one of MLflow: {brief(error)}.") from None
+    content = read(str(path))
+    if own.recipe.kind == "onnx":
+        content = with_weights(content, lambda name: read(str(path.parent / name)))
+    trusted = tuple(sorted(trust)) if own.recipe.kind == "sklearn" else ()
+    recipe = msgspec.structs.replace(own.recipe, trusted=trusted)
+    return Imported(content, recipe, own.features, own.metrics)
+
+
+class _PythonFunction:
+    """What MLflow's ``pyfunc.load_model`` wraps."""
+
+    def __init__(self, folder: Path) -> None:
+        model = read_model(lambda name: (folder / name).read_bytes())
+        self._model = load(model.content, model.recipe, model.features)
+
+    def predict(self, data: Any, params: Any = None) -> list[Any]:
+        rows, _ = rows_of(plain(data), self._model.signature)
+        return next(iter(self._model(rows).values()))
+
+
+def _load_pyfunc(path: str) -> _PythonFunction:
+    """Load a model for MLflow, which calls this by its name."""
+    return _PythonFunction(Path(path))
+
+
+__all__ = ("MANIFEST", "Imported", "files_of", "read_model")

@@ -1,0 +1,110 @@
+"""The predict node: what a trained model says of a message."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable, Mapping
+from typing import Any, ClassVar, Literal
+from urllib.parse import urlsplit
+
+from pydantic import Field
+
+from vgd_kernel.features.ai.nodes._model_forms import COLOR
+from vgd_kernel.features.serving.model import Predictions, Where
+from vgd_kernel.model import Context, Message, NodeSpec, Receive, hidden_field, text_field
+from vgd_kernel.model.confinement import Policy
+from vgd_kernel.model.credentials import NodeWithCredentials
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.fields import Text
+from vgd_kernel.model.form import hint
+from vgd_kernel.model.node import FindService
+
+_PLACES = {"auto": "with the flow", "sandbox": "in a sandbox", "service": "at a service"}
+
+
+class Predict(NodeWithCredentials):
+    """Asks a trained model: ONNX, scikit-learn, a Python function or one from Hugging Face.
+
+    Register it first: `vgd model add churn.onnx --name churn`.
+
+    **Input**: `payload` is one row (an object of features, a list of numbers, a text), or several
+    (a list of rows, a DataFrame, an array).
+
+    **Output**: `payload` is the prediction, a list for several rows. `msg.prediction` has the
+    `model`, its `version`, the `input`, and further outputs such as `probabilities`.
+
+    Messages that wait are predicted as one batch and keep their order. Version 0 follows
+    `vgd model use` while the flow runs. A worker on another machine is sent the versions that are
+    in use when its deployment starts.
+
+    *With the flow* is wherever the node is placed; a model that is code goes into a sandbox there
+    when the flow is confined. A *service* is the address that `vgd model serve` prints.
+    """
+
+    spec = NodeSpec(
+        type="predict",
+        category="ai",
+        color=COLOR,
+        icon="flask",
+        tags=("model", "inference", "onnx", "sklearn", "machine learning", "classify", "score"),
+        form={
+            "model": hint(widget="offered"),
+            "version": hint(),
+            "run_in": hint(labels=_PLACES),
+            "url": hint(when={"run_in": ["service"]}),
+        },
+    )
+    credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"token": "password"}
+
+    model: Text = text_field("", title="Model", description="Its name in `vgd model list`.")
+    version: int = Field(default=0, ge=0, title="Version", description="0: the one in use.")
+    run_in: Where = Field(default="auto", title="Runs")
+    url: Text = text_field("", title="Service", description="Such as http://127.0.0.1:8500")
+    shipped: dict[str, Any] = hidden_field({})
+
+    async def choices(self, field: str, service: FindService) -> Iterable[str]:
+        """Return the registered models."""
+        return await asyncio.to_thread(service(Predictions).names)
+
+    def oversteps(self, policy: Policy) -> str:
+        """Return what a confined flow may not do: call a service that is not allowed by name."""
+        if self.run_in != "service":
+            return ""
+        host, port = self._address()
+        return "" if host and policy.allows(host, port) else f"calls the service {self.url}"
+
+    def start(self, ctx: Context) -> Receive:
+        """Return the handler; the first message loads the model."""
+        models = ctx.service(Predictions)  # type: ignore[type-abstract]  # a protocol
+        name, shown = self.model.strip(), 0
+        if self.run_in != "service":
+            model = models.open(ctx, name, self.run_in, self.shipped)
+        elif self._address()[0]:
+            model = models.connect(ctx, name, self.url.strip(), self._credentials["token"])
+        else:
+            raise FlowError(
+                f"saw {self.url!r} as the service; expected an address such as "
+                "http://127.0.0.1:8500. `vgd model serve` prints it."
+            )
+
+        async def work(msg: Message) -> Message:
+            nonlocal shown
+            data = msg.get("payload")
+            answer = await model.predict(data, self.version)
+            about = {"model": answer.model, "version": answer.version, "input": data}
+            msg["payload"], msg["prediction"] = answer.prediction, answer.outputs | about
+            if answer.version != shown:
+                shown = answer.version
+                ctx.status("green", "dot", f"version {shown}")
+            return msg
+
+        return ctx.parallel(work, at_once=16 if self.run_in == "service" else 256)
+
+    def _address(self) -> tuple[str, int]:
+        """Return host and port of the service; no host when the address is wrong."""
+        try:
+            parts = urlsplit(self.url.strip())
+            usual = {"http": 80, "https": 443}[parts.scheme]
+            return "" if "@" in parts.netloc else parts.hostname or "", parts.port or usual
+        except (KeyError, ValueError):
+            return "", 0

@@ -1,0 +1,196 @@
+"""`ModelRegistry`: trained models in versions, from a notebook."""
+
+from __future__ import annotations
+
+import inspect
+import os
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+from weakref import WeakSet
+
+from vgd_kernel.features.serving.adding import add_content, add_source
+from vgd_kernel.features.serving.batching import BATCH_ROWS
+from vgd_kernel.features.serving.loading import needing
+from vgd_kernel.features.serving.registry import Registry
+from vgd_kernel.features.serving.starting import scheduler_of, start_service
+from vgd_kernel.features.serving.versions import Recipe, Traffic, Version
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.settings import identity_folder, models_folder, read_settings, whole_environment
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from vgd_kernel.features.serving.http_server import ModelService
+
+
+class ModelRegistry:
+    """Your trained models: those of ``vgd model``, which ``predict`` nodes use by name."""
+
+    def __init__(self) -> None:
+        """Open the registry in the state folder."""
+        self._settings = read_settings(Path.cwd())
+        self._registry = Registry(models_folder(self._settings))
+        self._services: WeakSet[ModelService] = WeakSet()
+
+    def add(
+        self,
+        model: Any,
+        name: str,
+        *,
+        metrics: Mapping[str, float] | None = None,
+        features: Sequence[str] = (),
+        function: str = "predict",
+        batched: bool = False,
+        trust: Sequence[str] = (),
+    ) -> Version:
+        """Add a version of a model; it is in use from now on, unless `use` has chosen others.
+
+        Args:
+            model: A fitted scikit-learn estimator, a function of a row, an ONNX model, a file
+                (``.onnx``, ``.skops``, ``.py``), or a name on Hugging Face.
+            name: By which flows and services know it.
+            metrics: How well it did: ``{"auc": 0.91}``.
+            features: Names of its columns, if it does not know them; rows may then be objects.
+            function: The function of a ``.py`` file.
+            batched: The function takes a list of rows and returns a list.
+            trust: Types in a ``.skops`` file that you vouch for. Those of an estimator in memory
+                are trusted. A model with such types counts as code where flows are confined.
+
+        Raises:
+            FlowError: It is a pickle, holds untrusted types, or does not load.
+        """
+        if isinstance(model, str | os.PathLike):
+            return add_source(
+                self._registry, name, os.fspath(model), metrics=metrics, features=list(features),
+                function=function, batched=batched, trust=trust,
+            )  # fmt: skip
+        content, recipe = _saved(model, batched=batched)
+        source = getattr(model, "__name__", type(model).__name__)
+        return add_content(
+            self._registry, name, content, recipe,
+            source=source, metrics=metrics, features=list(features),
+        )  # fmt: skip
+
+    def versions(self, name: str = "") -> pd.DataFrame:
+        """Return a table of the versions of a model, or of all, with a column for each metric."""
+        import pandas as pd
+
+        names = [name] if name else self._registry.names()
+        versions = [version for each in names for version in self._registry.versions(each)]
+        rows = [
+            {
+                "name": version.name,
+                "version": version.version,
+                "share": self._registry.traffic(version.name).get(version.version, 0.0),
+                "kind": version.recipe.kind,
+                "sha256": version.sha256,
+                "added_by": version.added_by,
+                "added_at": pd.Timestamp(int(version.added_at), unit="s", tz="UTC"),
+                **{f"metrics.{key}": value for key, value in version.metrics.items()},
+            }
+            for version in versions
+        ]
+        return pd.DataFrame(rows)
+
+    def use(self, name: str, versions: int | Mapping[int, float] | None = None) -> Traffic:
+        """Switch to a version, split the traffic (``{1: 90, 2: 10}``), or follow the newest (None).
+
+        Services that `serve` has started have switched when this returns; others, and running
+        flows, follow within about a second.
+
+        Returns:
+            The share of each version.
+
+        Raises:
+            FlowError: There is no such version, or it does not load.
+        """
+        weights = versions if isinstance(versions, Mapping | None) else {versions: 1.0}
+        traffic = self._registry.use(name, {int(v): w for v, w in (weights or {}).items()})
+        for service in self._services:
+            service.refresh()
+        return traffic
+
+    def serve(
+        self,
+        *names: str,
+        host: str = "127.0.0.1",
+        port: int = 0,
+        token: str = "",
+        replicas: int | tuple[int, int] | None = None,
+        scheduler: str = "",
+        batch_rows: int = BATCH_ROWS,
+    ) -> ModelService:
+        """Serve models over HTTP until the service's ``stop()``, or the end of this kernel.
+
+        Args:
+            names: Of the models.
+            host: Where to listen; beyond the loopback interface a token is made if none is given.
+            port: 0 takes a free one; see the service's ``url``.
+            token: What callers must show as ``Authorization: Bearer``.
+            replicas: How many on the Dask cluster, or least and most; None: one, in this kernel.
+            scheduler: Address of that cluster; default: ``VGD_SCHEDULER``, else the server's.
+            batch_rows: Requests are joined into batches of up to so many rows.
+
+        Raises:
+            VgdError: A model does not load, or the port or the cluster cannot be had.
+        """
+        from vgd_kernel.notebook.server import connect
+
+        cluster = self._settings.cluster
+        named = scheduler or cluster.tasks or cluster.scheduler
+        counts = (replicas, replicas) if isinstance(replicas, int) else replicas
+        service = start_service(
+            self._registry, names, host=host, port=port, token=token, batch_rows=batch_rows,
+            replicas=counts or ((1, 1) if scheduler else None),
+            scheduler=lambda: named or scheduler_of(connect().cluster),
+            identity=cluster.client_identity or identity_folder(self._settings),
+        )  # fmt: skip
+        self._services.add(service)
+        return service
+
+    def from_mlflow(
+        self, source: str | Path, name: str = "", *, server: str = "", trust: Sequence[str] = ()
+    ) -> Version:
+        """Add an MLflow model: a folder, or ``models:/NAME/VERSION`` of a tracking server.
+
+        The server is ``MLFLOW_TRACKING_URI`` unless one is named; see `add` for ``trust``.
+        """
+        from vgd_kernel.features.serving.mlflow_exchange import import_model
+
+        return import_model(
+            self._registry, str(source), whole_environment(),
+            name=name, server=server, trust=tuple(trust),
+        )  # fmt: skip
+
+    def to_mlflow(self, name: str, target: str | Path = "", *, version: int = 0) -> str:
+        """Export a version to a new folder or a tracking server; return MLflow's URI for it.
+
+        Without a target it is ``MLFLOW_TRACKING_URI``; without a version, the one in use.
+        """
+        from vgd_kernel.features.serving.mlflow_exchange import export_model
+
+        chosen = self._registry.version(name, version)
+        return export_model(self._registry, chosen, str(target), whole_environment())
+
+
+def _saved(model: Any, *, batched: bool) -> tuple[bytes, Recipe]:
+    """Return an object in memory as the file of its kind."""
+    if inspect.isfunction(model):
+        from vgd_kernel.notebook.node_ref import function_code
+
+        return function_code(model).encode(), Recipe("python", "handle", batched)
+    if hasattr(model, "SerializeToString"):
+        return model.SerializeToString(), Recipe("onnx")
+    if hasattr(model, "get_params"):
+        with needing("serving"):
+            from vgd_kernel.features.serving.sklearn_model import saved
+        content, types = saved(model)
+        return content, Recipe("sklearn", trusted=types)
+    raise FlowError(
+        f"saw a {type(model).__name__} as a model; expected a scikit-learn estimator, a function, "
+        "an ONNX model, a file, or a name on Hugging Face. Export other models to ONNX."
+    )
+
+
+__all__ = ("ModelRegistry",)

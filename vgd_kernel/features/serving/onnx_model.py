@@ -1,0 +1,93 @@
+"""ONNX models, run by ONNX Runtime on one core; replicas use the others."""
+
+from __future__ import annotations
+
+import os
+from typing import Any
+
+import numpy as np
+import onnxruntime
+
+from vgd_kernel.features.serving.errors import DataError, brief
+from vgd_kernel.features.serving.rows import Outputs, Rows, features_of
+from vgd_kernel.features.serving.tensors import array_of
+from vgd_kernel.features.serving.versions import Signature, Tensor
+from vgd_kernel.model.errors import FlowError
+
+_WEIGHTS_FOLDER = "session.model_external_initializers_file_folder_path"
+_DATATYPES = {"float": "FP32", "double": "FP64", "float16": "FP16", "string": "BYTES"}
+
+
+class OnnxModel:
+    """A graph whose inputs have the rows as their first dimension.
+
+    A row is the value of its only input, or an object with a value for each input.
+    """
+
+    def __init__(self, content: bytes, features: tuple[str, ...]) -> None:
+        """Load it.
+
+        Raises:
+            FlowError: It is damaged, or does not take rows.
+        """
+        options = onnxruntime.SessionOptions()
+        options.intra_op_num_threads = options.inter_op_num_threads = 1
+        options.log_severity_level = 4  # errors are raised; it would print them too
+        # else it takes weights that are not in the file from the present folder
+        options.add_session_config_entry(_WEIGHTS_FOLDER, os.devnull)
+        try:
+            self._session = onnxruntime.InferenceSession(content, options, ["CPUExecutionProvider"])
+        except Exception as error:  # noqa: BLE001 - its errors have no common base
+            raise FlowError(
+                f"the ONNX model cannot be loaded ({brief(error)}); expected one file that holds "
+                "the graph and its weights. Export it again, without external data."
+            ) from None
+        inputs = tuple(map(_tensor, self._session.get_inputs()))
+        if not inputs or any(each.shape[:1] not in ((-1,), (1,)) for each in inputs):
+            raise FlowError(
+                f"the inputs have the shapes {[list(each.shape) for each in inputs]}; expected the "
+                "rows as the first dimension, of any size or of 1. Export it with a dynamic axis."
+            )
+        self._takes_one = any(each.shape[0] == 1 for each in inputs)
+        outputs = tuple(map(_tensor, self._session.get_outputs()))
+        self.signature = Signature(inputs, outputs, features)
+
+    def __call__(self, rows: Rows) -> Outputs:
+        """Return the outputs of the graph."""
+        outputs: Outputs = {each.name: [] for each in self.signature.outputs}
+        for batch in [[row] for row in rows] if self._takes_one else [rows]:
+            feed = {each.name: self._array(each, batch) for each in self.signature.inputs}
+            try:
+                results = self._session.run(None, feed)
+            except Exception as error:  # noqa: BLE001 - as above
+                raise DataError(f"the model refused the data: {brief(error)}.") from None
+            for values, result in zip(outputs.values(), results, strict=True):
+                values += result if isinstance(result, list) else np.atleast_1d(result).tolist()
+        return outputs
+
+    def _array(self, tensor: Tensor, rows: Rows) -> Any:
+        inputs, features = self.signature.inputs, self.signature.features
+        if len(inputs) > 1 or (isinstance(rows[0], dict) and tensor.name in rows[0]):
+            names = [each.name for each in inputs]
+            rows = [features_of(row, names, len(names))[names.index(tensor.name)] for row in rows]
+        if len(tensor.shape) == 2 and tensor.shape[1] > 0:
+            rows = [features_of(row, features, tensor.shape[1]) for row in rows]
+        array = array_of(rows, tensor)
+        sizes = zip(tensor.shape[1:], array.shape[1:], strict=False)
+        if array.ndim != len(tensor.shape) or any(size not in (-1, seen) for size, seen in sizes):
+            raise DataError(
+                f"saw rows of the shape {list(array.shape[1:])} for {tensor.name}; "
+                f"expected {list(tensor.shape[1:])}."
+            )
+        return array
+
+
+def _tensor(argument: Any) -> Tensor:
+    if not argument.type.startswith("tensor("):  # as the maps that converters of classifiers add
+        return Tensor(argument.name, "BYTES", (-1,))
+    element = argument.type.removeprefix("tensor(").removesuffix(")")
+    shape = tuple(size if isinstance(size, int) else -1 for size in argument.shape)
+    return Tensor(argument.name, _DATATYPES.get(element, element.upper()), shape)
+
+
+__all__ = ("OnnxModel",)

@@ -1,0 +1,163 @@
+"""A model by name: the versions in use, switched while requests run.
+
+A new version is loaded first and gets requests afterwards; the old one answers what it has taken
+and is unloaded then. One that does not load gets no request, and the old one goes on.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable
+from typing import Any, Protocol
+
+from vgd_kernel.features.serving.batching import Batcher, Capacity
+from vgd_kernel.features.serving.errors import BusyError
+from vgd_kernel.features.serving.model import Prediction
+from vgd_kernel.features.serving.replicas import StartReplica
+from vgd_kernel.features.serving.rows import plain, prediction_of, rows_of
+from vgd_kernel.features.serving.versions import Split, Traffic, Version
+from vgd_kernel.model.errors import VgdError
+
+FOLLOW_EVERY_S = 1.0
+"""How soon a change in the registry is noticed."""
+
+RETRY_AFTER_S = 10.0
+"""How long a version that did not load is not tried again."""
+
+UNLOAD_AFTER_S = 60.0
+"""A version that is not in use stays loaded so long, for those who ask for it by number."""
+
+logger = logging.getLogger(__name__)
+
+
+class Catalogue(Protocol):
+    """Knows versions: the registry, or what a server has sent of its own."""
+
+    def traffic(self, name: str) -> Traffic:
+        """Return the versions in use."""
+
+    def version(self, name: str, number: int) -> Version:
+        """Return a version."""
+
+
+class Predictor:
+    """Implements `vgd_kernel.features.serving.model.Predicting`; all calls on one loop.
+
+    Attributes:
+        name: Of the model.
+        batchers: The loaded versions by number.
+        problem: Why the versions that should be in use are not; else empty.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        catalogue: Catalogue,
+        start: StartReplica,
+        capacity: Capacity,
+        warn: Callable[[str], None] = logger.warning,
+    ) -> None:
+        """Load nothing yet; ``warn`` hears when a switch fails."""
+        self.name = name
+        self.batchers: dict[int, Batcher] = {}
+        self.problem = ""
+        self._catalogue = catalogue
+        self._start = start
+        self._capacity = capacity
+        self._warn = warn
+        self._split: Split | None = None
+        self._loading = asyncio.Lock()
+        self._failures: dict[int, tuple[float, VgdError]] = {}
+        self._following: asyncio.Task[None] | None = None
+
+    @property
+    def traffic(self) -> Traffic:
+        """The versions that get requests now."""
+        return {} if self._split is None else self._split.traffic
+
+    async def predict(self, data: Any, version: int = 0) -> Prediction:
+        """See `Predicting`."""
+        batcher = await self.choose(version)
+        rows, is_single = rows_of(plain(data), batcher.version.signature)
+        return prediction_of(batcher.version, await batcher.run(rows), is_single=is_single)
+
+    async def choose(self, version: int = 0) -> Batcher:
+        """Return the version for the next request, loaded; 0 leaves it to the traffic split.
+
+        Raises:
+            VgdError: It is not there, or does not load.
+        """
+        if not version:
+            if self._split is None:
+                await self.refresh()
+            assert self._split is not None
+            version = self._split.choose()
+        if version not in self.batchers:
+            async with self._loading:
+                await self._load(version)
+        return self.batchers[version]
+
+    async def refresh(self) -> None:
+        """Switch to the versions that should be in use, and go on doing so.
+
+        Raises:
+            VgdError: One does not load; nothing has changed then.
+        """
+        async with self._loading:
+            traffic = await asyncio.to_thread(self._catalogue.traffic, self.name)
+            if traffic != self.traffic:
+                for version in traffic:
+                    await self._load(version)
+                self._split = Split(traffic)
+            self.problem = ""
+        if self._following is None:
+            self._following = asyncio.ensure_future(self._follow())
+
+    async def close(self) -> None:
+        """Unload everything."""
+        if self._following is not None:
+            self._following.cancel()
+            await asyncio.wait([self._following])
+        while self.batchers:
+            await self.batchers.popitem()[1].close()
+
+    async def _load(self, number: int) -> None:
+        if number in self.batchers:
+            return
+        failed_s, failure = self._failures.get(number, (0.0, None))
+        if failure is not None and time.monotonic() - failed_s < RETRY_AFTER_S:
+            raise failure.with_traceback(None)
+        version = await asyncio.to_thread(self._catalogue.version, self.name, number)
+        try:
+            replica = await self._start(version)
+        except VgdError as error:
+            self._failures[number] = time.monotonic(), error
+            raise
+        if replica is None:
+            raise BusyError(f"there is no room for version {number} of {self.name}.")
+        self.batchers[number] = Batcher(version, replica, self._start, self._capacity)
+
+    async def _follow(self) -> None:
+        while True:
+            await asyncio.sleep(FOLLOW_EVERY_S)
+            try:
+                await self.refresh()
+            except VgdError as error:
+                problem = f"{self.name} stays at version {_listed(self.traffic)}: {error}"
+                if problem != self.problem:
+                    self.problem = problem
+                    self._warn(problem)
+            async with self._loading:
+                for number, batcher in tuple(self.batchers.items()):
+                    is_idle = time.monotonic() - batcher.used_s > UNLOAD_AFTER_S
+                    if number not in self.traffic and is_idle and not batcher.users:
+                        await self.batchers.pop(number).close()
+
+
+def _listed(traffic: Traffic) -> str:
+    return " and ".join(map(str, traffic))
+
+
+__all__ = ("FOLLOW_EVERY_S", "UNLOAD_AFTER_S", "Catalogue", "Predictor")

@@ -1,0 +1,81 @@
+"""A model of a service elsewhere, asked by ``POST /predict``."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any
+
+import aiohttp
+import msgspec
+
+from vgd_kernel.features.serving.errors import DataError, brief
+from vgd_kernel.features.serving.model import Prediction
+from vgd_kernel.features.serving.rows import plain
+from vgd_kernel.model.errors import RequestError
+
+ANSWER_LIMIT_S = 60.0
+MOST_ANSWER_BYTES = 256 * 2**20
+PAUSES_S = (0.2, 1.0)
+"""Before further attempts at a service that is busy or restarting; a prediction changes nothing."""
+
+
+class RemoteModel:
+    """Implements `vgd_kernel.features.serving.model.Predicting`."""
+
+    def __init__(self, model: str, url: str, token: str, node_id: str) -> None:
+        """Connect to nothing yet."""
+        self._url = url.rstrip("/").removesuffix("/predict") + "/predict"
+        self._fields = {"model": model, "node_id": node_id}
+        self._headers = {"Content-Type": "application/json"}
+        if token:
+            self._headers["Authorization"] = f"Bearer {token}"
+        self._session: aiohttp.ClientSession | None = None
+
+    async def predict(self, data: Any, version: int = 0) -> Prediction:
+        """See `Predicting`."""
+        try:
+            body = msgspec.json.encode({**self._fields, "data": plain(data), "version": version})
+        except (TypeError, ValueError) as error:
+            raise DataError(f"the data cannot be sent as JSON: {brief(error)}.") from None
+        status, answer = await self._post(body)
+        for pause_s in PAUSES_S:
+            if status in (0, 503):
+                await asyncio.sleep(pause_s)
+                status, answer = await self._post(body)
+        try:
+            if status == 200:
+                return msgspec.json.decode(answer, type=Prediction)
+            reason = str(msgspec.json.decode(answer)["error"])[:1000]
+        except (ValueError, LookupError, TypeError, RecursionError):
+            reason = f"{answer[:200].decode(errors='replace')}; expected `vgd model serve` there."
+        what = f"answered {status}" if status else "cannot be reached"
+        raise RequestError(f"{self._url} {what}: {reason}")
+
+    async def close(self) -> None:
+        """Close the connections."""
+        if self._session is not None:
+            await self._session.close()
+
+    async def _post(self, body: bytes) -> tuple[int, bytes]:
+        """Return status and body; status 0 and the reason when there was no connection."""
+        if self._session is None:
+            self._session = aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(ANSWER_LIMIT_S))
+        try:
+            async with self._session.post(
+                self._url, data=body, headers=self._headers, allow_redirects=False
+            ) as response:
+                answer = bytearray()
+                async for chunk in response.content.iter_any():
+                    answer += chunk
+                    if len(answer) > MOST_ANSWER_BYTES:
+                        raise RequestError(f"{self._url} answers with more than 256 MiB.")
+                return response.status, bytes(answer)
+        except TimeoutError:
+            raise RequestError(
+                f"{self._url} did not answer within {ANSWER_LIMIT_S:g} s.", code="ETIMEDOUT"
+            ) from None
+        except (aiohttp.ClientError, ValueError) as error:
+            return 0, brief(error).encode()
+
+
+__all__ = ("RemoteModel",)

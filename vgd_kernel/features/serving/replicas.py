@@ -1,0 +1,107 @@
+"""Where a loaded model works: in a thread of this process, or in a sandbox."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Protocol
+
+import msgspec
+
+from vgd_kernel.features.serving.loading import Loaded, load
+from vgd_kernel.features.serving.registry import Registry
+from vgd_kernel.features.serving.rows import Outputs, Rows
+from vgd_kernel.features.serving.versions import Recipe, Version
+
+if TYPE_CHECKING:
+    from vgd_kernel.model.confinement import ConfinedPlace, Policy, Sandboxes
+
+
+class Replica(Protocol):
+    """A version that is loaded somewhere, and takes one batch at a time."""
+
+    async def run(self, rows: Rows) -> Outputs:
+        """Return the outputs of a batch."""
+
+    async def close(self) -> None:
+        """Unload it."""
+
+
+StartReplica = Callable[[Version], Awaitable[Replica | None]]
+"""Loads a version once more; gives None when it has replicas and there is no room for another."""
+
+
+class ThreadReplica:
+    """A model with a thread of its own."""
+
+    def __init__(self, model: Loaded) -> None:
+        """Take a loaded model; see `start`."""
+        self._model = model
+        self._thread = ThreadPoolExecutor(1, thread_name_prefix="vgd-model")
+
+    @classmethod
+    async def start(cls, registry: Registry, version: Version) -> Replica:
+        """Load a version beside the loop."""
+        recipe, features = version.recipe, version.signature.features
+        return cls(await asyncio.to_thread(lambda: load(registry.read(version), recipe, features)))
+
+    async def run(self, rows: Rows) -> Outputs:
+        """See `Replica`."""
+        return await asyncio.get_running_loop().run_in_executor(self._thread, self._model, rows)
+
+    async def close(self) -> None:
+        """See `Replica`."""
+        self._thread.shutdown(wait=False, cancel_futures=True)
+
+
+class SandboxReplica:
+    """A model in a confined worker, which may read its file and nothing else of the registry."""
+
+    def __init__(self, place: ConfinedPlace) -> None:
+        """Take an open place; see `start`."""
+        self._place = place
+
+    @classmethod
+    async def start(
+        cls, sandboxes: Sandboxes, policy: Policy, registry: Registry, version: Version
+    ) -> Replica:
+        """Load a version under a policy; nothing of it runs in this process."""
+        await asyncio.to_thread(registry.read, version)  # is it what was added?
+        file = str(registry.file(version.sha256))
+        recipe, features = msgspec.to_builtins(version.recipe), list(version.signature.features)
+        modules = (
+            ("numpy", "pandas", "skops.io") if version.recipe.kind == "sklearn" else ("numpy",)
+        )
+        place = sandboxes.open(
+            policy, load_file, file, recipe, features, modules=modules, readable=(file,)
+        )
+        try:
+            await place.call(callable)  # the first call loads it
+        except BaseException:
+            await place.close()
+            raise
+        return cls(place)
+
+    async def run(self, rows: Rows) -> Outputs:
+        """See `Replica`."""
+        outputs: Outputs = await self._place.call(run_model, rows)
+        return outputs
+
+    async def close(self) -> None:
+        """See `Replica`."""
+        await self._place.close()
+
+
+def load_file(file: str, recipe: dict[str, Any], features: list[str]) -> Loaded:
+    """Load a model; called inside a sandbox."""
+    return load(Path(file).read_bytes(), msgspec.convert(recipe, Recipe), tuple(features))
+
+
+def run_model(model: Loaded, rows: Rows) -> Outputs:
+    """Run a batch; called inside a sandbox."""
+    return model(rows)
+
+
+__all__ = ("Replica", "SandboxReplica", "StartReplica", "ThreadReplica", "load_file", "run_model")

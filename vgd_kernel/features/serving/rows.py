@@ -1,0 +1,110 @@
+"""Data as people send it, as rows; and the outputs of rows, as people get them. No I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+from vgd_kernel.features.serving.errors import DataError, TooLargeError
+from vgd_kernel.features.serving.model import Prediction
+from vgd_kernel.features.serving.versions import Signature, Version
+
+Rows = list[Any]
+Outputs = dict[str, list[Any]]
+"""Name of an output to its value for each row; the first one is the prediction."""
+
+Model = Callable[[Rows], Outputs]
+
+MOST_DEPTH = 16
+"""Of lists and objects in one another; a batch of videos has five."""
+
+_SCALARS = frozenset({int, float, str, bool, type(None)})
+
+
+def plain(value: Any, depth: int = 0) -> Any:
+    """Return data with tables as lists of objects, and arrays as lists.
+
+    Raises:
+        TooLargeError: It is nested too deeply.
+    """
+    if type(value) in _SCALARS:
+        return value
+    if depth > MOST_DEPTH:
+        raise TooLargeError(f"the data is nested more than {MOST_DEPTH} deep; expected rows.")
+    if isinstance(value, list | tuple):
+        if _SCALARS.issuperset(map(type, value)):
+            return list(value)
+        return [plain(each, depth + 1) for each in value]
+    if isinstance(value, Mapping):
+        return {str(key): plain(each, depth + 1) for key, each in value.items()}
+    if hasattr(value, "to_pylist"):  # Arrow
+        return plain(value.to_pylist(), depth)
+    if hasattr(value, "columns") and hasattr(value, "to_dict"):
+        is_named = any(isinstance(column, str) for column in value.columns)
+        return plain(value.to_dict("records") if is_named else value.to_numpy(), depth)
+    if hasattr(value, "to_dict") and value.index.inferred_type == "string":  # a row of a table
+        return plain(value.to_dict(), depth)
+    return plain(value.tolist(), depth + 1) if hasattr(value, "tolist") else value
+
+
+def rows_of(data: Any, signature: Signature) -> tuple[Rows, bool]:
+    """Return the rows in plain data, and whether it was one row by itself.
+
+    Raises:
+        DataError: There is none.
+    """
+    if data is None or data == []:
+        raise DataError("there is no data; expected a row, or a list of rows.")
+    if not isinstance(data, list):
+        return [data], True
+    depth, first = 0, data
+    while isinstance(first, list) and first:
+        depth, first = depth + 1, first[0]
+    if isinstance(first, dict):
+        are_several = True
+    elif signature.inputs:
+        are_several = depth >= len(signature.inputs[0].shape)
+    else:  # a function does not say: a list of numbers is one row
+        are_several = depth > 1 or all(isinstance(each, str) for each in data)
+    return (data, False) if are_several else ([data], True)
+
+
+def features_of(row: Any, names: Sequence[str], count: int) -> list[Any]:
+    """Return the values of a row in the order of a model's columns; further keys are left out.
+
+    Raises:
+        DataError: Some are missing, or there are too many.
+    """
+    if isinstance(row, dict):
+        if not names:
+            raise DataError(
+                f"saw an object as a row; expected a list of {count} values, since this model "
+                "does not know the names of its features. Name them when you add it: --features"
+            )
+        if missing := [name for name in names if name not in row]:
+            raise DataError(f"the row lacks {', '.join(missing)}; expected {', '.join(names)}.")
+        return [row[name] for name in names]
+    values = row if isinstance(row, list) else [row]
+    if len(values) != count:
+        named = f": {', '.join(names)}" if names else ""
+        raise DataError(f"saw a row of {len(values)} values; expected {count}{named}.")
+    return values
+
+
+def prediction_of(version: Version, outputs: Outputs, *, is_single: bool) -> Prediction:
+    """Return outputs in the form in which their data came."""
+    values = {name: each[0] for name, each in outputs.items()} if is_single else dict(outputs)
+    first = values.pop(next(iter(values)))
+    return Prediction(version.name, version.recipe.kind, version.version, first, values)
+
+
+__all__ = (
+    "MOST_DEPTH",
+    "Model",
+    "Outputs",
+    "Rows",
+    "features_of",
+    "plain",
+    "prediction_of",
+    "rows_of",
+)

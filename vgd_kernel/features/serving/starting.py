@@ -1,0 +1,80 @@
+"""Starts a service of models from what people say: on a command line, or in Python."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from vgd_kernel.features.serving.batching import Capacity
+from vgd_kernel.features.serving.loading import needing
+from vgd_kernel.features.serving.registry import Registry
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.serving.http_server import ModelService
+
+
+def start_service(
+    registry: Registry,
+    names: Sequence[str],
+    *,
+    host: str,
+    port: int,
+    token: str,
+    replicas: tuple[int, int] | None,
+    batch_rows: int,
+    scheduler: Callable[[], str],
+    identity: Path,
+) -> ModelService:
+    """Return a service that answers; see `ModelService`.
+
+    Args:
+        registry: Where the models are.
+        names: Which to serve.
+        host: Where to listen.
+        port: 0 takes a free one.
+        token: What callers must show; may be empty.
+        replicas: Least and most on a Dask cluster; None: one, in this process.
+        batch_rows: Most rows of a batch.
+        scheduler: Returns the address of that cluster; asked only for replicas.
+        identity: Folder of the identity for a cluster with TLS.
+
+    Raises:
+        VgdError: It cannot start.
+    """
+    capacity, cluster = Capacity(*replicas or (1, 1), batch_rows), None
+    if not names or not (token.isascii() and token.isprintable()):
+        raise FlowError("expected at least one model to serve, and a token in one line of ASCII.")
+    for name in names:
+        registry.versions(name)
+    with needing("serving"):
+        from vgd_kernel.features.serving.http_server import ModelService
+    if replicas is not None:
+        address = scheduler()
+        cluster = ClusterTasks(lambda: address, identity, own=True)
+    return ModelService(
+        registry, names, host=host, port=port, token=token, capacity=capacity, cluster=cluster
+    )
+
+
+def scheduler_of(describe: Callable[[], dict[str, object]], limit_s: float = 60.0) -> str:
+    """Return the scheduler of a server, whose cluster starts when it is first asked for.
+
+    Raises:
+        FlowError: It has none in time.
+    """
+    until_s = time.monotonic() + limit_s
+    while not (cluster := describe())["scheduler"]:
+        if time.monotonic() > until_s:
+            raise FlowError(
+                f"the server has no Dask cluster ({cluster['problem'] or 'it does not start'}); "
+                "expected one for the replicas. Name a scheduler."
+            )
+        time.sleep(0.2)
+    return str(cluster["scheduler"])
+
+
+__all__ = ("scheduler_of", "start_service")
