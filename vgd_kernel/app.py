@@ -202,6 +202,9 @@ class Platform:
         """
         # a process that only runs flows starts without these
         from vgd_kernel.features.healing.service import Healing
+        from vgd_kernel.features.monitoring.alerts import Alerts
+        from vgd_kernel.features.monitoring.collector import Collector
+        from vgd_kernel.features.monitoring.series.recorder import Recorder
         from vgd_kernel.features.serving.registry import Registry as TrainedModels
         from vgd_kernel.services.cluster.addresses import is_local
         from vgd_kernel.services.cluster.cluster import DaskCluster
@@ -219,10 +222,7 @@ class Platform:
         from vgd_kernel.services.schedule.service import Schedule
         from vgd_kernel.services.states.moving import settle
         from vgd_kernel.services.store import Store
-        from vgd_kernel.services.telemetry.alerts import Alerts
         from vgd_kernel.services.telemetry.cluster_samples import ClusterSamples
-        from vgd_kernel.services.telemetry.collector import Collector
-        from vgd_kernel.services.telemetry.series.recorder import Recorder
         from vgd_kernel.services.usage.meter import Meter
         from vgd_kernel.services.usage.service import Usage
 

@@ -15,6 +15,7 @@ from vgd_kernel.features.ai.graphs import LangGraphs
 from vgd_kernel.features.documents.model import DocumentReader, Vectors
 from vgd_kernel.features.documents.vectors.service import SharedVectors
 from vgd_kernel.features.libp2p.model import Libp2p
+from vgd_kernel.features.monitoring.tracing import make_tracing
 from vgd_kernel.features.serving.model import Predictions
 from vgd_kernel.features.sql.model import Databases
 from vgd_kernel.features.tables.model import Publishing
@@ -41,7 +42,6 @@ from vgd_kernel.services.late import Late
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.services.sandbox import MiniRacerFactory
-from vgd_kernel.services.telemetry.tracing import make_tracing
 from vgd_kernel.settings import (
     Settings,
     identity_folder,

@@ -16,6 +16,8 @@ from typing import Any
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from vgd_kernel.features.healing.settings import HealingSettings
+from vgd_kernel.features.monitoring.series.config import SeriesSettings
+from vgd_kernel.features.monitoring.settings import TelemetrySettings
 from vgd_kernel.model.errors import PlatformError, wanted
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.confinement.config import SandboxSettings
@@ -33,8 +35,6 @@ from vgd_kernel.services.secrets.config import SecretSettings
 from vgd_kernel.services.spaces.config import SpaceSettings
 from vgd_kernel.services.states.origin import name_of_state
 from vgd_kernel.services.store.config import StoreSettings
-from vgd_kernel.services.telemetry.config import TelemetrySettings
-from vgd_kernel.services.telemetry.series.config import SeriesSettings
 
 FILE = "vgd.toml"
 

@@ -131,11 +131,11 @@ def _spawn_early(arguments: argparse.Namespace) -> list[Waiting]:
 async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
     from vgd_kernel.app import open_runtime
     from vgd_kernel.engine.collector import collector
+    from vgd_kernel.features.monitoring.metrics_port import metrics_port
     from vgd_kernel.model.registry import installed
     from vgd_kernel.services.admin.metrics import runtime_samples
     from vgd_kernel.services.runtime import RuntimeFiles
     from vgd_kernel.services.sandbox.address_space import lacking
-    from vgd_kernel.services.telemetry.metrics_port import metrics_port
     from vgd_kernel.settings import read_settings
 
     file = Path(arguments.file) if arguments.file else None
@@ -256,7 +256,7 @@ class _Lines(logging.Formatter):
 
 
 def _log_to_terminal(*, as_json: bool) -> None:
-    from vgd_kernel.services.telemetry.logs import JsonLines
+    from vgd_kernel.features.monitoring.logs import JsonLines
 
     handler = logging.StreamHandler(sys.stdout)
     handler.setFormatter(JsonLines() if as_json else _Lines())

@@ -16,6 +16,7 @@ import httpx
 
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.features.healing.client import HealingCalls
+from vgd_kernel.features.monitoring.client import AlertCalls
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.model.faults import SOURCES_S, shown
 from vgd_kernel.model.flow import Entry
@@ -23,7 +24,6 @@ from vgd_kernel.model.registry import installed
 from vgd_kernel.model.rollouts import Rollout
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.services.client_administration import AdministrationCalls
-from vgd_kernel.services.client_alerts import AlertCalls
 from vgd_kernel.services.client_kept import POLL_S, Json, KeptThings
 from vgd_kernel.services.client_operations import OperationCalls
 from vgd_kernel.services.client_refusals import refusal

@@ -9,6 +9,7 @@ import pytest_asyncio
 from operations.numbered import account, handled, numbered_flow
 from processes import until
 
+from vgd_kernel.features.monitoring.snapshot import Sample
 from vgd_kernel.model import installed
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.rollouts import RolloutPlan
@@ -20,7 +21,6 @@ from vgd_kernel.services.rollouts import service as rollouts
 from vgd_kernel.services.rollouts import watching
 from vgd_kernel.services.store import Store
 from vgd_kernel.services.telemetry.cluster_samples import ClusterSamples
-from vgd_kernel.services.telemetry.snapshot import Sample
 
 pytestmark = pytest.mark.asyncio
 

@@ -21,10 +21,10 @@ from vgd_kernel.features.healing.readings import (
     TabReading,
     WorkerReading,
 )
+from vgd_kernel.features.monitoring.snapshot import Snapshot, quantile
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.cluster.errors import DeploymentStateError
 from vgd_kernel.services.cluster.machine import LOSSES_ALLOWED
-from vgd_kernel.services.telemetry.snapshot import Snapshot, quantile
 
 if TYPE_CHECKING:
     from vgd_kernel.services.cluster.copies import Copy, Item

@@ -27,16 +27,16 @@ from vgd_kernel.features.healing.readings import Observation
 from vgd_kernel.features.healing.remedies import Remedies
 from vgd_kernel.features.healing.settings import HealingSettings
 from vgd_kernel.features.healing.telling import Alerts, Teller
+from vgd_kernel.features.monitoring.snapshot import Snapshot
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.cluster.errors import DeploymentStateError, UnknownDeploymentError
 from vgd_kernel.services.cluster.tasks import TaskSet
-from vgd_kernel.services.telemetry.snapshot import Snapshot
 
 if TYPE_CHECKING:
     from vgd_kernel.features.healing.store import HealingTables
+    from vgd_kernel.features.monitoring.collector import Collector
+    from vgd_kernel.features.monitoring.series.store import SeriesStore
     from vgd_kernel.services.cluster.deployments import Deployments
-    from vgd_kernel.services.telemetry.collector import Collector
-    from vgd_kernel.services.telemetry.series.store import SeriesStore
 
 LOOK_AHEAD_EVERY_S = 60.0
 

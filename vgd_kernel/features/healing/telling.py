@@ -25,7 +25,7 @@ logger = logging.getLogger(__name__)
 
 
 class Alerts(Protocol):
-    """What reaches a person; see `vgd_kernel.services.telemetry.alerts`."""
+    """What reaches a person; see `vgd_kernel.features.monitoring.alerts`."""
 
     def note(
         self,

@@ -16,6 +16,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.monitoring.readings import read_worker
 from vgd_kernel.features.serving.model import Predictions
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
 from vgd_kernel.services.cluster.card import WorkerCard
@@ -33,7 +34,6 @@ from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.cluster.vitals import OwnVitals
 from vgd_kernel.services.network.tunnel import serve_tunnel
 from vgd_kernel.services.store import StateKey
-from vgd_kernel.services.telemetry.readings import read_worker
 
 if TYPE_CHECKING:
     from vgd_kernel.services.mesh.config import MeshSettings

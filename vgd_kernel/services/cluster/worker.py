@@ -22,6 +22,8 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.monitoring.metrics_port import metrics_port
+from vgd_kernel.features.monitoring.readings import worker_samples
 from vgd_kernel.model.edge_tables import EdgeTables
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import Registry
@@ -48,8 +50,6 @@ from vgd_kernel.services.cluster.worker_options import (
 from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.services.security.curve import CurveKeys, to_z85
 from vgd_kernel.services.security.reasons import JOIN
-from vgd_kernel.services.telemetry.metrics_port import metrics_port
-from vgd_kernel.services.telemetry.readings import worker_samples
 from vgd_kernel.services.wires import Exchange
 from vgd_kernel.services.wires.sockets import Authorize
 from vgd_kernel.services.wires.spill import own_folder

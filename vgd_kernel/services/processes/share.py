@@ -13,6 +13,8 @@ from typing import Any
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.collector import collector
 from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.features.monitoring.metrics import LATENCY_BOUNDS_S
+from vgd_kernel.features.monitoring.readings import read_process
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import UNDEFINED, Message
@@ -24,8 +26,6 @@ from vgd_kernel.services.contexts.keeping import IDLE_SHARE
 from vgd_kernel.services.processes.link import Link
 from vgd_kernel.services.processes.values import Changes, Value, park
 from vgd_kernel.services.processes.web import FarServer
-from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
-from vgd_kernel.services.telemetry.readings import read_process
 
 VALUES_S = 0.5
 """How often changed contexts go to the main process: what a killed process loses of them."""

@@ -20,9 +20,9 @@ from vgd_kernel.services.usage.processes import Family, families, is_own_worker
 from vgd_kernel.services.usage.rulings import Use
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.monitoring.snapshot import Snapshot
     from vgd_kernel.services.cluster.deployments import Deployments
     from vgd_kernel.services.store import Store
-    from vgd_kernel.services.telemetry.snapshot import Snapshot
 
 SHORTEST_S = 0.25
 """Between two looks: processor time is counted in steps of 10 ms."""

@@ -1,0 +1,190 @@
+"""The influxdb nodes and the export of metrics, with a real InfluxDB 1 and VictoriaMetrics.
+
+They share this file because they share the servers. Versions 2 and 3: tests/features/monitoring/test_influx.py.
+"""
+
+import asyncio
+import contextlib
+import time
+from types import SimpleNamespace
+
+import pytest
+from counterparts import free_port, until
+from series_servers import influxdb, influxql, metricsql, victoria
+
+from vgd_kernel.features.monitoring.series.config import SeriesSettings
+from vgd_kernel.features.monitoring.series.recorder import Recorder
+from vgd_kernel.features.monitoring.snapshot import Sample, Snapshot
+from vgd_kernel.model import Node, NodeSpec, installed
+from vgd_kernel.testing import VirtualClock
+
+pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
+MOST_SERIES = 20
+
+WRITE = {"id": "write", "type": "influxdb out", "influxdb": "db", "measurement": "m"}
+READ = {"id": "read", "type": "influxdb in", "influxdb": "db", "wires": [["out"]]}
+WRITTEN = {"id": "written", "type": "complete", "scope": ["write"], "wires": [["out"]]}
+
+
+@pytest.fixture(scope="module")
+def influx(tmp_path_factory):
+    with influxdb(tmp_path_factory.mktemp("influx"), max_series_per_database=MOST_SERIES) as url:
+        yield url
+
+
+@pytest.fixture(scope="module")
+def metrics(tmp_path_factory):
+    with victoria(tmp_path_factory.mktemp("victoria")) as url:
+        yield url
+
+
+@pytest.fixture
+def database(influx, tmp_path):
+    influxql(influx, f'CREATE DATABASE "{tmp_path.name}"')
+    return tmp_path.name
+
+
+def server(url, database):
+    """Return the entry as node-red-contrib-influxdb writes it."""
+    port = url.rpartition(":")[2]
+    return {
+        "id": "db",
+        "type": "influxdb",
+        "hostname": "127.0.0.1",
+        "port": port,
+        "database": database,
+    }
+
+
+async def test_every_shape_of_payload_is_written_and_read_back(plant, influx, database):
+    async with plant(server(influx, database), WRITE | {"precision": "s"}, READ, WRITTEN) as flow:
+        await flow.answer("write", payload={"t": 20, "time": 1})
+        await flow.answer("write", payload=[{"t": 20.5, "time": "1970-01-01T00:00:02Z"}, {"a": 1}])
+        await flow.answer("write", payload=[[{"n": "3i", "time": 3000}, {}]], precision="ms")
+        await flow.answer("write", payload=True, measurement="state")
+        await flow.answer("write", payload=False, measurement="state")
+        assert flow.caught == []
+        rows = (await flow.answer("read", query="SELECT * FROM m"))["payload"]
+        assert [row | {"time": row["time"].timestamp()} for row in rows] == [
+            {"time": 1, "a": None, "n": None, "t": 20},
+            {"time": 2, "a": "1", "n": None, "t": 20.5},
+            {"time": 3, "a": None, "n": 3, "t": None},
+        ]
+        rows = (await flow.answer("read", query="SELECT * FROM state"))["payload"]
+        assert [row["value"] for row in rows] == [True, False]
+        raw = await flow.answer("read", query="SELECT n FROM m", rawOutput=True, precision="ms")
+        assert raw["payload"]["results"][0]["series"][0]["values"] == [[3000, 3]]
+
+
+@pytest.mark.parametrize("text", ["a b,c=d \"e\" 'f' ü", "x\\", "x\\,y=z\\ w", "a\nm v=1"])
+async def test_a_text_stays_one_value_in_points_and_queries(plant, influx, database, text):
+    async with plant(server(influx, database), WRITE, READ, WRITTEN) as flow:
+        await flow.answer("write", payload=[{"note": text}, {"place": text}])
+        assert flow.caught == []
+        written = text.replace("\n", "\\n")
+        query = {"query": "SELECT * FROM m WHERE note = $note", "params": {"note": written}}
+        (row,) = (await flow.answer("read", **query))["payload"]
+        assert (row.keys(), row["place"].strip()) == ({"time", "note", "place"}, written)
+
+
+async def test_failures_name_their_cause(plant, influx, database):
+    async with plant(server(influx, database), WRITE, READ, WRITTEN) as flow:
+        many = [[{"v": 1}, {"k": number}] for number in range(MOST_SERIES + 1)]
+        for node, msg, cause in [
+            ("write", {"payload": many}, "It is full"),
+            ("write", {"payload": {"v": {}}}, 'the field "v" is a dict'),
+            ("write", {"payload": [1, 2]}, "expected [fields, tags]"),
+            ("write", {"payload": {"v": 1, "time": 1e30}}, "Check the unit of the time"),
+            ("write", {"payload": None}, "no field with a value"),
+            ("read", {"query": "SELEC"}, "error parsing query"),
+        ]:
+            failed = await flow.answer(node, **msg)
+            assert cause in failed["error"]["message"]
+            assert failed["influx_error"]["statusCode"] == 400
+
+
+async def test_an_outbox_bridges_an_outage_and_points_keep_their_times(plant, influx, tmp_path):
+    box = {"id": "box", "type": "outbox", "wires": [["write"]]}
+    async with plant(server(f":{free_port()}", "bridged"), WRITE, box) as flow:
+        for number in range(3):
+            flow.run.send("box", {"payload": number})
+        await flow.shows("box", "3 waiting: no answer from")
+    influxql(influx, "CREATE DATABASE bridged")
+    later = VirtualClock(flow.clock.time() + 86_400)
+    async with plant(server(influx, "bridged"), WRITE, box, clock=later) as again:
+        await again.shows("box", "empty")
+    rows = influxql(influx, f"SELECT value FROM m WHERE time < {int(later.time())}s", "bridged")
+    assert [value for _, value in rows] == [0, 1, 2]
+
+
+@pytest.mark.parametrize("version", ["victoria", "2.0"])
+async def test_victoria_metrics_takes_points_also_by_the_api_of_version_2(plant, metrics, version):
+    config = {"id": "db", "type": "influxdb", "url": metrics, "influxdbVersion": version}
+    asked = config | {"id": "asked", "influxdbVersion": "victoria"}
+    now_ms, query = int(time.time() - 5) * 1000, f'm_t{{version="{version}"}}[1h]'
+    async with plant(config, asked, WRITE, READ | {"influxdb": "asked"}, WRITTEN) as flow:
+        await flow.answer("write", payload=[{"t": 21.5, "time": now_ms}, {"version": version}])
+        await asyncio.to_thread(until, lambda: metricsql(metrics, query))
+        (row,) = (await flow.answer("read", query=query))["payload"]
+    assert row == {"__name__": "m_t", "version": version, "time": now_ms, "value": 21.5}
+
+
+async def test_an_installed_package_runs_in_place_of_these_nodes():
+    def guest(type):
+        class Guest(Node):
+            spec = NodeSpec(type=type, category="storage", color="#FFFFFF", icon="database")
+
+        return Guest
+
+    guests = {type: guest(type) for type in ("influxdb out", "csv")}
+    registry = installed().with_guests(SimpleNamespace(classes=guests))
+    for lookup in (registry.get, registry.classes.get):
+        assert lookup("influxdb out") is guests["influxdb out"]
+        assert lookup("csv") is installed().get("csv")
+
+
+@contextlib.asynccontextmanager
+async def recording(folder, **settings):
+    recorder = Recorder(folder, SeriesSettings(**settings))
+    try:
+        yield recorder
+    finally:
+        await recorder.close()
+
+
+def snapshot(time_s, flows=("plant",)):
+    return Snapshot(time_s, [Sample("vgd_flow_errors_total", {"flow": it}, 7) for it in flows])
+
+
+async def test_metrics_wait_for_a_database_that_is_away_across_a_restart(
+    influx, database, tmp_path
+):
+    async with recording(tmp_path, influx_url=f"http://127.0.0.1:{free_port()}") as recorder:
+        for time_s in (100, 105, 1e12, 50):  # the clock jumps ahead, out of range, and back
+            await recorder.take(snapshot(time_s))
+        await recorder.export.send()
+        assert recorder.problems()[0].startswith("Metrics wait for http://127.0.0.1")
+    async with recording(tmp_path, influx_url=influx, influx_database=database) as recorder:
+        await recorder.export.send()
+        assert (recorder.problems(), recorder.export.waiting) == ([], 0)
+    assert influxql(influx, "SELECT count(errors_total) FROM vgd_flow", database)[0][1] == 3
+
+
+async def test_a_full_database_is_told_once_and_holds_nothing_up(
+    influx, database, tmp_path, caplog
+):
+    async with recording(tmp_path, influx_url=influx, influx_database=database) as recorder:
+        for time_s in (100, 105):
+            await recorder.take(snapshot(time_s, map(str, range(MOST_SERIES + 5))))
+            await recorder.export.send()
+        assert (len(caplog.records), recorder.export.waiting, recorder.export.lost) == (1, 0, 2)
+        assert "It is full: raise that limit" in recorder.problems()[0]
+
+
+async def test_victoria_metrics_has_the_metrics_under_their_own_names(metrics, tmp_path):
+    async with recording(tmp_path, influx_url=metrics, influx_version="victoria") as recorder:
+        recorder.start()
+        await recorder.take(snapshot(time.time() - 5))
+        query = "vgd_flow_errors_total[1h]"
+        (series,) = await asyncio.to_thread(until, lambda: metricsql(metrics, query))
+    assert series["metric"] == {"__name__": "vgd_flow_errors_total", "flow": "plant"}

@@ -1,0 +1,133 @@
+"""When people are told of alerts, and in which words.
+
+All news goes into one bulletin, `wait_s` after the first of it, so a storm is one message. An alert
+name that was just in a bulletin waits ten times as long, so one that flaps is no flood. These are
+Alertmanager's ``group_wait`` and ``group_interval``. What ends before it was told is never told.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict, dataclass, replace
+from itertools import groupby
+from typing import Any
+
+from vgd_kernel.features.monitoring.alerting.alert import Alert
+from vgd_kernel.features.monitoring.alerting.book import AlertBook
+
+LISTED = 10
+"""Alerts of one name that a text lists; it counts the others."""
+
+_GAP = 10
+_SEVERITIES = {"critical": 0, "warning": 1, "info": 2}
+
+
+@dataclass(frozen=True, slots=True)
+class Bulletin:
+    """One message about alerts."""
+
+    firing: Sequence[Alert]
+    resolved: Sequence[Alert]
+
+    @property
+    def subject(self) -> str:
+        """One line."""
+        states = (("Firing", self.firing), ("Resolved", self.resolved))
+        return "; ".join(f"{word}: {_headline(alerts)}" for word, alerts in states if alerts)
+
+    @property
+    def text(self) -> str:
+        """The whole, for people."""
+        return "\n\n".join([self.subject, *_paragraphs(self.firing), *_paragraphs(self.resolved)])
+
+    def to_json(self) -> dict[str, Any]:
+        """Return what web servers and flows get."""
+        return {
+            "status": "firing" if self.firing else "resolved",
+            "subject": self.subject,
+            "text": self.text,
+            "alerts": [alert.to_json() for alert in (*self.firing, *self.resolved)],
+        }
+
+
+def _by_name(alerts: Sequence[Alert]) -> list[list[Alert]]:
+    def order(alert: Alert) -> tuple[str, str]:
+        return alert.name, alert.summary
+
+    groups = [list(same) for _, same in groupby(sorted(alerts, key=order), lambda a: a.name)]
+    return sorted(groups, key=lambda same: _SEVERITIES.get(same[0].labels.get("severity", ""), 1))
+
+
+def _headline(alerts: Sequence[Alert]) -> str:
+    if len(alerts) == 1:
+        return " ".join(alerts[0].summary.split())[:200].rstrip(".")
+    names = [f"{same[0].name} ({len(same)})" for same in _by_name(alerts)]
+    return ", ".join(names[:3]) + (" and others" if names[3:] else "")
+
+
+def _paragraphs(alerts: Sequence[Alert]) -> Iterator[str]:
+    for same in _by_name(alerts):
+        first = same[0]
+        lines = [f"{first.name} ({first.labels.get('severity', 'warning')}, {first.state})"]
+        lines += [f"- {a.summary} {a.description}".rstrip() + f" [{a.id}]" for a in same[:LISTED]]
+        if len(same) > LISTED:
+            lines.append(f"- and {len(same) - LISTED} more, which `vgd alerts` lists")
+        if first.runbook and first.state == "firing":
+            lines.append(f"What to do: {first.runbook}")
+        yield "\n".join(lines)
+
+
+class Announcer:
+    """Knows what people were told, and decides when they are told again."""
+
+    def __init__(self, wait_s: float, repeat_s: float) -> None:
+        """Gather news for ``wait_s``; remind of what is not acknowledged after ``repeat_s``."""
+        self._wait_s = wait_s
+        self._repeat_s = repeat_s
+        self._announced: dict[str, tuple[Alert, float]] = {}
+        self._news_since_s: dict[str, float] = {}
+        self._last_s: dict[str, float] = {}
+
+    def due(self, book: AlertBook, time_s: float) -> Bulletin | None:
+        """Return the bulletin that is to go out now, if any; it counts as told."""
+        now_s, announced = book.now_s, self._announced
+        firing = {id: alert for id, alert in book.alerts.items() if alert.state == "firing"}
+        audible = {id: alert for id, alert in firing.items() if not book.is_silenced(alert)}
+        for id in [id for id in announced if id not in firing]:
+            if book.is_silenced(announced[id][0]):
+                del announced[id]
+        ended = {id: alert for id, (alert, _) in announced.items() if id not in firing}
+        news = {
+            id: alert
+            for id, alert in audible.items()
+            if not alert.acknowledged
+            and (id not in announced or now_s - announced[id][1] >= self._repeat_s)
+        }
+        names = {alert.name for alert in (*news.values(), *ended.values())}
+        self._news_since_s = {name: self._news_since_s.get(name, now_s) for name in names}
+        if not any(self._has_waited(name, now_s) for name in names):
+            return None
+        self._news_since_s = {}
+        self._last_s |= dict.fromkeys(names, now_s)
+        self._announced = {id: entry for id, entry in announced.items() if id not in ended}
+        self._announced |= {id: (alert, now_s) for id, alert in news.items()}
+        resolved = [
+            replace(a, state="resolved", resolved=a.resolved or time_s) for a in ended.values()
+        ]
+        return Bulletin([replace(alert) for alert in news.values()], resolved)
+
+    def _has_waited(self, name: str, now_s: float) -> bool:
+        is_recent = name in self._last_s and now_s - self._last_s[name] < _GAP * self._wait_s
+        return not is_recent and now_s - self._news_since_s[name] >= self._wait_s
+
+    def to_json(self) -> list[dict[str, Any]]:
+        """Return what outlives a restart: the alerts whose end is still to be told."""
+        return [asdict(alert) for alert, _ in self._announced.values()]
+
+    def restore(self, stored: list[dict[str, Any]]) -> None:
+        """Go on from what `to_json` returned."""
+        alerts = (Alert(**fields) for fields in stored)
+        self._announced = {alert.id: (alert, 0.0) for alert in alerts}
+
+
+__all__ = ("LISTED", "Announcer", "Bulletin")

@@ -1,0 +1,135 @@
+"""Prometheus's rule files, read and evaluated."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from vgd_kernel.features.monitoring.alerting.templates import render
+from vgd_kernel.features.monitoring.promql.parser import parse, parse_duration
+from vgd_kernel.features.monitoring.promql.syntax import Expression, PromqlError, kind_of
+from vgd_kernel.model.errors import FlowError
+
+MOST_BYTES = 1_000_000
+MOST_RULES = 1000
+MOST_LABELS = 50
+
+_RULE_KEYS = ("alert", "record", "expr", "for", "keep_firing_for", "labels", "annotations")
+_GROUP_KEYS = ("name", "rules", "interval", "labels")
+_NAME = re.compile(r"[a-zA-Z_:][a-zA-Z0-9_:]*")
+
+
+@dataclass(frozen=True, slots=True)
+class Rule:
+    """An alerting rule, or a recording rule, whose ``name`` is that of the series it makes."""
+
+    name: str
+    is_recording: bool
+    text: str
+    expression: Expression
+    for_s: float
+    keep_firing_s: float
+    labels: Mapping[str, str]
+    annotations: Mapping[str, str]
+    file: str
+
+    def to_json(self) -> dict[str, Any]:
+        """Return it as the API lists it."""
+        return {
+            "name": self.name,
+            "expr": self.text.strip(),
+            "for_s": self.for_s,
+            "severity": self.labels.get("severity", ""),
+            "runbook": runbook_of(self.annotations),
+            "file": self.file,
+        }
+
+
+def runbook_of(annotations: Mapping[str, str]) -> str:
+    """Return what to do about an alert: a text, or the address of one."""
+    return (annotations.get("runbook") or annotations.get("runbook_url", "")).strip()
+
+
+def read_rules(data: bytes, file: str) -> tuple[list[Rule], list[str]]:
+    """Return the rules of a file, and why each of the others is left out.
+
+    A group's ``interval`` is not used: every rule is evaluated on every snapshot.
+
+    Raises:
+        FlowError: The file as a whole is no rule file, or too large.
+    """
+    rules, problems = [], []
+    for number, (group, entry) in enumerate(_entries(data, file), start=1):
+        if number > MOST_RULES:
+            raise FlowError(f"{file} has more than {MOST_RULES} rules; expected fewer.")
+        name = entry.get("alert") or entry.get("record") if isinstance(entry, dict) else None
+        try:
+            rules.append(_rule(entry, group, file))
+        except FlowError as error:
+            problems.append(f"{file}, rule {name if isinstance(name, str) else number}: {error}")
+    return rules, problems
+
+
+def _entries(data: bytes, file: str) -> Iterator[tuple[Mapping[str, Any], Any]]:
+    import yaml
+
+    if len(data) > MOST_BYTES:
+        raise FlowError(f"{file} has more than {MOST_BYTES:,} bytes; expected fewer. Split it.")
+    try:  # every scalar is a text, as for Prometheus: `severity: no` is not False
+        document = yaml.load(data, Loader=yaml.BaseLoader)  # noqa: S506 - it builds no objects
+    except (yaml.YAMLError, RecursionError) as error:
+        reason = " ".join(str(error).replace('in "<byte string>", ', "in ").split())
+        raise FlowError(f"{file} is not YAML: {reason}; expected Prometheus rules.") from None
+    groups = document.get("groups") if isinstance(document, dict) else None
+    if not isinstance(groups, list):
+        raise FlowError(f"{file} has no list `groups`; expected Prometheus rules.")
+    for group in groups:
+        if not isinstance(group, dict) or not isinstance(group.get("rules"), list):
+            raise FlowError(f"{file} has a group without a list `rules`; expected one in each.")
+        yield from ((group, entry) for entry in group["rules"])
+
+
+def _rule(entry: Any, group: Mapping[str, Any], file: str) -> Rule:
+    if not isinstance(entry, dict) or ("alert" in entry) == ("record" in entry):
+        raise FlowError("expected a mapping with either `alert` or `record`.")
+    for mapping, keys in ((entry, _RULE_KEYS), (group, _GROUP_KEYS)):
+        if unknown := [key for key in mapping if key not in keys]:
+            raise FlowError(f"the key `{unknown[0]}` is not supported; expected {', '.join(keys)}.")
+    name = _text(entry, "alert" if "alert" in entry else "record")
+    if not (name if "alert" in entry else _NAME.fullmatch(name)):
+        raise FlowError(f"saw the name {name!r}; expected letters, digits and underscores.")
+    expression = parse(_text(entry, "expr"))
+    if kind_of(expression) == "range":
+        raise PromqlError("the expression is a range; expected a function of it, such as rate.")
+    return Rule(
+        name=name,
+        is_recording="record" in entry,
+        text=entry["expr"],
+        expression=expression,
+        for_s=parse_duration(_text(entry, "for") or "0"),
+        keep_firing_s=parse_duration(_text(entry, "keep_firing_for") or "0"),
+        labels=_templates(group, "labels") | _templates(entry, "labels"),
+        annotations=_templates(entry, "annotations"),
+        file=file,
+    )
+
+
+def _text(entry: Mapping[str, Any], key: str) -> str:
+    text = entry.get(key, "")
+    if not isinstance(text, str):
+        raise FlowError(f"`{key}` is a list or a mapping; expected a text. Put it in quotes.")
+    return text
+
+
+def _templates(entry: Mapping[str, Any], key: str) -> dict[str, str]:
+    mapping = entry.get(key) or {}
+    if not isinstance(mapping, dict) or len(mapping) > MOST_LABELS:
+        raise FlowError(f"expected `{key}` to be a mapping of at most {MOST_LABELS} texts.")
+    for name in mapping:
+        render(_text(mapping, name), {}, 0.0)
+    return dict(mapping)
+
+
+__all__ = ("MOST_BYTES", "MOST_RULES", "Rule", "read_rules", "runbook_of")

@@ -1,0 +1,298 @@
+"""The alerts of a platform: evaluates rules on each snapshot, stores what changed, and tells."""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import logging
+import secrets
+import sqlite3
+import time
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import asdict
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.features.monitoring.alerting.alert import (
+    Alert,
+    Silence,
+    UnknownAlertError,
+    alert_id,
+)
+from vgd_kernel.features.monitoring.alerting.book import AlertBook
+from vgd_kernel.features.monitoring.alerting.bulletins import Announcer
+from vgd_kernel.features.monitoring.rule_files import BUILTIN, RuleFiles
+from vgd_kernel.features.monitoring.settings import TelemetrySettings
+from vgd_kernel.features.monitoring.snapshot import Snapshot
+from vgd_kernel.model.errors import FlowError, PlatformError
+from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.services.schedule.courier import Courier, Letter
+from vgd_kernel.services.store.alerts import AlertTable
+
+Json = dict[str, Any]
+
+MOST_SILENCES = 200
+
+MOST_LETTERS = 20
+"""Letters that wait for one receiver who is away; the oldest is given up for a new one."""
+
+_BROKEN_RULES = "VgdAlertRulesBroken"
+
+logger = logging.getLogger(__name__)
+
+
+class Alerts:
+    """All calls on the loop of the platform."""
+
+    def __init__(
+        self,
+        table: AlertTable,
+        settings: TelemetrySettings,
+        root: Path,
+        courier: Courier,
+        *,
+        clock: Callable[[], float] = time.time,
+    ) -> None:
+        """Prepare; `start` does the work.
+
+        Args:
+            table: What outlives a restart.
+            settings: Name the rules and the receivers.
+            root: Folder that the paths of rule files are relative to.
+            courier: Delivers the letters.
+            clock: Wall-clock seconds.
+        """
+        self._table = table
+        self._courier = courier
+        self._clock = clock
+        own = [root / path.expanduser() for path in settings.alert_rules]
+        self._files = RuleFiles([BUILTIN, *own] if settings.builtin_alerts else own)
+        self._book = AlertBook()
+        self._announcer = Announcer(settings.alert_wait_s, settings.alert_repeat_s)
+        addresses = ["log", *(each.get_secret_value() for each in settings.alert_to)]
+        # the address of a hook is a secret, and stays out of the store
+        self._receivers = {hashlib.sha256(to.encode()).hexdigest()[:16]: to for to in addresses}
+        self._letters: dict[str, list[Json]] = {}
+        self._undelivered: dict[str, str] = {}
+        self._subscribers: list[Callable[[Json], object]] = []
+        self._is_stored = True
+        self._storing = asyncio.Lock()
+        self._tasks = TaskSet("alerts")
+
+    async def start(self) -> None:
+        """Go on from what was stored; letters that were not delivered are tried again."""
+        stored = await asyncio.to_thread(self._table.read)
+        if stored is not None:
+            self._book.restore(stored)
+            self._announcer.restore(stored["announced"])
+            for receiver in self._receivers.keys() & stored["letters"].keys():
+                for body in stored["letters"][receiver]:
+                    self._post(receiver, body)
+        await self._read_rules()
+
+    async def close(self) -> None:
+        """Stop; what was not told is told by the next server."""
+        await self._tasks.close()
+        await self._store_or_log()
+
+    async def observe(self, snapshot: Snapshot) -> None:
+        """Evaluate the rules on a snapshot, and tell what is due."""
+        await self._read_rules()
+        evaluation = await asyncio.to_thread(self._book.evaluate, snapshot)  # 0.2 s for 500 flows
+        self._changed(self._book.enter(evaluation, snapshot.time_s))
+        if problems := [*self._files.problems, *self._book.problems]:
+            summary = "Some alerting rules are not evaluated."
+            self.note(_BROKEN_RULES, summary, description=" ".join(problems[:3]))
+        else:
+            self.resolve(_BROKEN_RULES)
+        bulletin = self._announcer.due(self._book, snapshot.time_s)
+        if bulletin is not None:
+            for receiver in self._receivers:
+                self._post(receiver, bulletin.to_json())
+        await self._store_or_log()
+
+    async def _read_rules(self) -> None:
+        if await asyncio.to_thread(self._files.refresh):
+            self._book.use(self._files.rules)
+
+    # -- for other parts of the platform ---------------------------------------------------------
+
+    def subscribe(self, subscriber: Callable[[Json], object]) -> Callable[[], None]:
+        """Call with every alert that begins to fire or is resolved; return what ends that."""
+        self._subscribers.append(subscriber)
+        return lambda: self._subscribers.remove(subscriber)
+
+    def note(
+        self,
+        name: str,
+        summary: str,
+        *,
+        flow: str = "",
+        severity: str = "warning",
+        description: str = "",
+        labels: Mapping[str, str] | None = None,
+    ) -> None:
+        """Fire an alert that no rule raises, until `resolve` or a day after the last such call.
+
+        Name, flow and labels tell it from others. It is told, silenced and acknowledged like any.
+        """
+        identity = _identity(name, flow, labels)
+        if alert_id({**identity, "severity": severity}) not in self._book.alerts:
+            self.resolve(name, flow=flow, labels=labels)  # it may be there with another severity
+        alert = Alert({**identity, "severity": severity}, summary, description, since=self._clock())
+        self._changed(self._book.note(alert))
+
+    def resolve(
+        self, name: str, *, flow: str = "", labels: Mapping[str, str] | None = None
+    ) -> None:
+        """End what `note` has fired; harmless when there is nothing."""
+        identity = _identity(name, flow, labels)
+        for id, alert in tuple(self._book.alerts.items()):
+            if alert.is_note and alert.labels == {**identity, "severity": alert.labels["severity"]}:
+                self._changed(self._book.end(id, self._clock()))
+
+    def _changed(self, alerts: Iterable[Alert]) -> None:
+        for alert in alerts:
+            self._is_stored = False
+            for subscriber in tuple(self._subscribers):
+                subscriber(self._describe(alert))
+
+    # -- for people ------------------------------------------------------------------------------
+
+    def overview(self, since_s: float = 0.0) -> Json:
+        """Return alerts, those resolved since a time, silences, and what is in their way."""
+        book = self._book
+        alerts = sorted(book.alerts.values(), key=lambda alert: (alert.state, -alert.since))
+        resolved = (each for each in reversed(book.resolved) if (each.resolved or 0) >= since_s)
+        return {
+            "alerts": [self._describe(alert) for alert in alerts],
+            "resolved": [self._describe(alert) for alert in resolved],
+            "silences": [asdict(silence) for silence in book.silences.values()],
+            "problems": [*self._files.problems, *book.problems, *self._undelivered.values()],
+        }
+
+    def rules(self) -> list[Json]:
+        """Return the alerting rules that are evaluated."""
+        return [rule.to_json() for rule in self._book.rules if not rule.is_recording]
+
+    async def acknowledge(self, id: str, *, by: str) -> Json:
+        """Note that somebody sees to an alert: no reminders follow, its end is still told.
+
+        Raises:
+            UnknownAlertError: There is none.
+            PlatformError: The store cannot be written.
+        """
+        alert = self._book.get(id)
+        alert.acknowledged = {"by": by, "at": self._clock()}
+        await self._store_change()
+        return self._describe(alert)
+
+    async def silence(
+        self, matchers: Mapping[str, str], duration_s: float, *, by: str, comment: str = ""
+    ) -> Json:
+        """Tell nobody, for a time, of the alerts that have all these labels.
+
+        Raises:
+            FlowError: There are `MOST_SILENCES` already.
+            PlatformError: The store cannot be written.
+        """
+        if len(self._book.silences) >= MOST_SILENCES:
+            raise FlowError(
+                f"there are {MOST_SILENCES} silences; expected fewer. End some, or silence many "
+                "alerts at once by a label that they share."
+            )
+        silence = Silence(
+            secrets.token_hex(5), self._clock() + duration_s, {**matchers}, by, comment
+        )
+        self._book.silences[silence.id] = silence
+        await self._store_change()
+        return asdict(silence)
+
+    async def unsilence(self, id: str) -> None:
+        """End a silence.
+
+        Raises:
+            UnknownAlertError: There is none.
+            PlatformError: The store cannot be written.
+        """
+        if self._book.silences.pop(id, None) is None:
+            raise UnknownAlertError(
+                f'no silence "{id}"; expected an id that `vgd alerts` lists. It may have expired.'
+            )
+        await self._store_change()
+
+    def _describe(self, alert: Alert) -> Json:
+        return alert.to_json(silenced=self._book.is_silenced(alert))
+
+    # -- letters and the store -------------------------------------------------------------------
+
+    def _post(self, receiver: str, body: Json) -> None:
+        self._is_stored = False
+        if receiver not in self._letters:
+            self._letters[receiver] = []
+            self._tasks.spawn(self._deliver(receiver))
+        waiting = self._letters[receiver]
+        waiting.append(body)
+        del waiting[1 : 1 + max(0, len(waiting) - MOST_LETTERS)]  # the first is on its way
+
+    async def _deliver(self, receiver: str) -> None:
+        """Deliver the letters of one receiver in order: a recovery never overtakes its alert."""
+        to, waiting = self._receivers[receiver], self._letters[receiver]
+        while waiting:
+            body = waiting[0]
+            level = logging.WARNING if body["status"] == "firing" else logging.INFO
+            topic = f"alerts/{body['status']}"
+            letter = Letter(to, body["subject"], body["text"], topic, body, level, _shown(to))
+            if await self._courier.deliver(
+                letter, partial(self._undelivered.__setitem__, receiver)
+            ):
+                self._undelivered.pop(receiver, None)
+            del waiting[0]
+            self._is_stored = False
+        del self._letters[receiver]
+
+    async def _store_change(self) -> None:
+        self._is_stored = False
+        try:
+            await self._store()
+        except sqlite3.Error as error:
+            raise PlatformError(
+                f"the store cannot be written: {error}; expected it to be. The change holds, but "
+                "is lost if the server ends before the store is back."
+            ) from None
+
+    async def _store_or_log(self) -> None:
+        try:
+            await self._store()
+        except sqlite3.Error as error:  # a full disk must not end the alerts that tell of it
+            logger.warning("the alerts cannot be stored: %s", error)
+
+    async def _store(self) -> None:
+        async with self._storing:
+            if self._is_stored:
+                return
+            letters = {receiver: [*bodies] for receiver, bodies in self._letters.items()}
+            outgoing = {"announced": self._announcer.to_json(), "letters": letters}
+            self._is_stored = True
+            try:
+                await asyncio.to_thread(self._table.write, self._book.to_json() | outgoing)
+            except BaseException:
+                self._is_stored = False
+                raise
+
+
+def _identity(name: str, flow: str, labels: Mapping[str, str] | None) -> dict[str, str]:
+    pairs = {**(labels or {}), "flow": flow, "alertname": name}.items()
+    return {label: text for label, text in pairs if text}
+
+
+def _shown(to: str) -> str:
+    """Return a receiver without the path and password of a web address."""
+    url = to.removeprefix("slack:")
+    if not url.startswith("http"):
+        return to
+    return f"the hook at {url.split('/')[2].partition('?')[0].rpartition('@')[2]}"
+
+
+__all__ = ("MOST_LETTERS", "MOST_SILENCES", "Alerts")

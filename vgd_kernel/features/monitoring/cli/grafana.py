@@ -1,0 +1,25 @@
+"""``vgd grafana``: the dashboard file for Grafana."""
+
+from __future__ import annotations
+
+import argparse
+import json
+
+NAME = "grafana"
+HELP = "print a dashboard of all metrics for Grafana to import: vgd grafana > dashboard.json"
+PERMISSION = ""
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare no arguments."""
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Print the dashboard."""
+    from vgd_kernel.features.monitoring.grafana import dashboard
+
+    print(json.dumps(dashboard(), indent=None if arguments.json else 2))
+    return 0
+
+
+__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

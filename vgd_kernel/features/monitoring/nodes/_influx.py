@@ -1,0 +1,149 @@
+"""What *influxdb in* and *influxdb out* share: their connection, and points of a payload."""
+
+from __future__ import annotations
+
+import datetime
+import math
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from decimal import Decimal
+from functools import cached_property
+from typing import Any
+from urllib.parse import urlsplit
+
+from vgd_kernel.features.monitoring.influx import Influx, InfluxError, check
+from vgd_kernel.model import Context, Message
+from vgd_kernel.model.circuits import Circuits
+from vgd_kernel.model.errors import FlowError, MessageError, RequestError
+from vgd_kernel.model.network import HttpAnswer, HttpCall, HttpClient
+from vgd_kernel.nodes.network._tls import Material, Tls, client_tls
+
+COLOR = "#B9C4F2"
+UNITS_NS = {
+    "n": 1, "ns": 1, "u": 10**3, "us": 10**3, "ms": 10**6, "s": 10**9, "m": 60 * 10**9,
+    "h": 3600 * 10**9, "d": 86_400 * 10**9, "w": 604_800 * 10**9,
+}  # fmt: skip
+_EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
+
+
+class Connection:
+    """The way of one node to its database.
+
+    Attributes:
+        server: As the config node names it.
+    """
+
+    def __init__(self, ctx: Context, id: str) -> None:
+        """Find the config node; nothing is opened yet.
+
+        Raises:
+            FlowError: There is none, or its address is no URL.
+        """
+        self._ctx, self._config = ctx, ctx.config_node(id)
+        if self._config is None:
+            raise FlowError(f'no server "{id}"; expected an influxdb node. Choose one in the form.')
+        self.server: Influx = self._config.server()
+        if not self.server.url.startswith(("http://", "https://")):
+            raise FlowError(
+                f'the server\'s URL is "{self.server.url}"; expected one like '
+                "http://localhost:8086. Correct it in the influxdb node."
+            )
+        self._session = ctx.service(HttpClient).session()  # type: ignore[type-abstract]  # a protocol
+        self._circuits = Circuits(ctx)
+        self._has_failed = False
+        ctx.on_close(self._session.close)
+
+    @cached_property
+    def _tls(self) -> Tls | None:
+        config = self._config
+        if not self.server.url.startswith("https:"):
+            return None
+        if config.tls or config.verifies or config.version == "1.x":
+            return client_tls(self._ctx, config.tls, urlsplit(self.server.url).hostname or "")
+        return Tls(Material(verify=False).client(), "")
+
+    async def ask(self, call: HttpCall, msg: Message) -> HttpAnswer:
+        """Make a request; when it fails, ``msg.influx_error`` has the status.
+
+        Raises:
+            FlowError: There was no answer, or a refusal.
+        """
+        if self._tls is not None:
+            call = replace(call, tls=self._tls.context, server_name=self._tls.name)
+        msg.pop("influx_error", None)
+        try:
+            answer = await self._request(call)
+            check(answer)
+        except InfluxError as error:
+            raise self.failure(str(error), error.status, msg) from None
+        except RequestError as error:
+            text = (
+                f"no answer from {self.server.url}: {error}; expected a database there. Start it, "
+                "or correct the address."
+            )
+            raise self.failure(text, 503, msg) from None
+        if self._has_failed:
+            self._has_failed = False
+            self._ctx.status()
+        return answer
+
+    async def _request(self, call: HttpCall) -> HttpAnswer:
+        with self._circuits.attempt(urlsplit(call.url).netloc.rpartition("@")[2]) as attempt:
+            attempt.is_alive = False
+            answer = await self._session.request(call)
+            attempt.is_alive = answer.status < 500
+        return answer
+
+    def failure(self, text: str, status: int, msg: Message) -> FlowError:
+        """Mark message and node as failed; return the error to raise."""
+        msg["influx_error"] = {"statusCode": status, "errorMessage": text}
+        self._has_failed = True
+        self._ctx.status("red", "ring", text.partition(";")[0][:60])
+        return FlowError(text)
+
+
+def points_of(payload: Any) -> Iterator[tuple[Mapping[str, Any], Mapping[str, Any]]]:
+    """Yield the fields and the tags of each point of a payload.
+
+    Raises:
+        MessageError: A list in it is not ``[fields, tags]``.
+    """
+    if hasattr(payload, "to_dict") and hasattr(payload, "columns"):  # a DataFrame
+        yield from ((row, {}) for row in payload.to_dict("records"))
+    elif isinstance(payload, list):
+        for point in payload if payload and isinstance(payload[0], list) else [payload]:
+            is_pair = isinstance(point, list) and len(point) in (1, 2)
+            if not is_pair or not all(isinstance(part, Mapping) for part in point):
+                raise MessageError(
+                    f"a point is {point!r:.80}; expected [fields, tags], two objects. For several "
+                    "points, send a list of such pairs."
+                )
+            yield point[0], point[1] if len(point) == 2 else {}
+    else:
+        yield payload if isinstance(payload, Mapping) else {"value": payload}, {}
+
+
+def nanoseconds(time: Any, unit: str) -> int:
+    """Return a time: a date, its ISO text, or a number of some unit since 1970.
+
+    Raises:
+        MessageError: It is none of these.
+    """
+    try:
+        if isinstance(time, str):
+            is_count = time.lstrip("-").isdecimal()
+            time = int(time) if is_count else datetime.datetime.fromisoformat(time)
+        if isinstance(time, datetime.datetime):
+            since = (time if time.tzinfo else time.astimezone()) - _EPOCH
+            return int(since // datetime.timedelta(microseconds=1)) * 1000
+        if not isinstance(time, bool) and math.isfinite(time):
+            return int(Decimal(str(time)) * UNITS_NS[unit])
+    except (ValueError, TypeError, KeyError, OverflowError):
+        pass  # told below
+    raise MessageError(
+        f'the time is {time!r:.60} in the unit "{unit}"; expected a date, an ISO text, or a number '
+        f"in one of {', '.join(UNITS_NS)}. Correct it."
+    )
+
+
+__all__ = ("COLOR", "UNITS_NS", "Connection", "nanoseconds", "points_of")

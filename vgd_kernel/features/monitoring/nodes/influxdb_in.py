@@ -1,0 +1,105 @@
+"""The influxdb in node: asks a time series database."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections.abc import Mapping
+from dataclasses import replace
+
+from pydantic import Field
+
+from vgd_kernel.features.monitoring.influx import InfluxError
+from vgd_kernel.features.monitoring.nodes._influx import COLOR, Connection
+from vgd_kernel.model import (
+    Context,
+    Message,
+    Node,
+    NodeSpec,
+    Receive,
+    code_field,
+    config_field,
+    text_field,
+)
+from vgd_kernel.model.errors import MessageError
+from vgd_kernel.model.fields import Flag, Text
+from vgd_kernel.model.form import hint
+from vgd_kernel.model.javascript_values import to_json_text, to_text, truthy
+from vgd_kernel.model.well_formed import well_formed
+
+
+class InfluxdbIn(Node):
+    """Asks InfluxDB or VictoriaMetrics, for each message that comes.
+
+    The query is InfluxQL for version 1, Flux for 2, SQL for 3 and MetricsQL for VictoriaMetrics.
+
+    **Input**: `msg.query` overrides the query of the form. Values belong into `msg.params`, an
+    object, and stand in InfluxQL and SQL as `$name`: so they stay values, whatever is in them.
+    Flux has them as `params.name`, but only in InfluxDB Cloud.
+
+    **Output**: `payload` is a list of rows, each an object of columns and tags; for several
+    InfluxQL statements, a list of such lists. Times are dates in InfluxDB 1, ISO texts in 2 and 3,
+    and milliseconds in VictoriaMetrics. Answers are limited to 64 MiB.
+
+    A failure is an error that can be caught, with `msg.influx_error.statusCode`.
+    """
+
+    spec = NodeSpec(
+        type="influxdb in",
+        category="storage",
+        color=COLOR,
+        icon="database",
+        gives_way=True,
+        tags=("time series", "victoriametrics", "query", "flux", "influxql", "database"),
+        form={
+            "influxdb": hint(description=""),
+            "query": hint(),
+            "rawOutput": hint(section="InfluxDB 1"),
+            "precision": hint(
+                section="InfluxDB 1",
+                when={"rawOutput": [True]},
+                widget="choice",
+                open=True,
+                labels={"": "ISO text", "u": "microseconds", "ms": "milliseconds", "s": "seconds"},
+            ),
+            "retentionPolicy": hint(section="InfluxDB 1"),
+            "org": hint(section="InfluxDB 2"),
+        },
+    )
+
+    influxdb: str = config_field("influxdb", title="Server", required=True)
+    query: Text = code_field("", title="Query", language="text")
+    precision: Text = text_field("", title="Times as")
+    policy: Text = text_field("", alias="retentionPolicy", title="Retention policy")
+    is_raw: Flag = Field(default=False, alias="rawOutput", title="Give the answer as it comes")
+    org: Text = text_field("organisation", title="Organisation")
+
+    def start(self, ctx: Context) -> Receive:
+        """Return the handler."""
+        connection = Connection(ctx, self.influxdb)
+        version = connection.server.version
+
+        async def work(msg: Message) -> Message:
+            query, parameters = to_text(msg.get("query") or self.query), msg.get("params") or {}
+            if not query.strip():
+                raise MessageError("no query; expected one in the form or in msg.query. Write one.")
+            if not isinstance(parameters, Mapping):
+                raise MessageError("msg.params is no object; expected names and their values.")
+            server = replace(
+                connection.server,
+                policy=to_text(msg.get("retentionPolicy", self.policy)),
+                org=self.org if version == "2.0" else "",
+            )
+            is_raw = version == "1.x" and truthy(msg.get("rawOutput", self.is_raw))
+            epoch = to_text(msg.get("precision", self.precision)) if is_raw else ""
+            call = server.query(well_formed(query), json.loads(to_json_text(parameters)), epoch)
+            answer = await connection.ask(call, msg)
+            try:
+                msg["payload"] = await asyncio.to_thread(server.rows, answer)
+            except InfluxError as error:
+                raise connection.failure(str(error), error.status, msg) from None
+            if is_raw:
+                msg["payload"] = json.loads(answer.body)
+            return msg
+
+        return ctx.parallel(work, at_once=4)

@@ -1,0 +1,153 @@
+"""What a process reads of itself and its runs, as plain data, and the samples that are made of it.
+
+A reading travels over the link from a worker to its server; it is a tenth of its samples.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import shutil
+import socket
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.features.monitoring.metrics import LATENCY_BOUNDS_S
+from vgd_kernel.features.monitoring.snapshot import Sample
+from vgd_kernel.services.cluster.copies import deployment_of
+
+if TYPE_CHECKING:
+    from vgd_kernel.engine import Run
+    from vgd_kernel.services.cluster.host import FlowHost
+
+Json = dict[str, Any]
+
+CGROUP = Path("/sys/fs/cgroup")
+"""Where a container finds its own limits; cgroup v2 at the top, v1 in a folder per controller."""
+
+_BOUNDS = (*(f"{bound:g}" for bound in LATENCY_BOUNDS_S), "+Inf")
+
+
+def read_process(cgroup: Path = CGROUP) -> dict[str, float]:
+    """Return what this process takes and may take, by the name of the metric."""
+    import psutil  # type: ignore[import-untyped]  # it has no types
+
+    machine, resident = psutil.virtual_memory(), psutil.Process().memory_info().rss
+    limits = _numbers(cgroup / "memory.max") or _numbers(cgroup / "memory/memory.limit_in_bytes")
+    memory_limit = min([machine.total, *limits])
+    quota = _numbers(cgroup / "cpu.max") or [
+        *_numbers(cgroup / "cpu/cpu.cfs_quota_us"),
+        *_numbers(cgroup / "cpu/cpu.cfs_period_us"),
+    ]
+    values = {
+        "vgd_worker_cpu_seconds_total": time.process_time(),
+        "vgd_worker_cpu_limit_cores": min(1.0, quota[0] / quota[1]) if len(quota) == 2 else 1.0,
+        "vgd_worker_memory_bytes": resident,
+        "vgd_worker_memory_limit_bytes": memory_limit,
+        "vgd_worker_memory_available_bytes": min(
+            machine.available, max(0, memory_limit - resident)
+        ),
+    }
+    with contextlib.suppress(OSError):  # the working folder was removed
+        disk = shutil.disk_usage(".")
+        values["vgd_worker_disk_bytes"] = disk.used
+        values["vgd_worker_disk_limit_bytes"] = disk.used + disk.free
+    return values
+
+
+def _numbers(file: Path) -> list[int]:
+    """Return the numbers in a file of a cgroup; none when it is missing or says "no limit"."""
+    try:
+        words = file.read_text("ascii").split()
+    except OSError:
+        return []
+    return [int(word) for word in words] if all(word.isdigit() for word in words) else []
+
+
+def read_worker(host: FlowHost) -> Json:
+    """Return the reading of a worker: its ``process``, and its ``copies`` by id."""
+    flows = (host.get(name) for name in host.counts())
+    copies = {
+        flow.order.name: flow.run.meter.read(LATENCY_BOUNDS_S, since_deploy=True)
+        | {"revision": flow.order.revision}
+        for flow in flows
+    }
+    return {"process": read_process(), "copies": copies}
+
+
+def worker_samples(host: FlowHost, name: str) -> list[Sample]:
+    """Return what a worker tells of itself and its copies on its own port."""
+    reading = read_worker(host)
+    samples = process_samples(name, reading["process"])
+    for copy, run in reading["copies"].items():
+        samples += run_samples(copy_labels(copy, run["revision"]), run)
+    return samples
+
+
+def served_samples(flow: str, run: Run | None) -> list[Sample]:
+    """Return the samples of a process that runs one flows file; ``run`` is None while stopped."""
+    samples = process_samples(socket.gethostname(), read_process())
+    samples.append(Sample("vgd_flow_up", {"flow": flow}, int(run is not None)))
+    if run is not None:
+        labels = {"flow": flow, "copy": flow, "revision": ""}
+        samples += run_samples(labels, run.meter.read(LATENCY_BOUNDS_S))
+    return samples
+
+
+def copy_labels(copy: str, revision: int) -> dict[str, str]:
+    """Return the labels of the counters of a copy."""
+    return {"flow": deployment_of(copy), "copy": copy, "revision": str(revision)}
+
+
+def process_samples(worker: str, values: Mapping[str, float]) -> list[Sample]:
+    """Return the samples of what `read_process` returned."""
+    labels = {"worker": worker}
+    return [Sample(name, labels, value) for name, value in {"vgd_worker_up": 1, **values}.items()]
+
+
+def run_samples(labels: Mapping[str, str], reading: Json) -> Iterator[Sample]:
+    """Yield the samples of what the meter of a run has read, with the labels of its copy."""
+    nodes = reading["nodes"].values()
+    yield Sample("vgd_copy_counted_seconds", labels, reading["counted_s"])
+    yield Sample("vgd_flow_inputs_total", labels, reading["inputs"])
+    yield Sample("vgd_flow_messages_total", labels, sum(node["received"] for node in nodes))
+    yield Sample("vgd_flow_errors_total", labels, sum(node["errors"] for node in nodes))
+    yield Sample("vgd_flow_queued", labels, reading["queued"])
+    yield Sample("vgd_flow_queue_limit", labels, reading["queue_limit"])
+    yield Sample("vgd_flow_busy_seconds_total", labels, reading["busy_s"])
+    timed = [[0] * len(_BOUNDS), *(node["buckets"] for node in nodes if node["buckets"])]
+    buckets = [sum(counts) for counts in zip(*timed, strict=True)]
+    sum_s = sum(node["sum_s"] for node in nodes)
+    yield from _histogram("vgd_flow_latency_seconds", labels, buckets, sum_s)
+    for id, node in reading["nodes"].items():
+        own = {**labels, "node": id}
+        yield Sample("vgd_node_info", {**own, "name": node["name"], "type": node["type"]}, 1)
+        yield Sample("vgd_node_messages_total", own, node["received"])
+        yield Sample("vgd_node_sent_total", own, node["sent"])
+        yield Sample("vgd_node_errors_total", own, node["errors"])
+        yield Sample("vgd_node_queued", own, node["queued"])
+        for what, total in node["totals"].items():
+            yield Sample("vgd_node_counted_total", {**own, "what": what}, total)
+        if node["buckets"]:
+            yield from _histogram("vgd_node_latency_seconds", own, node["buckets"], node["sum_s"])
+
+
+def _histogram(
+    name: str, labels: Mapping[str, str], buckets: Sequence[int], sum_s: float
+) -> Iterator[Sample]:
+    for bound, count in zip(_BOUNDS, buckets, strict=True):
+        yield Sample(f"{name}_bucket", {**labels, "le": bound}, count)
+    yield Sample(f"{name}_sum", labels, sum_s)
+    yield Sample(f"{name}_count", labels, buckets[-1])
+
+
+__all__ = (
+    "copy_labels",
+    "process_samples",
+    "read_process",
+    "read_worker",
+    "run_samples",
+    "served_samples",
+    "worker_samples",
+)

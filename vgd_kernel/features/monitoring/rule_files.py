@@ -1,0 +1,77 @@
+"""The files of alerting rules, read again when they change."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from vgd_kernel.features.monitoring.alerting.rules import MOST_BYTES, Rule, read_rules
+from vgd_kernel.model.errors import FlowError
+
+BUILTIN = Path(__file__).with_name("alerting") / "rules.yaml"
+
+
+def read_rule_file(path: Path) -> tuple[list[Rule], list[str]]:
+    """Return the rules of a file, and why each of the others is left out.
+
+    Raises:
+        FlowError: It cannot be read, or is no rule file.
+    """
+    try:
+        if path.exists() and not path.is_file():  # a pipe would never end
+            raise OSError(0, "it is no file")
+        with path.open("rb") as file:
+            data = file.read(MOST_BYTES + 1)
+    except OSError as error:
+        raise FlowError(
+            f"{path} cannot be read: {error.strerror}; expected a file of Prometheus rules."
+        ) from None
+    return read_rules(data, "built-in" if path == BUILTIN else path.name)
+
+
+class RuleFiles:
+    """The rules of several files. A file that breaks keeps the rules that it had.
+
+    Attributes:
+        rules: Of all files; those of a later file take the place of built-in ones of their name.
+        problems: What is wrong in the files.
+    """
+
+    def __init__(self, paths: Sequence[Path]) -> None:
+        """Read nothing yet."""
+        self.rules: list[Rule] = []
+        self.problems: list[str] = []
+        self._paths = paths
+        self._stamps: list[tuple[int, int] | None] | None = None
+        self._rules: dict[Path, list[Rule]] = {}
+
+    def refresh(self) -> bool:
+        """Read the files if one has changed, and tell whether one has. Blocks."""
+        stamps = [_stamp(path) for path in self._paths]
+        if stamps == self._stamps:
+            return False
+        self._stamps, problems = stamps, []
+        for path in self._paths:
+            try:
+                self._rules[path], left_out = read_rule_file(path)
+            except FlowError as error:
+                left_out = [str(error)]
+            problems += left_out
+        own = [
+            rule for path in self._paths if path != BUILTIN for rule in self._rules.get(path, ())
+        ]
+        names = {rule.name for rule in own}
+        self.rules = [rule for rule in self._rules.get(BUILTIN, ()) if rule.name not in names] + own
+        self.problems = problems
+        return True
+
+
+def _stamp(path: Path) -> tuple[int, int] | None:
+    try:
+        status = path.stat()
+    except OSError:
+        return None
+    return status.st_mtime_ns, status.st_size
+
+
+__all__ = ("BUILTIN", "RuleFiles", "read_rule_file")

@@ -1,0 +1,85 @@
+"""What is recorded of a snapshot: levels, whose means stay true when they are downsampled.
+
+Counters become rates, and buckets the percentiles of each interval. Copies and revisions of a flow
+are taken together, and the flow ``""`` stands for all flows.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+
+from vgd_kernel.features.monitoring.metrics import is_counter
+from vgd_kernel.features.monitoring.series.store import Key, series_key
+from vgd_kernel.features.monitoring.snapshot import Snapshot, quantile
+
+ALL_FLOWS = ""
+
+FLOW_SERIES = {
+    "inputs": "vgd_flow_inputs_per_second",
+    "messages": "vgd_flow_messages_per_second",
+    "errors": "vgd_flow_errors_per_second",
+    "p50_s": "vgd_flow_latency_p50_seconds",
+    "p99_s": "vgd_flow_latency_p99_seconds",
+    "queued": "vgd_flow_queued",
+    "cpu": "vgd_flow_cpu_cores",
+    "memory_bytes": "vgd_flow_memory_bytes",
+    "up": "vgd_flow_up",
+    "revision": "vgd_flow_revision",
+    "faults": "vgd_flow_faults",
+}
+"""Short name to series. Memory is that of the flow's workers; a stopped flow has no ``up``."""
+
+NODE_ERRORS = "vgd_node_errors_per_second"
+"""Recorded only while a node has errors."""
+
+_RATES = {
+    "inputs": "vgd_flow_inputs_total",
+    "messages": "vgd_flow_messages_total",
+    "errors": "vgd_flow_errors_total",
+    "cpu": "vgd_flow_busy_seconds_total",
+}
+
+
+def flow_levels(snapshot: Snapshot, flow: str) -> dict[str, float]:
+    """Return the levels of a flow by their short names; what is not known is left out."""
+    of = {"flow": flow} if flow != ALL_FLOWS else {}
+    levels: dict[str, float | None] = {"queued": snapshot.total("vgd_flow_queued", **of)}
+    if snapshot.elapsed_s and snapshot.select("vgd_flow_messages_total", **of):
+        levels |= {short: snapshot.rate(name, **of) for short, name in _RATES.items()}
+        buckets = snapshot.buckets("vgd_flow_latency_seconds", **of)
+        levels |= {"p50_s": quantile(0.5, buckets), "p99_s": quantile(0.99, buckets)}
+    workers = {copy.labels.get("worker") for copy in snapshot.select("vgd_copy_up", **of)}
+    memory = snapshot.select("vgd_worker_memory_bytes")
+    levels["memory_bytes"] = (
+        sum(it.value for it in memory if it.labels["worker"] in workers) or None
+    )
+    if wanted := snapshot.total("vgd_flow_wanted", **of):
+        levels["up"] = min((snapshot.total("vgd_flow_up", **of) or 0) / wanted, 1.0)
+    if of:
+        levels["revision"] = snapshot.total("vgd_flow_revision", **of)
+        levels["faults"] = snapshot.total("vgd_flow_faults", **of) or None
+    return {short: value for short, value in levels.items() if value is not None}
+
+
+def levels_of(snapshot: Snapshot) -> Iterator[tuple[Key, float]]:
+    """Yield all that is recorded of a snapshot."""
+    flows = [sample.labels["flow"] for sample in snapshot.select("vgd_flow_wanted")]
+    for flow in (*flows, ALL_FLOWS) if flows else ():
+        labels = (("flow", flow),)
+        for short, value in flow_levels(snapshot, flow).items():
+            yield (FLOW_SERIES[short], labels), value
+    for name, own, value in snapshot.samples:
+        if len(own) == 1 and "worker" in own and not is_counter(name):
+            yield series_key(name, **own), value
+    errors: dict[tuple[str, str], float] = defaultdict(float)
+    for name, own, value in snapshot.increases:
+        if value and name == "vgd_node_errors_total" and snapshot.elapsed_s:
+            errors[own["flow"], own["node"]] += value / snapshot.elapsed_s
+    for (flow, node), rate in errors.items():
+        facts = snapshot.select("vgd_node_info", flow=flow, node=node)
+        title = (facts[0].labels["name"] or facts[0].labels["type"]) if facts else node
+        yield series_key(NODE_ERRORS, flow=flow, node=node, name=title), rate
+
+
+__all__ = ("ALL_FLOWS", "FLOW_SERIES", "NODE_ERRORS", "flow_levels", "levels_of")

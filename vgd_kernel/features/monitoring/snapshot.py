@@ -1,0 +1,178 @@
+"""Samples of one moment, and what their counters grew by since the moment before."""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import NamedTuple
+
+from vgd_kernel.features.monitoring.metrics import is_counter
+
+SeriesKey = tuple[str, frozenset[tuple[str, str]]]
+
+REMEMBERED_S = 600.0
+"""A counter that is missing for no longer goes on from its last value when it comes back."""
+
+
+class Sample(NamedTuple):
+    """The value of one series."""
+
+    name: str
+    labels: Mapping[str, str]
+    value: float
+
+    @property
+    def key(self) -> SeriesKey:
+        """What tells its series from all others."""
+        return self.name, frozenset(self.labels.items())
+
+
+@dataclass(frozen=True)
+class Snapshot:
+    """All metrics at one moment. Methods take labels that a series must have.
+
+    Attributes:
+        time_s: By the wall clock, which may jump.
+        samples: Counters and buckets are cumulative, as Prometheus has them.
+        elapsed_s: Since the snapshot before, by a clock that does not jump; 0 in the first.
+        increases: Each counter and bucket with what it grew by in that time.
+    """
+
+    time_s: float
+    samples: Sequence[Sample]
+    elapsed_s: float = 0.0
+    increases: Sequence[Sample] = ()
+
+    @cached_property
+    def _samples(self) -> _Index:
+        return _Index(self.samples)
+
+    @cached_property
+    def _increases(self) -> _Index:
+        return _Index(self.increases)
+
+    def select(self, name: str, /, **labels: str) -> list[Sample]:
+        """Return the samples of a name."""
+        return self._samples.select(name, labels)
+
+    def total(self, name: str, /, **labels: str) -> float | None:
+        """Return their sum, None when there is no such series."""
+        samples = self.select(name, **labels)
+        return sum(sample.value for sample in samples) if samples else None
+
+    def increase(self, name: str, /, **labels: str) -> float:
+        """Return what counters grew by since the snapshot before, in sum."""
+        return sum(sample.value for sample in self._increases.select(name, labels))
+
+    def rate(self, name: str, /, **labels: str) -> float:
+        """Return that increase per second."""
+        return self.increase(name, **labels) / self.elapsed_s if self.elapsed_s else 0.0
+
+    def buckets(self, name: str, /, **labels: str) -> dict[float, float]:
+        """Return how many durations of a histogram came since, up to each rising bound."""
+        counts: defaultdict[float, float] = defaultdict(float)
+        for sample in self._increases.select(f"{name}_bucket", labels):
+            counts[float(sample.labels["le"])] += sample.value
+        return dict(sorted(counts.items()))
+
+
+class _Index:
+    """Finds samples by name and flow, so that asking for each of 500 flows stays linear."""
+
+    def __init__(self, samples: Iterable[Sample]) -> None:
+        self._samples: defaultdict[tuple[str, str | None], list[Sample]] = defaultdict(list)
+        for sample in samples:
+            self._samples[sample.name, None].append(sample)
+            if "flow" in sample.labels:
+                self._samples[sample.name, sample.labels["flow"]].append(sample)
+
+    def select(self, name: str, labels: Mapping[str, str]) -> list[Sample]:
+        candidates = self._samples.get((name, labels.get("flow")), ())
+        return [sample for sample in candidates if labels.items() <= sample.labels.items()]
+
+
+def quantile(share: float, buckets: Mapping[float, float]) -> float | None:
+    """Return what a share (0 to 1) of the values does not exceed, None without values.
+
+    It is interpolated within its bucket, as by Prometheus's ``histogram_quantile``.
+
+    Args:
+        share: 0.99 for the 99th percentile.
+        buckets: Upper bound to cumulative count, the last bound infinite.
+    """
+    bounds = sorted(buckets)
+    if len(bounds) < 2 or not buckets[bounds[-1]] > 0:
+        return None
+    rank = share * max(buckets.values())
+    lower = below = 0.0
+    for bound in bounds:
+        count = max(buckets[bound], below)
+        if math.isinf(bound):
+            break
+        if count >= rank:
+            if bound <= 0:
+                return bound
+            inside = count - below
+            return lower + (bound - lower) * (rank - below) / inside if inside else math.nan
+        lower, below = bound, count
+    return lower
+
+
+class Differences:
+    """Turns the counters of successive snapshots into increases."""
+
+    def __init__(self) -> None:
+        """Start without a snapshot before."""
+        self._last: dict[SeriesKey, tuple[float, float]] = {}
+        self._starts: dict[tuple[str, str], float] = {}
+        self._now_s = 0.0
+
+    def increases(self, samples: Sequence[Sample], elapsed_s: float) -> list[Sample]:
+        """Return what each counter grew by; ``elapsed_s`` is 0 for the first samples."""
+        self._now_s += elapsed_s
+        restarted, adopted = self._copies(samples, elapsed_s)
+        increases = []
+        for sample in samples:
+            name, labels, value = sample
+            if not is_counter(name):
+                continue
+            key, copy = sample.key, (labels.get("copy", ""), labels.get("revision", ""))
+            before, _ = self._last.get(key, (None, 0.0))
+            if copy in restarted:
+                before = 0.0
+            elif before is None:  # what it counted before anybody looked is not news
+                is_old = copy in adopted or not elapsed_s or name in _NEVER_FROM_ZERO
+                before = value if is_old else 0.0
+            increases.append(Sample(name, labels, value - before if value >= before else value))
+            self._last[key] = value, self._now_s
+        if len(self._last) > len(increases):
+            oldest_s = self._now_s - REMEMBERED_S
+            self._last = {key: last for key, last in self._last.items() if last[1] >= oldest_s}
+        return increases
+
+    def _copies(
+        self, samples: Sequence[Sample], elapsed_s: float
+    ) -> tuple[set[tuple[str, str]], set[tuple[str, str]]]:
+        """Return the copies that began to count since, and those that did long before."""
+        restarted, adopted, starts = set(), set(), {}
+        for name, labels, counted_s in samples:
+            if name == "vgd_copy_counted_seconds":
+                copy = labels.get("copy", ""), labels.get("revision", "")
+                starts[copy] = counted_s
+                if counted_s < self._starts.get(copy, 0.0):
+                    restarted.add(copy)
+                elif copy not in self._starts and counted_s > 3 * elapsed_s + _LATE_S:
+                    adopted.add(copy)
+        self._starts = starts
+        return restarted, adopted
+
+
+_LATE_S = 5.0
+"""A copy counts while its nodes start, which may take so long before it is first measured."""
+
+_NEVER_FROM_ZERO = frozenset({"vgd_copy_starts_total", "vgd_worker_cpu_seconds_total"})
+
+__all__ = ("Differences", "Sample", "SeriesKey", "Snapshot", "quantile")

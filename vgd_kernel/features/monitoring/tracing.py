@@ -1,0 +1,145 @@
+"""The tracing service of a process, and spans on their way to an OpenTelemetry back end."""
+
+from __future__ import annotations
+
+import atexit
+import logging
+import socket
+import threading
+from collections import deque
+from collections.abc import Callable, Mapping
+from functools import cache
+from typing import Any
+
+from vgd_kernel.features.monitoring.settings import TelemetrySettings
+from vgd_kernel.model.secrecy import redact
+from vgd_kernel.model.trace_context import TraceContext
+from vgd_kernel.model.tracing import TRACE_VARIABLE, Span, Tracing
+from vgd_kernel.services.cluster.copies import deployment_of
+
+MOST_WAITING = 20_000
+"""Spans that wait for the back end; then the oldest are dropped, and the flows go on."""
+
+BATCH = 512
+SEND_EVERY_S = 1.0
+TIMEOUT_S = 5.0
+
+_KINDS = {
+    "http in": "SERVER", "http request": "CLIENT", "call": "CLIENT",
+    "mqtt in": "CONSUMER", "mqtt out": "PRODUCER", "wire out": "PRODUCER",
+}  # fmt: skip
+
+logger = logging.getLogger(__name__)
+
+
+def make_tracing(settings: TelemetrySettings, environment: Mapping[str, str]) -> Tracing:
+    """Return the service as the settings say; a job's run goes on with its caller's trace."""
+
+    def share_of(run: str) -> float:
+        is_meant = not settings.trace_flows or deployment_of(run) in settings.trace_flows
+        return settings.trace_share if is_meant else 0.0
+
+    if not settings.trace_endpoint:
+        return Tracing(share_of)
+    is_job = "VGD_RUN_FOLDER" in environment
+    parent = (
+        TraceContext.parse({"traceparent": environment.get(TRACE_VARIABLE)}) if is_job else None
+    )
+    return Tracing(share_of, Exporter(settings.trace_endpoint), parent)
+
+
+class Exporter:
+    """Sends spans by OTLP/HTTP from a thread, which starts, and loads the SDK, with the first."""
+
+    def __init__(self, endpoint: str) -> None:
+        """Take the address of the back end, with or without ``/v1/traces``."""
+        self._url = endpoint.rstrip("/").removesuffix("/v1/traces") + "/v1/traces"
+        self._waiting: deque[Span] = deque(maxlen=MOST_WAITING)
+        self._thread: threading.Thread | None = None
+        self._starting = threading.Lock()
+        self._closed = threading.Event()
+
+    def __call__(self, span: Span) -> None:
+        """Take a span that has ended."""
+        self._waiting.append(span)
+        if self._thread is None:
+            with self._starting:
+                if self._thread is None:
+                    self._thread = threading.Thread(target=self._run, name="traces", daemon=True)
+                    self._thread.start()
+                    atexit.register(self.close)
+
+    def close(self) -> None:
+        """Send what waits, for `TIMEOUT_S` at most, and then no more."""
+        self._closed.set()
+        if self._thread is not None:
+            self._thread.join(TIMEOUT_S)
+
+    def _run(self) -> None:
+        try:
+            from opentelemetry.exporter.otlp.proto.http.trace_exporter import OTLPSpanExporter
+
+            convert = _converter()
+        except ImportError as error:
+            logger.warning(
+                "traces are not sent to VGD_TRACE_ENDPOINT: %s; expected OpenTelemetry. Install "
+                "it: pip install 'visualgriddev[telemetry]'",
+                error,
+            )
+            return
+        otlp = OTLPSpanExporter(self._url, timeout=TIMEOUT_S)  # it logs what it cannot deliver
+        is_last = False
+        while not is_last:
+            is_last = self._closed.wait(SEND_EVERY_S)
+            while self._waiting:
+                count = min(BATCH, len(self._waiting))
+                try:
+                    otlp.export([convert(self._waiting.popleft()) for _ in range(count)])
+                except Exception:  # boundary: later spans still go
+                    logger.exception("%d spans could not be sent", count)
+        otlp.shutdown()  # type: ignore[no-untyped-call]  # the SDK has no types here
+
+
+def _converter() -> Callable[[Span], Any]:
+    """Return what makes a span of the SDK of one of ours; each flow is a service."""
+    from opentelemetry.sdk.resources import Resource
+    from opentelemetry.sdk.trace import ReadableSpan
+    from opentelemetry.sdk.util.instrumentation import InstrumentationScope
+    from opentelemetry.trace import SpanContext, SpanKind, Status, StatusCode, TraceFlags
+
+    scope, sampled = InstrumentationScope("visualgriddev"), TraceFlags(TraceFlags.SAMPLED)
+
+    @cache
+    def resource(run: str) -> Resource:
+        service = {"service.name": deployment_of(run) or "flow", "service.instance.id": run}
+        return Resource.create({**service, "host.name": socket.gethostname()})
+
+    def convert(span: Span) -> ReadableSpan:
+        def context(span_id: str) -> SpanContext:
+            return SpanContext(int(span.context.trace_id, 16), int(span_id, 16), False, sampled)
+
+        attributes = {"vgd.node.id": span.node, "vgd.node.type": span.type, "vgd.msgid": span.msgid}
+        counts = {_attribute(name): amount for name, amount in span.counts.items()}
+        start_ns = int(span.start_s * 1e9)
+        return ReadableSpan(
+            name=span.name or span.type,
+            context=context(span.context.span_id),
+            parent=context(span.parent) if span.parent else None,
+            resource=resource(span.run),
+            attributes={**attributes, **counts},
+            kind=SpanKind[_KINDS.get(span.type, "INTERNAL")],
+            status=Status(StatusCode.ERROR, redact(span.error)) if span.error else Status(),
+            start_time=start_ns,
+            end_time=start_ns + int((span.duration_s or 0) * 1e9),
+            instrumentation_scope=scope,
+        )
+
+    return convert
+
+
+def _attribute(count: str) -> str:
+    """Return the name of a count; tokens are named as OpenTelemetry's conventions for AI say."""
+    return f"gen_ai.usage.{count}" if count.endswith("put_tokens") else f"vgd.{count}"
+
+
+__all__ = ("MOST_WAITING", "Exporter", "make_tracing")
