@@ -58,9 +58,9 @@ from vgd_kernel.settings import (
 
 if TYPE_CHECKING:
     from vgd_kernel.features.agents.routing.router import CallRouter
+    from vgd_kernel.features.community.palette.manager import PaletteManager
     from vgd_kernel.features.libp2p.service import JsLibp2p
     from vgd_kernel.services.client import Client
-    from vgd_kernel.services.palette.manager import PaletteManager
     from vgd_kernel.services.schedule.running.notebooks import Notebooks
     from vgd_kernel.services.schedule.running.server_jobs import ServerJobs
 
@@ -113,9 +113,9 @@ def make_services(settings: Settings) -> Mapping[type, Any]:
 
 def palette_manager(settings: Settings) -> PaletteManager:
     """Return what installs the community nodes of the user or space."""
-    from vgd_kernel.community import installation
-    from vgd_kernel.services.palette.manager import PaletteManager
-    from vgd_kernel.services.palette.npm import find_npm
+    from vgd_kernel.features.community.installed import installation
+    from vgd_kernel.features.community.palette.manager import PaletteManager
+    from vgd_kernel.features.community.palette.npm import find_npm
 
     npm = partial(find_npm, settings.nodejs.node, process_environment())
     return PaletteManager(palette_folder(settings), npm, settings.palette, installation(settings))
@@ -129,7 +129,7 @@ def own_palette() -> PaletteManager:
 
 def js_libp2p(settings: Settings) -> JsLibp2p:
     """Return what installs js-libp2p, and runs it for libp2p nodes."""
-    from vgd_kernel.community import installation
+    from vgd_kernel.features.community.installed import installation
     from vgd_kernel.features.libp2p.service import JsLibp2p
 
     return JsLibp2p(installation(settings), secrets_folder(settings))

@@ -44,7 +44,7 @@ async def open_runtime(
         PlatformError: The folder or a credential cannot be used.
     """
     # workers and notebooks start without these
-    from vgd_kernel.community import community_types
+    from vgd_kernel.features.community.installed import community_types
     from vgd_kernel.services.admin import ServedRuntime
     from vgd_kernel.services.runtime import FlowsHold, Runtime, Vault
 

@@ -15,6 +15,7 @@ from typing import Any
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
+from vgd_kernel.features.community.palette.config import PaletteSettings
 from vgd_kernel.features.healing.settings import HealingSettings
 from vgd_kernel.features.monitoring.series.config import SeriesSettings
 from vgd_kernel.features.monitoring.settings import TelemetrySettings
@@ -27,7 +28,6 @@ from vgd_kernel.services.hub.config import HubSettings
 from vgd_kernel.services.mesh.config import MeshSettings
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.nodejs.config import NodeJsSettings
-from vgd_kernel.services.palette.config import PaletteSettings
 from vgd_kernel.services.rights.config import RightsSettings
 from vgd_kernel.services.runtime.config import ServeSettings
 from vgd_kernel.services.schedule.config import ScheduleSettings

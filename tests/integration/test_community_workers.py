@@ -12,7 +12,7 @@ from npm_registry import FORM, NODE, NpmRegistry
 from steady import steady_settings
 
 from vgd_kernel.app import Platform
-from vgd_kernel.community import community_types
+from vgd_kernel.features.community.installed import community_types
 from vgd_kernel.model import registry
 from vgd_kernel.model.placement import Placement
 

@@ -3,11 +3,11 @@
 import sys
 from pathlib import Path
 
-from vgd_kernel.community import installation
 from vgd_kernel.equipment import js_libp2p
+from vgd_kernel.features.community.installation import shared_runtime
+from vgd_kernel.features.community.installed import installation
 from vgd_kernel.features.libp2p.service import JS_LIBP2P
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.nodejs.installation import shared_runtime
 from vgd_kernel.settings import read_settings
 
 if __name__ == "__main__":

@@ -8,14 +8,14 @@ from functools import partial
 from typing import Any
 
 from vgd_kernel.equipment import own_palette
+from vgd_kernel.features.community.palette.questions import CHANGING, READING
 from vgd_kernel.notebook.hosting_questions import connect
 from vgd_kernel.services.inspection import Ask
-from vgd_kernel.services.palette.questions import CHANGING, READING
 from vgd_kernel.settings import whole_environment
 
 
 def package_questions() -> Mapping[str, Ask]:
-    """Return the questions ``packages.NAME``; see `vgd_kernel.services.palette.manager`."""
+    """Return the questions ``packages.NAME``; see `vgd_kernel.features.community.palette.manager`."""
     return {f"packages.{name}": partial(_ask, name) for name in (*READING, *CHANGING)}
 
 

@@ -15,6 +15,7 @@ from urllib.parse import quote
 import httpx
 
 from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.features.community.palette.questions import CHANGING
 from vgd_kernel.features.healing.client import HealingCalls
 from vgd_kernel.features.monitoring.client import AlertCalls
 from vgd_kernel.model.errors import ServerError
@@ -38,7 +39,6 @@ from vgd_kernel.services.finding import (
     servers_with,
 )
 from vgd_kernel.services.headless import HeadlessServer, Order
-from vgd_kernel.services.palette.questions import CHANGING
 
 TIMEOUT_S = 30.0
 """Time for an answer, on top of what a call itself waits."""

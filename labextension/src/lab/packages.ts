@@ -5,7 +5,7 @@ import type { Api } from './api.js';
 
 export const PACKAGES = 'packages.';
 
-/** Those that are posted; the twin is `vgd_kernel/services/palette/questions.py`. */
+/** Those that are posted; the twin is `vgd_kernel/features/community/palette/questions.py`. */
 const CHANGING = new Set(['add', 'add-editor', 'cancel', 'remove']);
 
 export async function askPackages(api: Api, question: string, args: JsonObject): Promise<Json> {

@@ -68,7 +68,7 @@ export function parseInstallation(data: unknown): Installation {
 /**
  * The packages that a flow lacks, and the types of which no package is known. Where the table does
  * not explain every type, the list that Node-RED writes into an export counts too. The twin is
- * `vgd_kernel/services/palette/known.py`.
+ * `vgd_kernel/features/community/palette/known.py`.
  */
 export function neededPackages(
   entries: readonly Entry[],

@@ -13,8 +13,8 @@ from pathlib import Path
 
 from goals import Measure, Row, middle_of
 
-from vgd_kernel.community import community_types
 from vgd_kernel.engine import RunOptions, start
+from vgd_kernel.features.community.installed import community_types
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.registry import Registry, installed

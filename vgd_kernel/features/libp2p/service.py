@@ -9,11 +9,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
+from vgd_kernel.features.community.installation import Installation
 from vgd_kernel.features.libp2p.identity import Identity, take_identity
 from vgd_kernel.features.libp2p.model import PeerOptions
 from vgd_kernel.features.libp2p.peer import RunningPeer
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.nodejs.installation import Installation
 from vgd_kernel.services.nodejs.locked import LockedPackages
 from vgd_kernel.services.nodejs.process import Launch
 

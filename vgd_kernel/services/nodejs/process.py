@@ -24,8 +24,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.features.community.codec import Codec
 from vgd_kernel.services.nodejs.channel import Channel, selector_of
-from vgd_kernel.services.nodejs.codec import Codec
 from vgd_kernel.services.nodejs.executable import NodeJs
 from vgd_kernel.services.nodejs.lifeline import lifeline
 

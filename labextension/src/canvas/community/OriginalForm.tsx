@@ -3,7 +3,7 @@
  *
  * The frame is sandboxed without an origin and may load nothing by itself, so a package's page has
  * neither Jupyter's session nor the network. Its files come over the host's connection; the other
- * side of the port is `vgd_kernel/services/palette/form_frame.js`.
+ * side of the port is `vgd_kernel/features/community/palette/form_frame.js`.
  */
 
 import { useEffect, useRef, useState, type JSX } from 'react';

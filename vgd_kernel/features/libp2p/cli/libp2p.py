@@ -5,9 +5,9 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
-from vgd_kernel.cli.palette import confirm
 from vgd_kernel.cli.remote import print_rows, take_json
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.community.cli.palette import confirm
 
 NAME = "libp2p"
 HELP = "install js-libp2p for the libp2p nodes of this machine, or say where it is"
@@ -26,8 +26,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Do it; 1 when it is not installed."""
     from vgd_kernel.equipment import js_libp2p
+    from vgd_kernel.features.community.palette.specs import as_allowed, parse_spec
     from vgd_kernel.features.libp2p.service import JS_LIBP2P
-    from vgd_kernel.services.palette.specs import as_allowed, parse_spec
     from vgd_kernel.settings import read_settings
 
     settings = read_settings(Path.cwd())

@@ -1,0 +1,199 @@
+"""``vgd palette search|add|list|remove``: packages of community nodes from npm."""
+
+from __future__ import annotations
+
+import argparse
+import sys
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.cli.progress import Progress
+from vgd_kernel.cli.remote import print_rows, space, take_json
+from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.community.palette.errors import PackageError
+
+NAME = "palette"
+HELP = "search, install, list and remove packages of community nodes from npm"
+PERMISSION = {
+    "search": "palette:read", "add": "palette:change", "list": "palette:read",
+    "remove": "palette:change",
+}  # fmt: skip
+
+Json = dict[str, Any]
+Ask = Callable[[str, Mapping[str, Any]], Json]
+
+_DESCRIPTION_LENGTH = 60
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
+    search = verbs.add_parser("search", help="find packages by words, a node type or a name")
+    search.add_argument("words", nargs="+", metavar="WORD", help="what to look for")
+    add = verbs.add_parser("add", help="install packages, or other versions of them")
+    add.add_argument("packages", nargs="*", metavar="PACKAGE", help="NAME or NAME@VERSION")
+    add.add_argument("--flow", metavar="FILE", help="install what this flow lacks")
+    add.add_argument(
+        "--scripts", action="store_true", help="run the packages' install scripts without asking"
+    )
+    verbs.add_parser("list", help="list the installed packages")
+    remove = verbs.add_parser("remove", help="remove packages")
+    remove.add_argument("packages", nargs="+", metavar="PACKAGE", help="name of the package")
+    for verb in (add, remove):
+        verb.add_argument("-y", "--yes", action="store_true", help="do not ask; for scripts")
+    take_json(verbs.choices.values())
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Do it; 1 when a package was not installed."""
+    with _manager(arguments.space) as ask:
+        match arguments.verb:
+            case "search":
+                _show(ask("search", {"text": " ".join(arguments.words)}), as_json=arguments.json)
+                return 0
+            case "add":
+                return _add(ask, arguments)
+            case "remove":
+                confirm(f"Remove {', '.join(arguments.packages)}?", arguments)
+                for name in arguments.packages:
+                    ask("remove", {"name": name})
+        _show_installed(ask("list", {})["packages"], as_json=arguments.json)
+    return 0
+
+
+@contextmanager
+def _manager(name: str) -> Iterator[Ask]:
+    if name:
+        with space(name) as client:
+            yield client.packages
+    else:
+        from vgd_kernel.equipment import own_palette
+
+        yield own_palette().answer
+
+
+def _add(ask: Ask, arguments: argparse.Namespace) -> int:
+    packages = [*arguments.packages, *(_lacking(ask, arguments.flow) if arguments.flow else ())]
+    if not packages and arguments.flow:
+        say("There is nothing to install.", error=True)
+        return 0
+    if not arguments.yes:
+        details = ask("details", {"packages": packages})
+        if problems := [each["problem"] for each in details["packages"] if each["problem"]]:
+            raise PackageError("\n".join(problems))
+        if not arguments.json:
+            _show(details, as_json=False)
+        packages = [f"{each['name']}@{each['version']}" for each in details["packages"]]
+    confirm("Their code will run with your rights. Install?", arguments)
+    status = _install(ask, packages, scripts=arguments.scripts)
+    for package in status["installed"]:
+        if not package["hasNodes"]:
+            say(f"{package['name']} has no nodes; functions can name it as a module.", error=True)
+        if package["skippedScripts"] and _wants_scripts(package, arguments):
+            again = _install(ask, [f"{package['name']}@{package['version']}"], scripts=True)
+            status["errors"] += again["errors"]
+    names = {package["name"] for package in status["installed"]}
+    installed = [each for each in ask("list", {})["packages"] if each["name"] in names]
+    if installed:
+        _show_installed(installed, as_json=arguments.json)
+    for error in status["errors"]:
+        say(f"vgd: {error}", error=True)
+    return 1 if status["errors"] or status["state"] != "done" else 0
+
+
+def _lacking(ask: Ask, file: str) -> list[str]:
+    from vgd_kernel.cli.files import read_flow
+    from vgd_kernel.features.community.palette.known import named_libraries, needed_packages
+    from vgd_kernel.model import installed
+
+    entries = read_flow(file).entries()
+    packages, types = needed_packages(entries, lambda type: installed().get(type) is not None)
+    if types:
+        say(
+            f"vgd: warning: no well-known package has the node types {', '.join(types)}. "
+            "If they are still missing afterwards, try `vgd palette search TYPE`.",
+            error=True,
+        )
+    present = {package["name"] for package in ask("list", {})["packages"]}
+    folders = [folder / "node_modules" for folder in Path(file).absolute().parents]
+    return packages + [
+        name
+        for name in named_libraries(entries)
+        if name not in present and not any((folder / name).is_dir() for folder in folders)
+    ]
+
+
+def _install(ask: Ask, packages: Sequence[str], *, scripts: bool) -> Json:
+    status = ask("add", {"packages": packages, "scripts": scripts})
+    try:
+        with Progress("installing", unit="packages") as show:
+            while status["state"] == "running":
+                status = ask("progress", {})
+                done = len(status["installed"]) + len(status["errors"])
+                show(done, of=len(packages), text=status["text"])
+    except KeyboardInterrupt:
+        ask("cancel", {})
+        raise
+    return status
+
+
+def _wants_scripts(package: Json, arguments: argparse.Namespace) -> bool:
+    scripts = "".join(f"\n  {script}" for script in package["skippedScripts"])
+    say(f"{package['name']} has install scripts, which were not run:{scripts}", error=True)
+    if not arguments.yes:
+        return _agrees("Most packages work without them. Run them?")
+    again = f"vgd palette add --scripts {package['name']}@{package['version']}"
+    say(f"If its nodes do not load, run them by `{again}`.", error=True)
+    return False
+
+
+def confirm(question: str, arguments: argparse.Namespace) -> None:
+    """Ask a person, unless ``--yes`` is given.
+
+    Raises:
+        PackageError: Nobody can be asked, or the answer is no.
+    """
+    if arguments.yes:
+        return
+    if not sys.stdin.isatty():
+        raise PackageError(
+            "there is no terminal to ask on; expected a person's word. Add --yes to go ahead."
+        )
+    if not _agrees(question):
+        raise PackageError("nothing was changed.")
+
+
+def _agrees(question: str) -> bool:
+    print(f"{question} [y/N] ", end="", file=sys.stderr, flush=True)
+    return sys.stdin.readline().strip().lower() in ("y", "yes")
+
+
+def _show(answer: Json, *, as_json: bool) -> None:
+    rows = answer["packages"] if as_json else [_row(package) for package in answer["packages"]]
+    if rows:
+        columns = ("name", "version", "licence", "weekly", "needs", "description")
+        print_rows(rows, columns, as_json=as_json)
+    else:
+        say("No package was found.", error=True)
+    for package in answer["packages"]:
+        if package["deprecated"]:
+            say(f"{package['name']} is deprecated: {package['deprecated']}", error=True)
+    if answer["note"]:
+        say(answer["note"], error=True)
+
+
+def _show_installed(packages: Sequence[Json], *, as_json: bool) -> None:
+    rows = packages if as_json else [_row(package) for package in packages]
+    print_rows(rows, ("name", "version", "licence", "needs"), as_json=as_json)
+
+
+def _row(package: Json) -> Json:
+    text = package["description"]
+    short = text if len(text) <= _DESCRIPTION_LENGTH else f"{text[: _DESCRIPTION_LENGTH - 1]}…"
+    description = package.get("problem") or short
+    return {**package, "needs": ", ".join(package["needs"]), "description": description}
+
+
+__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "confirm", "run")

@@ -1,0 +1,307 @@
+"""The Node.js process that plays the community nodes of one run; implements `model.guests.Host`.
+
+It starts with the first guest and ends with the last. Each message for a guest is a task of the
+run until Node.js acknowledges it, so queue limits, idleness and the acknowledgements between
+workers cover it. When the process dies or hangs another one starts with the same nodes and gets
+what was not acknowledged, in order; a message, node or package that is to blame (`culprits`) shows
+the reason and is left out.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import json
+import time
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.features.community.culprits import Culprits, package_in
+from vgd_kernel.features.community.flat_flow import flat_flow
+from vgd_kernel.features.community.quarters import LOADING, Quarters
+from vgd_kernel.features.community.reports import Reports
+from vgd_kernel.features.community.seats import Delivery, Seat, Seats
+from vgd_kernel.model.code_paths import quoted_paths
+from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
+from vgd_kernel.model.folders import NO_FOLDER
+from vgd_kernel.model.guests import Guest, RunView
+from vgd_kernel.model.message import Message
+from vgd_kernel.model.network import HttpServer
+from vgd_kernel.model.node import Receive
+from vgd_kernel.model.platform_context import PlatformContext
+from vgd_kernel.services.nodejs.process import Ending, Handlers, NodeProcess, restart_delay_s
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.community.catalogue import Catalogue
+    from vgd_kernel.features.community.packages import Package
+
+CLOSE_S = 3.0
+"""How long nodes have to close when the run stops; Node-RED waits 15 s, our own nodes get 2."""
+
+STEADY_S = 30.0
+"""A process that has lived so long is restarted without delay."""
+
+
+class Companion:
+    """All methods on the loop of the run."""
+
+    def __init__(self, catalogue: Catalogue, view: RunView) -> None:
+        """Take the packages and the run; nothing is started."""
+        self._catalogue, self._view = catalogue, view
+        self._loop = asyncio.get_running_loop()
+        self._numbers = itertools.count(1)
+        self._seats = Seats(view)
+        self._deliveries = self._seats.deliveries
+        self._silence_s = catalogue.installation.settings.node_silence_s
+        self._full: set[Seat] = set()
+        self._loaded: dict[str, Package] = {}
+        self._culprits = Culprits()
+        self._process: NodeProcess | None = None
+        self._quarters: Quarters | None = None
+        self._supervisor: asyncio.Task[None] | None = None
+        self._deployed = asyncio.Event()
+        self._deployment = 0
+        self._is_leaving = self._is_closed = False
+
+    # what the engine calls
+
+    def admit(self, node: Guest, ctx: PlatformContext) -> Receive | None:
+        """Take a node that starts; Node.js hears of it in `changed`."""
+        seat = self._seats.by_id[ctx.id] = Seat(node, ctx, next(self._numbers))
+        ctx.on_close(partial(self._dismiss, seat))
+        ctx.on_room(partial(self._on_room, seat))
+        ctx.offer("admin", self._ask_admin)
+        self._view.report_loading(ctx.id, "waiting for Node.js")
+
+        async def receive(msg: Message) -> None:
+            if seat.failure:
+                raise FlowError(seat.failure)
+            number = next(self._numbers)
+            delivery = self._deliveries[number] = Delivery(seat, msg, self._loop.create_future())
+            try:
+                if seat.is_ready:
+                    self._send(number, delivery)
+                await delivery.acknowledged
+            finally:
+                del self._deliveries[number]
+                if self._full:
+                    self._regulate()
+
+        return None if node.spec.config else receive
+
+    def changed(self) -> None:
+        """Bring Node.js in line with the run."""
+        if self._supervisor is None or self._supervisor.done():
+            if not self._seats.by_id:
+                return
+            self._supervisor = self._loop.create_task(self._supervise())
+        elif self._process is not None and not self._is_leaving:
+            self._deploy(self._process)
+        self._deployed.clear()
+        self._view.spawn(self._until_deployed())
+
+    async def close(self) -> None:
+        """Let the nodes close, and end the process."""
+        self._is_closed = True
+        if self._process is not None:
+            await self._leave(self._process)
+        elif self._supervisor is not None:
+            self._supervisor.cancel()
+        if self._supervisor is not None:
+            await asyncio.wait([self._supervisor])
+
+    async def _until_deployed(self) -> None:
+        await self._deployed.wait()
+
+    def _dismiss(self, seat: Seat) -> None:
+        del self._seats.by_id[seat.ctx.id]
+        self._on_room(seat, True)
+
+    # the life of processes
+
+    async def _supervise(self) -> None:
+        """Keep a process running while there are guests."""
+        quarters = self._quarters = Quarters(self._catalogue.installation)
+        failures = 0
+        try:
+            while self._needs_process():
+                began_s = time.monotonic()
+                ending = await self._run_process(quarters)
+                if ending is not None:
+                    failures = failures + 1 if time.monotonic() - began_s < STEADY_S else 1
+                    self._after_failure(ending, quarters.mark())
+                    if delay_s := restart_delay_s(failures):
+                        self._seats.notice(
+                            "red", f"Node.js {ending.reason}; next try in {delay_s:g} s"
+                        )
+                        self._deployed.set()
+                        await asyncio.sleep(delay_s)
+                for delivery in self._deliveries.values():
+                    delivery.is_sent = False
+        except (PlatformError, OSError) as error:
+            self._seats.ban(self._seats.by_id.values(), str(error))
+        finally:
+            self._quarters = None
+            await quarters.close()
+            self._deployed.set()
+        if self._needs_process():  # guests have come meanwhile
+            self._supervisor = None
+            self.changed()
+
+    def _needs_process(self) -> bool:
+        return not self._is_closed and bool(self._seats.admitted())
+
+    async def _run_process(self, quarters: Quarters) -> Ending | None:
+        """Run one process; return its end, or None when it was asked to end."""
+        environment = next(iter(self._seats.by_id.values())).ctx.process_environment
+        if self._catalogue.installation.runtime() is None:
+            self._view.log("info", "Installing Node-RED's runtime from npm; this is needed once.")
+            self._seats.notice("blue", "installing Node-RED's runtime")
+        launch = await asyncio.to_thread(quarters.launch, environment)
+        launch = replace(launch, folder=self._directory(launch.folder))
+        self._seats.notice()
+        handlers: Handlers = {
+            **Reports(self._view, self._context, self._tell).handlers(),
+            "ack": self._on_ack,
+            "deployed": self._on_deployed,
+            "uncaught": self._on_uncaught,
+            "claim": self._on_claim,
+        }
+        process = self._process = NodeProcess(launch, handlers, partial(self._view.log, "info"))
+        self._loaded, self._is_leaving = {}, False
+        try:
+            self._deploy(process)
+            ending = await asyncio.shield(process.ended)
+        finally:
+            process.kill()
+            self._process = None
+            self._hold_messages()
+        return None if self._is_leaving else ending
+
+    def _directory(self, user_folder: Path | None) -> Path | None:
+        """Return the working directory of Node.js: the flow's folder, if the run has one."""
+        folder = self._view.folder()
+        if folder is NO_FOLDER or not folder.path.is_dir():
+            return user_folder
+        guests = [entry for id, entry in self._view.entries().items() if id in self._seats.by_id]
+        paths = quoted_paths(json.dumps(guests, ensure_ascii=False))
+        return folder.for_code(paths, former=str(user_folder or "")).directory
+
+    def _hold_messages(self) -> None:
+        for seat in self._seats.by_id.values():
+            seat.is_ready = False
+
+    async def _leave(self, process: NodeProcess) -> None:
+        self._is_leaving = True
+        self._hold_messages()
+        process.tell("stop")
+        await process.stop(CLOSE_S)
+
+    def _deploy(self, process: NodeProcess) -> None:
+        installed = self._catalogue.packages()
+        seats = self._seats.admitted()
+        names = {seat.node.origin.name for seat in seats.values()}
+        needed = {k: v for k, v in installed.items() if k in names or not v.has_nodes}
+        if any(self._loaded.get(name, package) != package for name, package in needed.items()):
+            self._is_leaving = True  # Node.js cannot forget the version that it has loaded
+            self._view.spawn(self._leave(process))
+            return
+        if needed.keys() - self._loaded.keys():
+            process.silence_s = LOADING * self._silence_s
+        self._loaded |= needed
+        marks = {id: seat.mark() for id, seat in seats.items()}
+        entries, credentials = flat_flow(
+            self._view.entries(), marks, self._view.label, self._view.folder()
+        )
+        sources = {name: str(package.folder) for name, package in needed.items()}
+        self._deployment = next(self._numbers)
+        process.tell("deploy", self._deployment, entries, credentials, sources)
+        process.read(True)
+        if not seats:
+            self._is_leaving = True
+            self._view.spawn(self._leave(process))
+
+    def _after_failure(self, ending: Ending, mark: str) -> None:
+        last = "" if ending.is_hung else "".join(f" Its last line: {o}" for o in ending.output[-1:])
+        self._view.log("error", f"Node.js {ending.reason}, and is started again.{last}")
+        suspect, is_guilty = self._culprits.judge(ending, mark, self._loaded.values())
+        self._seats.blame(ending, suspect, is_guilty=is_guilty)
+
+    # what Node.js says
+
+    def _on_deployed(self, number: int, failures: dict[str, str], unmet: dict[str, str]) -> None:
+        if number != self._deployment or self._is_leaving or self._process is None:
+            return
+        self._process.silence_s = self._silence_s
+        self._seats.started(failures, unmet)
+        for each, delivery in self._deliveries.items():
+            if not delivery.is_sent and not delivery.acknowledged.done():
+                self._send(each, delivery)
+        self._deployed.set()
+        self._regulate()
+
+    def _on_ack(self, number: int) -> None:
+        delivery = self._deliveries.get(number)
+        if delivery is not None and not delivery.acknowledged.done():
+            delivery.acknowledged.set_result(None)
+
+    def _on_uncaught(self, node: str, package: str, text: str, stack: str) -> None:
+        seats = self._seats.of(node, package or package_in(stack, self._loaded.values()))
+        for seat in seats:
+            self._seats.show(seat, text)
+        if not seats:
+            self._view.log("error", f"Uncaught in Node.js: {stack or text}")
+
+    def _on_claim(self, prefix: str, package: str) -> None:
+        seats = self._seats.of(package=package) or list(self._seats.by_id.values())
+        try:
+            if seats and self._quarters is not None:
+                server = seats[0].ctx.service(HttpServer)  # type: ignore[type-abstract]  # by protocol
+                self._quarters.claim(prefix, server)
+        except VgdError as error:
+            for seat in seats:
+                self._seats.show(seat, str(error))
+
+    def _context(self, id: str) -> PlatformContext | None:
+        seat = self._seats.by_id.get(id)
+        return self._view.context(id) if seat is None else seat.ctx
+
+    # messages
+
+    def _tell(self, *call: Any) -> None:
+        if self._process is not None:
+            self._process.tell(*call)
+
+    def _send(self, number: int, delivery: Delivery) -> None:
+        ctx = delivery.seat.ctx
+        delivery.is_sent = True
+        try:
+            self._tell("input", number, ctx.id, delivery.msg, ctx.completion_heard)
+        except FlowError as error:
+            delivery.acknowledged.set_exception(error)
+        if self._full:
+            self._regulate()
+
+    def _on_room(self, seat: Seat, has_room: bool) -> None:
+        (self._full.discard if has_room else self._full.add)(seat)
+        self._regulate()
+
+    def _regulate(self) -> None:
+        """Stop reading while a flow is full, which stops Node.js; never while it owes an answer."""
+        if self._process is not None:
+            owes = bool(self._deliveries) or self._is_leaving or not self._deployed.is_set()
+            self._process.read(owes or not self._full)
+
+    async def _ask_admin(self, method: str, path: str, body: str = "", type: str = "") -> Any:
+        """Answer a request of a node's own form, by the routes that its package has for that."""
+        await self._deployed.wait()
+        if self._quarters is None:
+            raise FlowError(
+                "Node.js does not run; expected a node that has started. See its status."
+            )
+        return await self._quarters.relay("admin").ask(method, path, body, type)
+
+
+__all__ = ("Companion",)

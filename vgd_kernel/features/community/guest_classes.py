@@ -1,0 +1,140 @@
+"""A node class for each type of an npm package: palette entry, form, help, labels and ports."""
+
+from __future__ import annotations
+
+import base64
+import inspect
+import re
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, ClassVar
+
+from pydantic import ConfigDict, Field, create_model
+
+from vgd_kernel.features.community.forms import OwnForm
+from vgd_kernel.features.community.help_text import markdown
+from vgd_kernel.features.community.packages import Package
+from vgd_kernel.model.guests import Guest, Origin
+from vgd_kernel.model.labels import Label
+from vgd_kernel.model.node import FindService, NodeSpec, OutputsFrom
+from vgd_kernel.services.nodejs.executable import NoNodeJsError
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.community.catalogue import Catalogue
+
+PLAIN_COLOR = "#DDDDDD"
+"""Of a type whose form has no colour, or names one in words."""
+
+ICON_BYTES = 32_768
+"""Largest icon that travels with the palette; Node-RED's are 40 by 60 pixels."""
+
+_IMAGES = {".svg": "svg+xml", ".png": "png", ".gif": "gif"}
+
+
+class CommunityNode(Guest):
+    """A node of an npm package; its fields take any value, as Node-RED's runtime does."""
+
+    # a package's field may be called like one of ours: only its own names count
+    model_config = ConfigDict(populate_by_name=False)
+    catalogue: ClassVar[Catalogue]
+
+    def examine(self, service: FindService) -> Iterable[tuple[str, Exception]]:
+        """Say how to get Node.js when there is none."""
+        try:
+            self.catalogue.installation.nodejs()
+        except NoNodeJsError as error:
+            yield "type", ValueError(f"it cannot run here; expected Node.js. {error}")
+
+
+def guest_classes(
+    package: Package, description: Mapping[str, Any], catalogue: Catalogue
+) -> dict[str, type[Guest]]:
+    """Return the classes of a package by type; ``description`` is what ``describe.js`` says."""
+    return {
+        type_name: _guest_class(type_name, facts, package, catalogue)
+        for type_name, facts in description["types"].items()
+    }
+
+
+def _guest_class(
+    type_name: str, facts: Mapping[str, Any], package: Package, catalogue: Catalogue
+) -> type[Guest]:
+    properties = OwnForm(facts).properties()
+    fields: dict[str, Any] = {
+        "name" if key == "name" else f"field_{number}": (
+            Any,
+            Field(default=schema.pop("default"), alias=key, json_schema_extra=schema),
+        )
+        for number, (key, schema) in enumerate(properties.items())
+    }
+    own_help = facts.get("help", "")
+    text = inspect.cleandoc(own_help) if facts.get("helpIsMarkdown") else markdown(own_help)
+    cls = create_model(
+        re.sub(r"\W|_", "", type_name.title()) or "Unnamed",
+        __base__=CommunityNode,
+        __module__=__name__,
+        __doc__=f"{text}\n\nFrom the package `{package.name}` {package.version}.".lstrip(),
+        **fields,
+    )
+    cls.spec = _spec(type_name, facts, properties, package)
+    cls.origin = _origin(facts, package)
+    cls.credential_fields = {
+        each["key"]: "password" if each["isSecret"] else "text" for each in facts["credentials"]
+    }
+    cls.needed_credentials = tuple(c["key"] for c in facts["credentials"] if c["isRequired"])
+    cls.catalogue, cls.host = catalogue, catalogue.host
+    return cls
+
+
+def _spec(
+    type_name: str, facts: Mapping[str, Any], fields: Mapping[str, Any], package: Package
+) -> NodeSpec:
+    is_config = facts["category"] == "config"
+    outputs = OutputsFrom("outputs") if "outputs" in fields else facts["outputs"]
+    labels = (text for text in facts["labels"] if text.strip() and "undefined" not in text)
+    return NodeSpec(
+        type=type_name,
+        category=facts["category"] or package.name,
+        color=_color(facts["color"]),
+        icon="package",
+        label=facts["paletteLabel"],
+        labels=tuple(map(Label, dict.fromkeys(labels))),
+        inputs=1 if not is_config and (facts["inputs"] or "inputs" in fields) else 0,
+        outputs=0 if is_config else outputs,
+        output_labels=tuple(facts["outputLabels"]) if any(facts["outputLabels"]) else (),
+        align_right=facts["alignRight"],
+        config=is_config,
+        tags=(package.name,),
+    )
+
+
+def _color(css: str) -> str:
+    """Return a colour of CSS as ``#RRGGBB``."""
+    css = css.strip().upper()
+    if match := re.fullmatch(r"#([0-9A-F]{3})[0-9A-F]?", css):
+        return "#" + "".join(digit * 2 for digit in match[1])
+    if re.fullmatch(r"#[0-9A-F]{6}([0-9A-F]{2})?", css):
+        return css[:7]
+    if match := re.match(r"RGBA?\(\s*(\d+)[\s,]+(\d+)[\s,]+(\d+)", css):
+        return "#" + "".join(f"{min(int(part), 255):02X}" for part in match.groups())
+    return PLAIN_COLOR
+
+
+def _origin(facts: Mapping[str, Any], package: Package) -> Origin:
+    icon, html = facts["icon"], Path(facts["html"])
+    file = html.parent / "icons" / (Path(icon).name or "none")
+    url = _data_url(file.with_suffix(".svg")) or _data_url(file)  # Node-RED prefers SVG, too
+    folder = str(package.folder)
+    return Origin(package.name, package.version, folder, facts["set"], str(html), icon, url)
+
+
+def _data_url(file: Path) -> str:
+    with suppress(OSError, KeyError, ValueError):
+        kind = _IMAGES[file.suffix.lower()]
+        if file.stat().st_size <= ICON_BYTES:
+            return f"data:image/{kind};base64,{base64.b64encode(file.read_bytes()).decode()}"
+    return ""
+
+
+__all__ = ("CommunityNode", "guest_classes")

@@ -1,0 +1,50 @@
+"""Joins the settings to the community nodes that they name; the entry point ``vgd.guests``."""
+
+from __future__ import annotations
+
+from functools import partial
+from pathlib import Path
+
+from vgd_kernel.features.community.catalogue import Catalogue
+from vgd_kernel.features.community.installation import Installation
+from vgd_kernel.settings import Settings, palette_folder, process_environment, read_settings
+
+
+def installation(settings: Settings, user_folder: Path | None = None) -> Installation:
+    """Return where Node.js, Node-RED's runtime and the packages are.
+
+    Args:
+        settings: Of the server or the process.
+        user_folder: Node-RED's user directory; its ``node_modules`` comes before the palette's.
+    """
+    palette = palette_folder(settings)
+
+    def add_package(package: str) -> object:
+        from vgd_kernel.features.community.palette.installer import (
+            Installer,  # few processes install
+        )
+        from vgd_kernel.features.community.palette.npm import find_npm
+
+        npm = partial(find_npm, settings.nodejs.node, process_environment())
+        return Installer(palette, npm, settings.palette).add(package)
+
+    return Installation(
+        settings.nodejs,
+        folders=(palette,) if user_folder is None else (user_folder.resolve(), palette),
+        cache=palette / ".cache",
+        network=settings.network,
+        environment=process_environment,
+        add_package=add_package,
+    )
+
+
+def community_types(settings: Settings | None = None, user_folder: Path | None = None) -> Catalogue:
+    """Return the node types of the installed npm packages; by default by this folder's settings.
+
+    Raises:
+        PlatformError: The settings cannot be read.
+    """
+    return Catalogue(installation(settings or read_settings(Path.cwd()), user_folder))
+
+
+__all__ = ("community_types", "installation")

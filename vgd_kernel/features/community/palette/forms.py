@@ -1,0 +1,152 @@
+"""The files of a node's original form: Node-RED's editor, and the pages of the node's package.
+
+The form runs in a frame that has no origin and no network (``labextension/src/canvas/original``).
+All that it loads is asked for by question, so it works wherever a canvas does.
+"""
+
+from __future__ import annotations
+
+import base64
+import mimetypes
+import re
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
+
+from vgd_kernel.features.community.palette.errors import PackageError
+from vgd_kernel.features.community.palette.installer import Installer
+from vgd_kernel.features.community.palette.lookup import checked
+from vgd_kernel.features.community.palette.manifests import Json, read_json, table
+from vgd_kernel.features.community.palette.specs import PackageSpec, parse_spec
+
+EDITOR = PackageSpec("@node-red/editor-client", "5.0.7")
+"""Node-RED's editor; ``form_frame.js`` is written against this version."""
+
+LARGEST_FILE_BYTES = 8 * 1024 * 1024
+"""Of a file that a form loads; the largest script of the editor has 1 MB."""
+
+_LANGUAGE = "en-US"
+
+_CORE_MESSAGES = f"node_modules/@node-red/nodes/locales/{_LANGUAGE}/messages.json"
+
+_STYLES = (
+    "vendor/jquery/css/base/jquery-ui.min.css",
+    "vendor/font-awesome/css/font-awesome.min.css",
+    "red/style.min.css",
+)
+_SCRIPTS = (
+    "vendor/vendor.js",
+    "vendor/ace/ace.js",
+    "vendor/ace/ext-language_tools.js",
+    "red/red.min.js",
+)
+
+_URL = re.compile(r"""url\(["']?(?!data:)([^"')?#]+)[^"')]*["']?\)""")
+_INLINED = (".woff2", ".svg", ".png")
+_RESOURCE = re.compile(r"resources/((?:@[^/]+/)?[^/]+)/(.+)")
+
+
+class OriginalForms:
+    """Reads what original forms need; nothing outside the packages' folders."""
+
+    def __init__(self, editor: Installer, folder: Path, runtime: Callable[[], Path | None]) -> None:
+        """Take the editor's installer, the packages' folder, and what finds Node-RED's runtime."""
+        self._runtime = runtime
+        self._editor = editor.path(EDITOR.name)
+        self._modules = folder / "node_modules"
+
+    def page(self, packages: Sequence[str]) -> Json:
+        """Return what a frame begins with; only ``lacks`` (a package) while there is no editor.
+
+        Keys: ``style``, ``scripts``, ``sets`` (of each file of nodes ``id``, ``module``, ``html``,
+        ``isPlugin``), ``messages`` (catalogues by namespace).
+
+        Raises:
+            PackageError: One of the packages is not installed.
+        """
+        sets = [each for name in checked(packages) for each in self._sets(parse_spec(name).name)]
+        if read_json(self._editor / "package.json").get("version") != EDITOR.version:
+            return {"lacks": str(EDITOR)}
+        here, public = Path(__file__).parent, self._editor / "public"
+        messages = {
+            file.stem: read_json(file) for file in (self._editor / "locales" / _LANGUAGE).iterdir()
+        }
+        messages |= {each["id"]: each.pop("messages") for each in sets}
+        if runtime := self._runtime():  # forms borrow words such as "Name" from the core nodes
+            messages["node-red"] = read_json(runtime / _CORE_MESSAGES)
+        own = _text(here / "form_frame.js")
+        return {
+            "style": "".join(_style(public / name) for name in _STYLES)
+            + _text(here / "form_frame.css"),
+            "scripts": [own, *(_text(public / name) for name in _SCRIPTS)],
+            "sets": sets,
+            "messages": messages,
+        }
+
+    def file(self, path: str) -> Json:
+        """Return a file of the editor or a package's resource: ``status``, ``type``, ``body``.
+
+        The body is in base64; the status is 404 when there is no such file.
+        """
+        path = str(path)
+        folder = self._editor / "public"
+        if resource := _RESOURCE.fullmatch(path):
+            folder, path = self._modules / parse_spec(resource[1]).name / "resources", resource[2]
+        file = _below(folder, path)
+        if file is None:
+            return {"status": 404, "type": "text/plain", "body": ""}
+        content = _style(file).encode() if file.suffix == ".css" else file.read_bytes()
+        return {"status": 200, "type": _type(file), "body": base64.b64encode(content).decode()}
+
+    def _sets(self, name: str) -> Iterator[Json]:
+        package = self._modules / name
+        section = table(read_json(package / "package.json").get("node-red"))
+        if not section:
+            raise PackageError(
+                f"{name} is not among the installed packages; expected it in {self._modules}. "
+                "Install it with the palette manager."
+            )
+        for kind in ("plugins", "nodes"):
+            for key, script in table(section.get(kind)).items():
+                page = _below(package, re.sub(r"\.[cm]?js$", ".html", str(script)))
+                if page is not None:
+                    catalogue = page.parent / "locales" / _LANGUAGE / f"{page.stem}.json"
+                    yield {
+                        "id": f"{name}/{key}",
+                        "module": name,
+                        "isPlugin": kind == "plugins",
+                        "html": _text(page),
+                        "messages": read_json(catalogue),
+                    }
+
+
+def _below(folder: Path, path: str) -> Path | None:
+    """Return a file that lies below a folder and is not too large."""
+    try:
+        file = (folder / path).resolve()
+        fits = file.is_file() and file.stat().st_size <= LARGEST_FILE_BYTES
+    except (OSError, ValueError):
+        return None
+    return file if fits and file.is_relative_to(folder.resolve()) else None
+
+
+def _style(file: Path) -> str:
+    """Return a style sheet with its fonts and pictures in it."""
+
+    def inlined(match: re.Match[str]) -> str:
+        part = _below(file.parent.parent, f"{file.parent.name}/{match[1]}")
+        if part is None or part.suffix not in _INLINED or "webfont.svg" in part.name:
+            return "url(data:,)"
+        return f"url(data:{_type(part)};base64,{base64.b64encode(part.read_bytes()).decode()})"
+
+    return _URL.sub(inlined, _text(file))
+
+
+def _type(file: Path) -> str:
+    return mimetypes.guess_type(file.name)[0] or "application/octet-stream"
+
+
+def _text(file: Path) -> str:
+    return file.read_text("utf-8-sig", errors="replace")
+
+
+__all__ = ("EDITOR", "OriginalForms")

@@ -1,0 +1,244 @@
+"""Installs packages from npm into a folder, each whole or not at all.
+
+npm works in a staging folder and puts a package's dependencies below the package itself. One rename
+then moves it into ``node_modules``. So a cancelled or failed installation changes nothing, no
+package changes what another one depends on, and two processes can install at once. The folder's
+``package.json`` names the packages; it is written last.
+"""
+
+from __future__ import annotations
+
+import json
+import shutil
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+from vgd_kernel.features.community.palette import manifests
+from vgd_kernel.features.community.palette.config import PaletteSettings
+from vgd_kernel.features.community.palette.errors import InstallCancelledError, PackageError
+from vgd_kernel.features.community.palette.manifests import Json, read_json, table
+from vgd_kernel.features.community.palette.npm import Cancellation, Npm
+from vgd_kernel.features.community.palette.specs import (
+    PackageSpec,
+    as_allowed,
+    is_allowed,
+    not_allowed,
+    parse_spec,
+)
+from vgd_kernel.services.private_files import locked, write_private
+
+INSTALL_LIMIT_S = 1800.0
+"""Longest run of npm; compiling SQLite takes a quarter of an hour on a Raspberry Pi."""
+
+_STAGING = ".staging-"
+
+_SKIPPED = "vgdSkippedScripts"
+"""Key of ``package.json``: by package, the install scripts that nobody has agreed to."""
+
+Progress = Callable[[str], None]
+"""Hears what is being done, as a few words."""
+
+
+class Installer:
+    """The packages of one folder. Its methods block, and may be called from any thread.
+
+    Attributes:
+        folder: Has ``package.json`` and ``node_modules``; made by the first installation.
+        settings: What may be installed.
+    """
+
+    def __init__(self, folder: Path, npm: Callable[[], Npm], settings: PaletteSettings) -> None:
+        """Take a folder.
+
+        Args:
+            folder: See the attributes.
+            npm: Finds npm when it is first needed; raises a `VgdError` when there is none.
+            settings: See the attributes.
+        """
+        self.folder = folder
+        self.settings = settings
+        self._npm = npm
+
+    def path(self, name: str) -> Path:
+        """Return the folder of a package, whether it is installed or not."""
+        return self.folder / "node_modules" / parse_spec(name).name
+
+    def installed(self) -> list[Json]:
+        """Return the packages by name: `manifests.describe`, ``hasNodes``, ``skippedScripts``."""
+        own = read_json(self.folder / "package.json")
+        packages = []
+        for name in sorted(table(own.get("dependencies"))):
+            if manifest := read_json(self.folder / "node_modules" / name / "package.json"):
+                skipped = table(own.get(_SKIPPED)).get(name, [])
+                facts = manifests.describe(manifest) | {"hasNodes": manifests.has_nodes(manifest)}
+                packages.append({**facts, "name": name, "skippedScripts": skipped})
+        return packages
+
+    def add(
+        self,
+        package: str,
+        *,
+        scripts: bool = False,
+        progress: Progress = lambda text: None,
+        cancellation: Cancellation | None = None,
+    ) -> Json:
+        """Install a package, or another version of it; return it as `installed` does.
+
+        Args:
+            package: ``NAME`` or ``NAME@VERSION``.
+            scripts: Run its install scripts and those of its dependencies. Of a package that is
+                installed in just this version, these are the scripts that were skipped then.
+            progress: See `Progress`.
+            cancellation: Can end it.
+
+        Raises:
+            PackageError: It is not allowed, or npm failed; nothing has changed.
+        """
+        spec = as_allowed(parse_spec(package), self.settings.palette_allow)
+        if scripts and not self.settings.palette_scripts:
+            raise PackageError(
+                f"install scripts may not run here; expected {spec.name} to do without them. "
+                "Ask the administrator about palette_scripts."
+            )
+        try:
+            self._add(spec, scripts, progress, cancellation or Cancellation())
+        except InstallCancelledError:
+            raise
+        except (PackageError, OSError) as error:
+            raise PackageError(f"{package} was not installed: {error}") from None
+        return next(each for each in self.installed() if each["name"] == spec.name)
+
+    def remove(self, name: str) -> None:
+        """Remove a package with all that it brought along.
+
+        Raises:
+            PackageError: It is not installed, or its folder cannot be changed.
+        """
+        names = [package["name"] for package in self.installed()]
+        if name not in names:
+            raise PackageError(
+                f"{str(name)[:80]!r} is not installed; expected one of: "
+                f"{', '.join(names) or '(none)'}. Check the spelling."
+            )
+        try:
+            with self._staging() as staging, self._changing() as own:
+                self.path(name).rename(staging / "removed")
+                own["dependencies"].pop(name, None)
+                own[_SKIPPED].pop(name, None)
+        except OSError as error:
+            raise PackageError(f"{name} was not removed: {error}") from None
+
+    def _add(
+        self, spec: PackageSpec, scripts: bool, progress: Progress, cancellation: Cancellation
+    ) -> None:
+        present = next((each for each in self.installed() if each["name"] == spec.name), None)
+        is_present = present is not None and present["version"] == spec.version
+        if present is not None and is_present and not (scripts and present["skippedScripts"]):
+            return
+        with self._staging() as staging:
+            staged = staging / "node_modules" / spec.name
+            if is_present:  # a person has read these very scripts
+                shutil.copytree(self.path(spec.name), staged, symlinks=True)
+            else:
+                self._download(spec, staging, scripts, progress, cancellation)
+            version = self._checked_version(spec.name, staged)
+            skipped = manifests.install_scripts(staged)
+            if scripts and skipped:
+                progress("running install scripts")
+                arguments = ["rebuild", "--ignore-scripts=false"]
+                self._npm().run(
+                    arguments, staging, limit_s=INSTALL_LIMIT_S, cancellation=cancellation
+                )
+                skipped = []
+            cancellation.check()
+            _take_in_peers(staging, spec.name)
+            self._put_in_place(spec.name, version, staging, skipped)
+
+    def _download(
+        self,
+        spec: PackageSpec,
+        staging: Path,
+        scripts: bool,
+        progress: Progress,
+        cancellation: Cancellation,
+    ) -> None:
+        count = 0
+
+        def on_line(line: str) -> None:
+            nonlocal count
+            if line.startswith("npm http"):
+                count += 1
+                progress(f"downloading, {count} file{'s' if count > 1 else ''} so far")
+
+        progress("asking the registry")
+        arguments = [
+            "install", "--ignore-scripts", "--install-strategy=shallow", "--omit=dev",
+            "--no-package-lock", "--loglevel=http", "--fetch-retries=1",
+            *(() if scripts else ("--allow-git=none",)), str(spec),
+        ]  # fmt: skip
+        self._npm().run(
+            arguments, staging, limit_s=INSTALL_LIMIT_S, on_line=on_line, cancellation=cancellation
+        )
+
+    def _checked_version(self, name: str, staged: Path) -> str:
+        manifest = read_json(staged / "package.json")
+        version = str(manifest.get("version", ""))
+        if not is_allowed(name, version, self.settings.palette_allow):
+            raise not_allowed(f"version {version}", self.settings.palette_allow)
+        return version
+
+    def _put_in_place(self, name: str, version: str, staging: Path, skipped: list[str]) -> None:
+        place = self.path(name)
+        with self._changing() as own:
+            place.parent.mkdir(parents=True, exist_ok=True)
+            with suppress(FileNotFoundError):
+                place.rename(staging / "replaced")
+            (staging / "node_modules" / name).rename(place)
+            own["dependencies"][name] = version
+            own[_SKIPPED].pop(name, None)
+            if skipped:
+                own[_SKIPPED][name] = skipped
+
+    @contextmanager
+    def _changing(self) -> Iterator[Json]:
+        """Give the folder's ``package.json`` to one process at a time, and write it back."""
+        path = self.folder / "package.json"
+        with locked(self.folder / ".lock"):
+            own = {"private": True, **read_json(path)}
+            own |= {key: table(own.get(key)) for key in ("dependencies", _SKIPPED)}
+            yield own
+            write_private(path, f"{json.dumps(own, indent=2)}\n".encode())
+
+    @contextmanager
+    def _staging(self) -> Iterator[Path]:
+        """Give an empty project on the folder's file system; clear up after killed processes."""
+        self.folder.mkdir(parents=True, exist_ok=True)
+        for old in self.folder.glob(f"{_STAGING}*"):
+            with suppress(OSError):
+                if time.time() - old.stat().st_mtime > 2 * INSTALL_LIMIT_S:
+                    shutil.rmtree(old)
+        with tempfile.TemporaryDirectory(
+            prefix=_STAGING, dir=self.folder, ignore_cleanup_errors=True
+        ) as staging:
+            (Path(staging) / "package.json").write_text('{"private": true}', "utf-8")
+            yield Path(staging)
+
+
+def _take_in_peers(staging: Path, name: str) -> None:
+    """Move the peer dependencies that npm put beside a package below it.
+
+    Other packages of nodes stay out: they are installed by their own name, by a person's word.
+    """
+    modules = staging / "node_modules"
+    for peer in manifests.names_in(modules):
+        place = modules / name / "node_modules" / peer
+        has_nodes = manifests.has_nodes(read_json(modules / peer / "package.json"))
+        if peer != name and not has_nodes and not place.exists():
+            place.parent.mkdir(parents=True, exist_ok=True)
+            (modules / peer).rename(place)
+
+
+__all__ = ("INSTALL_LIMIT_S", "Installer", "Progress")

@@ -1,0 +1,68 @@
+"""Which package has a node type that is not installed: a flow may say so, or it is well known.
+
+The browser's twin is ``labextension/src/model/packages.ts``; a test keeps their tables equal.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any
+
+from vgd_kernel.features.community.palette.manifests import table
+from vgd_kernel.model.packages import PACKAGES
+
+_STRUCTURE = frozenset({"tab", "group", "subflow", "junction", "global-config"})
+
+_PACKAGE = re.compile(r"((?:@[\w.~-]+/)?\w[\w.~-]*)(?:/|$)")
+
+_OF_NODEJS = """
+    assert async_hooks buffer child_process cluster console constants crypto dgram
+    diagnostics_channel dns domain events fs http http2 https inspector module net os path
+    perf_hooks process punycode querystring readline repl stream string_decoder sys timers tls
+    trace_events tty url util v8 vm wasi worker_threads zlib
+"""
+"""Modules that come with Node.js; newer ones are always written with ``node:``."""
+
+
+def needed_packages(
+    entries: Iterable[Mapping[str, Any]], is_installed: Callable[[str], bool]
+) -> tuple[list[str], list[str]]:
+    """Return the packages that a flow lacks, and the types of which no package is known.
+
+    Node-RED lists the packages of an export under ``modules`` of its ``global-config``; they are
+    taken when the table does not explain every type.
+
+    Args:
+        entries: The flow.
+        is_installed: Tells whether there is a node type.
+    """
+    entries = list(entries)
+    owners = {type: name for name, types in PACKAGES.items() for type in types}
+    missing = [
+        type
+        for type in dict.fromkeys(str(entry.get("type")) for entry in entries)
+        if type not in _STRUCTURE and not type.startswith("subflow:") and not is_installed(type)
+    ]
+    packages = [owners[type] for type in missing if type in owners]
+    unexplained = [type for type in missing if type not in owners]
+    for entry in entries if unexplained else ():
+        packages += table(entry.get("modules")) if entry.get("type") == "global-config" else ()
+    return list(dict.fromkeys(packages)), unexplained
+
+
+def named_libraries(entries: Iterable[Mapping[str, Any]]) -> list[str]:
+    """Return the npm packages that the functions of a flow name as modules.
+
+    >>> modules = ("fs/promises", "node:test", "dayjs/plugin/utc", "@plant/units")
+    >>> named_libraries([{"type": "function", "libs": [{"module": each} for each in modules]}])
+    ['dayjs', '@plant/units']
+    """
+    lists = (entry.get("libs") for entry in entries if entry.get("type") == "function")
+    libraries = (table(each) for libs in lists if isinstance(libs, list) for each in libs)
+    matches = (_PACKAGE.match(str(library.get("module", ""))) for library in libraries)
+    names = dict.fromkeys(match[1] for match in matches if match)
+    return [name for name in names if name not in _OF_NODEJS.split()]
+
+
+__all__ = ("named_libraries", "needed_packages")

@@ -1,0 +1,217 @@
+"""Calls npm as the user has configured it: registry, proxy, certificates and log-in are its own."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.features.community.palette.errors import InstallCancelledError, PackageError
+from vgd_kernel.services.nodejs.executable import find_nodejs
+
+LOG_LINES = 12
+"""Lines of npm's complaint that an error repeats."""
+
+_OPTIONS = {
+    "npm_config_audit": "false",
+    "npm_config_color": "false",
+    "npm_config_fund": "false",
+    "npm_config_global": "false",
+    "npm_config_update_notifier": "false",
+}
+
+UNREACHABLE = (
+    "cannot be reached; expected a connection. Check the network, and what "
+    "`npm config get registry` and `npm config get https-proxy` say."
+)
+_NETWORK = ("ECONNREFUSED", "ECONNRESET", "ENOTFOUND", "EAI_AGAIN", "ETIMEDOUT", "ENETUNREACH")
+_REFUSED = "the registry refused; expected a log-in that may read it. Check your .npmrc."
+_ADVICE = {
+    "E404": "the registry has no such package, or lacks one that it needs. Check the spelling.",
+    "ETARGET": "the registry has no such version of it, or of a package that it needs.",
+    "E401": _REFUSED,
+    "E403": _REFUSED,
+    "ENOSPC": "the disk is full. Free some space and try again.",
+    "EACCES": "a folder cannot be written. Check the rights of the folder and of npm's cache.",
+    "EBADPLATFORM": "it is not made for this operating system or processor.",
+    "EALLOWGIT": "it needs a package from a git repository, and fetching that runs scripts. "
+    "If you trust it, install it with its scripts (vgd palette add --scripts).",
+}
+
+
+class Cancellation:
+    """Lets another thread end the processes of one piece of work."""
+
+    def __init__(self) -> None:
+        """Begin as not cancelled."""
+        self.is_cancelled = False
+        self._process: subprocess.Popen[str] | None = None
+
+    def cancel(self) -> None:
+        """End the process that runs, and each that would follow."""
+        self.is_cancelled = True
+        if (process := self._process) is not None:
+            _kill(process)
+
+    def check(self) -> None:
+        """Raise `InstallCancelledError` once it is cancelled."""
+        if self.is_cancelled:
+            raise InstallCancelledError("the installation was cancelled.")
+
+    @contextlib.contextmanager
+    def covering(self, process: subprocess.Popen[str]) -> Iterator[None]:
+        """Have a process ended when the work is cancelled, or the block is left by an error."""
+        self._process = process
+        try:
+            self.check()
+            yield
+        except BaseException:
+            _kill(process)
+            raise
+        finally:
+            self._process = None
+        self.check()
+
+
+@dataclass(frozen=True, slots=True)
+class Npm:
+    """One npm.
+
+    Attributes:
+        node: The program Node.js.
+        cli: npm's ``npm-cli.js``.
+        environment: Variables of its processes.
+    """
+
+    node: Path
+    cli: Path
+    environment: Mapping[str, str]
+
+    def run(
+        self,
+        arguments: Sequence[str],
+        folder: Path,
+        *,
+        limit_s: float,
+        script: Path | None = None,
+        on_line: Callable[[str], None] | None = None,
+        cancellation: Cancellation | None = None,
+    ) -> str:
+        """Run npm and return what it printed.
+
+        Args:
+            arguments: Of npm, or of the script.
+            folder: Where it runs.
+            limit_s: After this time it is ended.
+            script: Runs in place of npm.
+            on_line: Gets each line of its log.
+            cancellation: Can end it.
+
+        Raises:
+            PackageError: It failed; the text is the end of a sentence about a package.
+        """
+        log: deque[str] = deque(maxlen=400)
+        with (
+            tempfile.TemporaryFile("w+", encoding="utf-8", errors="replace") as output,
+            self._start([str(script or self.cli), *arguments], folder, output) as process,
+            (cancellation or Cancellation()).covering(process),
+        ):
+            timer = threading.Timer(limit_s, _kill, [process])
+            timer.daemon = True
+            timer.start()
+            try:
+                for line in process.stderr or ():
+                    log.append(line.rstrip())
+                    if on_line is not None:
+                        on_line(line)
+                code, is_late = process.wait(), timer.finished.is_set()
+            finally:
+                timer.cancel()
+            output.seek(0)
+            printed = output.read()
+        if code < 0 or (code and is_late):
+            raise PackageError(f"npm was ended, or took more than {limit_s:g} s. Try again.")
+        if code:
+            raise PackageError(explain(list(log)))
+        return printed
+
+    def ask(self, arguments: Sequence[str], *, script: Path | None = None) -> Any:
+        """Return the JSON that npm answers a question with; see `run`."""
+        options = [] if script else ["--json", "--fetch-retries=0", "--fetch-timeout=15000"]
+        with tempfile.TemporaryDirectory() as folder:  # no project's .npmrc counts, as in installs
+            (Path(folder) / "package.json").write_text("{}", "utf-8")
+            printed = self.run([*arguments, *options], Path(folder), limit_s=25, script=script)
+        try:
+            return json.loads(printed or "null")
+        except ValueError:
+            raise PackageError(f"npm answered {printed[:80]!r}; expected JSON.") from None
+
+    def _start(self, arguments: Sequence[str], folder: Path, output: Any) -> subprocess.Popen[str]:
+        try:
+            return subprocess.Popen(  # noqa: S603 - no shell; names are checked by parse_spec
+                [str(self.node), *arguments],
+                cwd=folder,
+                env={**self.environment, **_OPTIONS},
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=subprocess.PIPE,
+                encoding="utf-8",
+                errors="replace",
+                start_new_session=True,  # so that compilers end with it
+            )
+        except OSError as error:
+            raise PackageError(f"{self.node} cannot be started: {error.strerror}.") from None
+
+
+def find_npm(node: str, variables: Mapping[str, str]) -> Npm:
+    """Return the npm of the Node.js that runs community nodes; see `find_nodejs`."""
+    nodejs = find_nodejs(node)
+    program, cli = nodejs.npm()
+    return Npm(Path(program), Path(cli), nodejs.environment(variables))
+
+
+def explain(log: Sequence[str]) -> str:
+    """Return why npm failed and what to do, from its log.
+
+    >>> explain(["npm error code ETARGET"])
+    'the registry has no such version of it, or of a package that it needs.'
+    """
+    lines = [line.removeprefix("npm error").strip() for line in log if line.startswith("npm error")]
+    lines = [line for line in lines or log if line and "A complete log" not in line]
+    code = next((line.removeprefix("code ") for line in lines if line.startswith("code ")), "")
+    if code in _ADVICE:
+        return _ADVICE[code]
+    if code in _NETWORK:  # some packages fetch what they need from other hosts
+        host = re.search(r"request to \w+://(?:[^/@]*@)?([^/\s]+)", "\n".join(lines))
+        return f"{host[1] if host else 'the registry'} {UNREACHABLE}"
+    if "CERT" in code:
+        return f"the registry's certificate is not trusted ({code}). Set cafile in your .npmrc."
+    if any(line.startswith("gyp ERR!") for line in lines):
+        causes = [line for line in lines if "rror:" in line or "not found" in line][:3]
+        return (
+            "it has to be compiled, and that failed; expected a C++ compiler, make and Python. "
+            "Install them and try again.\n" + "\n".join(causes)
+        ).rstrip()
+    return "npm failed:\n" + "\n".join(lines[:LOG_LINES])
+
+
+def _kill(process: subprocess.Popen[str]) -> None:
+    with contextlib.suppress(OSError):
+        if sys.platform == "win32":
+            process.kill()
+        elif process.returncode is None:
+            os.killpg(process.pid, signal.SIGKILL)
+
+
+__all__ = ("UNREACHABLE", "Cancellation", "Npm", "explain", "find_npm")

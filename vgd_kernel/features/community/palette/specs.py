@@ -1,0 +1,96 @@
+"""What people may ask npm for: a package of the registry by name, and the administrator's list."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from fnmatch import fnmatchcase
+
+from vgd_kernel.features.community.palette.errors import PackageError
+
+LONGEST_SPEC = 214
+"""Characters of a name with its version; npm allows as many for a name."""
+
+_WORD = r"[A-Za-z0-9][\w.-]*"
+_SPEC = re.compile(rf"((?:@{_WORD}/)?{_WORD})(?:@([\w*^~<>=][\w.*^~<>=|+ -]*))?", re.ASCII)
+_ARCHIVES = (".tgz", ".tar", ".tar.gz")
+
+
+@dataclass(frozen=True, slots=True)
+class PackageSpec:
+    """A package, and which of its versions is meant.
+
+    Attributes:
+        name: On npm.
+        version: A version, a range or a tag; empty for the newest.
+    """
+
+    name: str
+    version: str = ""
+
+    def __str__(self) -> str:
+        """Return it as npm takes it; with a version, npm never takes a name for a file."""
+        return f"{self.name}@{self.version or 'latest'}"
+
+
+def parse_spec(text: object) -> PackageSpec:
+    """Read ``NAME`` or ``NAME@VERSION``.
+
+    >>> parse_spec("@flowfuse/node-red-dashboard@^1.20")
+    PackageSpec(name='@flowfuse/node-red-dashboard', version='^1.20')
+
+    Raises:
+        PackageError: It is anything else that npm would take: an address, a file, an alias.
+    """
+    spec = text.strip() if isinstance(text, str) else ""
+    match = _SPEC.fullmatch(spec) if len(spec) <= LONGEST_SPEC else None
+    if match is None or spec.lower().endswith(_ARCHIVES):
+        raise PackageError(
+            f"{str(text)[:80]!r} is not the name of a package; expected NAME or NAME@VERSION, such "
+            "as node-red-contrib-moment@4. Addresses, folders and archives are not installed."
+        )
+    return PackageSpec(match[1], match[2] or "")
+
+
+def is_allowed(name: str, version: str | None, patterns: Sequence[str]) -> bool:
+    """Tell whether a list has a package: in one version, or in any when that is None.
+
+    >>> is_allowed("node-red-node-ping", "0.3.3", ["node-red-node-*"])
+    True
+    >>> is_allowed("node-red-dashboard", "2.0.0", ["node-red-dashboard@3.*"])
+    False
+    """
+    return any(
+        version is None or fnmatchcase(version, versions or "*")
+        for versions in _versions_allowed(name, patterns)
+    )
+
+
+def as_allowed(spec: PackageSpec, patterns: Sequence[str]) -> PackageSpec:
+    """Return a package without a version in the one that a list names, if it names one.
+
+    Raises:
+        PackageError: The list does not have the package.
+    """
+    versions = _versions_allowed(spec.name, patterns)
+    if not versions:
+        raise not_allowed(spec.name, patterns)
+    return spec if spec.version or "" in versions else PackageSpec(spec.name, versions[0])
+
+
+def not_allowed(package: str, patterns: Sequence[str]) -> PackageError:
+    """Return the error of a package that is not on the list."""
+    expected = f"one of {', '.join(patterns)}" if patterns else "no installation at all"
+    return PackageError(
+        f"{package} is not on the list of packages that may be installed here; expected "
+        f"{expected}. Ask the administrator to add it to palette_allow."
+    )
+
+
+def _versions_allowed(name: str, patterns: Sequence[str]) -> list[str]:
+    parts = [(pattern[:1], *pattern[1:].partition("@")) for pattern in patterns]
+    return [versions for first, rest, _, versions in parts if fnmatchcase(name, first + rest)]
+
+
+__all__ = ("LONGEST_SPEC", "PackageSpec", "as_allowed", "is_allowed", "not_allowed", "parse_spec")

@@ -1,0 +1,128 @@
+"""What community nodes send and report, done in the run as if Python's own nodes had done it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any, get_args
+
+from vgd_kernel.features.community.contexts import context_handlers
+from vgd_kernel.features.community.flat_flow import NO_TAB
+from vgd_kernel.model.context import ContextStore
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.events import LogLevel, StatusFill, StatusShape
+from vgd_kernel.model.guests import RunView
+from vgd_kernel.model.javascript_kinds import ObjectValue
+from vgd_kernel.model.javascript_values import to_text
+from vgd_kernel.model.message import UNDEFINED, Message
+from vgd_kernel.model.network import Body, HttpRequest, HttpResponse
+from vgd_kernel.model.platform_context import PlatformContext
+from vgd_kernel.services.nodejs.process import Handlers
+
+_FILLS: dict[str, StatusFill] = {"gray": "grey", **{fill: fill for fill in get_args(StatusFill)}}
+_SHAPES = get_args(StatusShape)
+
+
+class NodeJsError(FlowError):
+    """An error that a community node has reported.
+
+    Attributes:
+        code: Its ``code`` in JavaScript, such as ``ECONNREFUSED``.
+    """
+
+    def __init__(self, text: str, code: Any = "") -> None:
+        """Keep text and code."""
+        super().__init__(text)
+        self.code = code
+
+
+class Reports:
+    """The handlers for all that needs no memory."""
+
+    def __init__(
+        self,
+        view: RunView,
+        context: Callable[[str], PlatformContext | None],
+        tell: Callable[..., None],
+    ) -> None:
+        """Take the run, what finds the context of a node, and what calls Node.js."""
+        self._view, self._context, self._tell = view, context, tell
+
+    def handlers(self) -> Handlers:
+        """Return the handlers by the names that the scripts call."""
+        return {
+            "send": self._send,
+            "error": self._error,
+            "done": self._done,
+            "status": self._status,
+            "log": self._log,
+            "env": self._view.env,
+            "respond": HttpResponse.answer,
+            **context_handlers(self._store),
+        }
+
+    def _store(self, scope: list[Any]) -> ContextStore:
+        kind, id, container = scope
+        return self._view.store(kind, id, "" if container == NO_TAB else container)
+
+    def _send(self, id: str, port: int, msg: Message) -> None:
+        ctx = self._context(id)
+        if ctx is not None and port < len(ctx.outputs) and isinstance(msg, dict):
+            ctx.outputs[port](self._message(msg))
+            ctx.has_room  # noqa: B018 - asking makes the engine count what is queued
+
+    def _error(self, id: str, text: str, code: Any, msg: Message) -> None:
+        if (ctx := self._context(id)) is not None:
+            message = self._message(msg) if isinstance(msg, dict) else {}
+            ctx.error(NodeJsError(text, code), message)
+
+    def _done(self, id: str, msg: Message) -> None:
+        if (ctx := self._context(id)) is not None:
+            ctx.done(self._message(msg))
+
+    def _status(self, id: str, status: dict[str, Any], words: str) -> None:
+        if (ctx := self._context(id)) is not None:
+            fill, shape, text = (status.pop(key, UNDEFINED) for key in ("fill", "shape", "text"))
+            if words:  # people see the words; status nodes get the key, as in Node-RED
+                status["text"], text = text, words
+            ctx.status(
+                _FILLS.get(to_text(fill), ""),
+                shape if shape in _SHAPES else "",
+                "" if text is UNDEFINED or text is None else to_text(text),
+                details=status,
+            )
+
+    def _log(self, id: str, level: LogLevel, text: str) -> None:
+        ctx = self._context(id)
+        if ctx is None:
+            self._view.log(level, text)
+        elif level == "error":
+            ctx.error(text)
+        else:
+            ctx.log(text, level=level)
+
+    def _message(self, msg: Message) -> Message:
+        """Return a message as core nodes take it: a plain one, whose request they can answer."""
+        if type(msg) is not dict:
+            msg = dict(msg)
+        response = msg.get("res")
+        if type(response) is ObjectValue and response.name == "ServerResponse":
+            request = msg["req"] = HttpRequest(msg.get("req") or {})
+            msg["res"] = HttpResponse(request, lambda *answer: self._respond(response, *answer))
+        return msg
+
+    def _respond(
+        self, response: ObjectValue, status: int, headers: Sequence[tuple[str, str]], body: Body
+    ) -> bool:
+        if isinstance(body, bytes):
+            self._tell("respond", response, status, list(headers), body, True)
+            return True
+
+        def write() -> None:
+            self._tell("respond", response, 0, [], body.take(), body.has_ended)
+
+        self._tell("respond", response, status, list(headers), body.take(), body.has_ended)
+        body.on_change = write
+        return True
+
+
+__all__ = ("NodeJsError", "Reports")

@@ -1,0 +1,208 @@
+"""The community nodes of one run and the messages in their hands, whichever process plays them."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from vgd_kernel.features.community.culprits import Culprit
+from vgd_kernel.features.community.flat_flow import CORE_CONFIGS, texts_in
+from vgd_kernel.features.community.reports import NodeJsError
+from vgd_kernel.model.events import StatusFill
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.guests import Guest, RunView
+from vgd_kernel.model.message import Message
+from vgd_kernel.model.node import config_references
+from vgd_kernel.model.platform_context import PlatformContext
+from vgd_kernel.services.nodejs.process import Ending
+
+MOST_ENDS = 3
+"""A message is given up when so many processes have ended over it and nobody was to blame."""
+
+MOST_HANGS = 2
+"""A node is left out when it has hung on so many messages: each time all others had to wait."""
+
+
+@dataclass(slots=True, eq=False)
+class Seat:
+    """A guest that runs.
+
+    Attributes:
+        start: Grows with each start of any guest.
+        is_ready: Node.js has started it.
+        failure: Why it does not run; empty when it does, or may yet.
+        is_banned: It is not given to Node.js again until it starts anew.
+        hangs: On how many messages it has hung.
+    """
+
+    node: Guest
+    ctx: PlatformContext
+    start: int
+    is_ready: bool = False
+    failure: str = ""
+    is_banned: bool = False
+    hangs: int = 0
+
+    def mark(self) -> dict[str, Any]:
+        """Return what Node.js is told of it beside its entry."""
+        origin, is_config = self.node.origin, self.node.spec.config
+        uses = [field for field, _, _ in config_references(type(self.node))]
+        return {
+            "package": origin.name,
+            "set": origin.set,
+            "start": self.start,
+            "isConfig": is_config,
+            "uses": uses,
+        }
+
+
+@dataclass(slots=True)
+class Delivery:
+    """A message that Node.js has not acknowledged.
+
+    Attributes:
+        is_sent: The present process has got it.
+        ends: How many processes have had it, and ended for no known reason.
+    """
+
+    seat: Seat
+    msg: Message
+    acknowledged: asyncio.Future[None]
+    is_sent: bool = False
+    ends: int = 0
+
+    def give_up(self, reason: str) -> None:
+        """Make it an error of its node."""
+        if not self.acknowledged.done():
+            self.acknowledged.set_exception(NodeJsError(reason))
+
+
+class Seats:
+    """Shows at the nodes what goes wrong with them.
+
+    Attributes:
+        by_id: The guests.
+        deliveries: By number, oldest first.
+    """
+
+    def __init__(self, view: RunView) -> None:
+        """Begin without any."""
+        self._view = view
+        self._noticed: list[Seat] = []
+        self.by_id: dict[str, Seat] = {}
+        self.deliveries: dict[int, Delivery] = {}
+
+    def admitted(self) -> dict[str, Seat]:
+        """Return those that are not banned, by id."""
+        return {id: seat for id, seat in self.by_id.items() if not seat.is_banned}
+
+    def of(self, node: str = "", package: str = "") -> list[Seat]:
+        """Return a node, or without one the nodes of a package."""
+        if node in self.by_id:
+            return [self.by_id[node]]
+        return [seat for seat in self.by_id.values() if seat.node.origin.name == package]
+
+    def notice(self, fill: StatusFill = "", text: str = "") -> None:
+        """Show at all nodes why they wait for Node.js; without arguments take that away."""
+        seats = [seat for seat in self.by_id.values() if not seat.failure]
+        for seat in seats:
+            if text or seat in self._noticed:
+                seat.ctx.status(fill, "ring" if text else "", text)
+        self._noticed = seats if text else []
+
+    def show(self, seat: Seat, reason: str) -> None:
+        """Show a reason at a node; that of a config node, which is not drawn, at its users too."""
+        seat.ctx.error(reason)
+        seat.ctx.status("red", "ring", reason)
+        if seat.node.spec.config:
+            entries, name = self._view.entries(), seat.ctx.name or seat.ctx.node_type
+            for id, user in self.by_id.items():
+                if user is not seat and seat.ctx.id in texts_in(entries.get(id)):
+                    user.ctx.status("red", "ring", f"{name}: {reason}")
+
+    def ban(self, seats: Iterable[Seat], reason: str) -> None:
+        """Leave nodes out."""
+        for seat in seats:
+            if not seat.is_banned:
+                seat.is_banned = True
+                self._fail(seat, reason)
+
+    def _fail(self, seat: Seat, reason: str) -> None:
+        if seat.failure != reason:
+            seat.failure = reason
+            self._view.report_loaded(seat.ctx.id, reason)
+            self.show(seat, reason)
+        for delivery in self.deliveries.values():
+            if delivery.seat is seat:
+                delivery.give_up(reason)
+
+    def started(self, failures: Mapping[str, str], unmet: Mapping[str, str]) -> None:
+        """Take note that Node.js has started all nodes that it could.
+
+        Args:
+            failures: Why it could not, by the node's id.
+            unmet: What a package asks of Node.js or Node-RED in vain, by its name.
+        """
+        entries = self._view.entries()
+        for id, seat in self.admitted().items():
+            if not seat.is_ready or seat.failure or id in failures:
+                seat.is_ready = True
+                self._started(seat, entries[id], failures.get(id, ""))
+                if id not in failures and (need := unmet.get(seat.node.origin.name)):
+                    seat.ctx.log(f"{need}; it may not work.", level="warn")
+        for id in failures.keys() - self.by_id.keys():
+            self._view.log("error", f'The config node "{id}" in Node.js: {failures[id]}')
+
+    def _started(self, seat: Seat, entry: Entry, failure: str) -> None:
+        present = entry.get("credentials") or {}
+        absent = [name for name in seat.node.credential_fields if not present.get(name)]
+        advice = f"It lacks the credentials {', '.join(absent)}: enter them in its form."
+        unreachable = self._unreachable_config(seat, entry)
+        if failure:
+            advice = unreachable or (advice if absent else "")
+            self._fail(seat, f"{failure.rstrip('.')}. {advice}".strip())
+            return
+        if seat.failure:
+            seat.failure = ""
+            seat.ctx.status()
+        self._view.report_loaded(seat.ctx.id)
+        if unreachable or set(absent).intersection(seat.node.needed_credentials):
+            self.show(seat, unreachable or advice)
+
+    def _unreachable_config(self, seat: Seat, entry: Entry) -> str:
+        """Say so when a node names a config node that Node.js does not have; else nothing."""
+        for field, kind, _ in config_references(type(seat.node)):
+            id = entry.get(field)
+            is_pythons = isinstance(id, str) and id not in self.by_id and kind not in CORE_CONFIGS
+            if is_pythons and id in self._view.entries():
+                return (
+                    f'Community nodes cannot use a config node "{kind}"; of the built-in ones they '
+                    f"have {', '.join(sorted(CORE_CONFIGS))}. Use a built-in node in its place."
+                )
+        return ""
+
+    def blame(self, ending: Ending, suspect: Culprit | None, *, is_guilty: bool) -> None:
+        """Give up or leave out what has ended a process; see `culprits`."""
+        reason = f"Node.js {ending.reason}"
+        guilty = suspect if is_guilty else None
+        seats = self.of(**{guilty.kind: guilty.name}) if guilty and guilty.kind != "input" else []
+        for number, delivery in self.deliveries.items():
+            delivery.ends += delivery.is_sent and suspect is None
+            is_cause = guilty == Culprit("input", str(number))
+            if is_cause or delivery.ends >= MOST_ENDS:
+                seat = delivery.seat
+                seat.ctx.status("red", "ring", reason)
+                delivery.give_up(f"{reason} while this node had the message, which is given up.")
+                seat.hangs += is_cause and ending.is_hung
+                seats += [seat] if seat.hangs >= MOST_HANGS else []
+        advice = " If it only needs more time, raise VGD_NODE_SILENCE_S." if ending.is_hung else ""
+        self.ban(
+            seats,
+            f"{reason} in the code of this node's package. The node is left out until it is "
+            f"changed or the flow is started again.{advice}",
+        )
+
+
+__all__ = ("Delivery", "Seat", "Seats")
