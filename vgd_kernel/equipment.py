@@ -14,6 +14,8 @@ from vgd_kernel.features.ai.chat_models import ChatModels
 from vgd_kernel.features.ai.graphs import LangGraphs
 from vgd_kernel.features.documents.model import DocumentReader, Vectors
 from vgd_kernel.features.documents.vectors.service import SharedVectors
+from vgd_kernel.features.edge.model import EdgeFiles
+from vgd_kernel.features.edge.table_model import EdgeTables
 from vgd_kernel.features.libp2p.model import Libp2p
 from vgd_kernel.features.monitoring.tracing import make_tracing
 from vgd_kernel.features.serving.model import Predictions
@@ -21,8 +23,6 @@ from vgd_kernel.features.sql.model import Databases
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.model.backups import Backups
 from vgd_kernel.model.confinement import Policy, Sandboxes
-from vgd_kernel.model.edge import EdgeFiles
-from vgd_kernel.model.edge_tables import EdgeTables
 from vgd_kernel.model.graphs import Graphs
 from vgd_kernel.model.javascript_companion import Companions
 from vgd_kernel.model.services import (
@@ -195,14 +195,14 @@ def _databases() -> Databases:
 
 def _edge_files(settings: Settings) -> EdgeFiles:
     """Return where outboxes and caches keep their files."""
-    from vgd_kernel.services.edge.files import LocalFiles
+    from vgd_kernel.features.edge.files import LocalFiles
 
     return LocalFiles(state_folder(settings, Path.cwd()) / "edge")
 
 
 def _edge_tables(settings: Settings) -> EdgeTables:
     """Return the tables of this machine."""
-    from vgd_kernel.services.edge_tables.table_file import TableFile
+    from vgd_kernel.features.edge.tables.table_file import TableFile
 
     return TableFile(tables_file(settings))
 

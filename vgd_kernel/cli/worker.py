@@ -121,11 +121,11 @@ def _work(
     arguments: argparse.Namespace, labels: dict[str, str], resources: dict[str, float]
 ) -> int:
     from vgd_kernel.app import deployment_services
+    from vgd_kernel.features.edge.tables.table_file import TableFile
     from vgd_kernel.features.monitoring.logs import json_handler
     from vgd_kernel.model.registry import installed
     from vgd_kernel.services.cluster.worker import WorkerOptions, serve
     from vgd_kernel.services.discretion import print_no_secrets
-    from vgd_kernel.services.edge_tables.table_file import TableFile
     from vgd_kernel.settings import process_environment, read_settings, tables_file
 
     print_no_secrets()

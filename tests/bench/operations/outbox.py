@@ -16,10 +16,10 @@ from typing import Any
 from goals import Measure, Row, single
 
 from vgd_kernel.engine import RunOptions, start
+from vgd_kernel.features.edge.files import LocalFiles
+from vgd_kernel.features.edge.model import EdgeFiles
+from vgd_kernel.features.edge.outbox import Outbox
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.edge import EdgeFiles
-from vgd_kernel.services.edge.files import LocalFiles
-from vgd_kernel.services.edge.outbox import Outbox
 
 LIMIT_S = 120.0
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.services.edge_tables.syncing import TOPIC, Syncing, answer
-from vgd_kernel.services.edge_tables.table_file import TableFile
+from vgd_kernel.features.edge.tables.syncing import TOPIC, Syncing, answer
+from vgd_kernel.features.edge.tables.table_file import TableFile
 
 if TYPE_CHECKING:
     from vgd_kernel.services.mesh.node import Mesh

@@ -22,9 +22,9 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.edge.table_model import EdgeTables
 from vgd_kernel.features.monitoring.metrics_port import metrics_port
 from vgd_kernel.features.monitoring.readings import worker_samples
-from vgd_kernel.model.edge_tables import EdgeTables
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.services import HeavyWork

@@ -14,10 +14,10 @@ import zlib
 from collections import defaultdict
 from collections.abc import Callable
 
+from vgd_kernel.features.edge.model import Queue
 from vgd_kernel.features.monitoring.influx import Influx, InfluxError, check
 from vgd_kernel.features.monitoring.line_protocol import MOST_NS, line
 from vgd_kernel.features.monitoring.snapshot import Snapshot
-from vgd_kernel.model.edge import Queue
 from vgd_kernel.model.errors import PlatformError, RequestError
 from vgd_kernel.model.network import HttpSession
 from vgd_kernel.model.well_formed import well_formed

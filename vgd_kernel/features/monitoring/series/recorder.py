@@ -8,6 +8,7 @@ import logging
 from collections.abc import Mapping
 from pathlib import Path
 
+from vgd_kernel.features.edge.outbox import Outbox
 from vgd_kernel.features.monitoring.alerts import Alerts
 from vgd_kernel.features.monitoring.influx import Influx, Version
 from vgd_kernel.features.monitoring.series.config import SeriesSettings
@@ -17,7 +18,6 @@ from vgd_kernel.features.monitoring.series.store import DAY_S, Retention, Series
 from vgd_kernel.features.monitoring.snapshot import Snapshot
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.cluster.tasks import TaskSet
-from vgd_kernel.services.edge.outbox import Outbox
 from vgd_kernel.services.network.http_client import AiohttpSession
 
 _ALERT = "MetricsNotExported"

@@ -36,7 +36,7 @@ _NEXT_USE = "SELECT coalesce(max(used), 0) + 1 FROM entry"
 
 
 class DiskCache:
-    """Implements `vgd_kernel.model.edge.Cache`; any thread may call it."""
+    """Implements `vgd_kernel.features.edge.model.Cache`; any thread may call it."""
 
     def __init__(self, path: Path, *, count: int, size_bytes: int) -> None:
         """Open the file for so many values and bytes.

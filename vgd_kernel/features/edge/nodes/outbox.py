@@ -6,12 +6,12 @@ from typing import Any, ClassVar, Literal
 
 from pydantic import Field
 
+from vgd_kernel.features.edge.nodes._forwarding import Forwarding
+from vgd_kernel.features.edge.nodes._storing import Storing
 from vgd_kernel.model import Context, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.receipts import Receipt
-from vgd_kernel.nodes.storage._forwarding import Forwarding
-from vgd_kernel.nodes.storage._storing import Storing
 
 
 class Outbox(Node):

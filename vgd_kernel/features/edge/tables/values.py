@@ -10,7 +10,7 @@ from datetime import date
 from numbers import Integral, Real
 from typing import Any
 
-from vgd_kernel.model.edge_tables import MOST_VALUE_BYTES, ColumnType, Schema
+from vgd_kernel.features.edge.table_model import MOST_VALUE_BYTES, ColumnType, Schema
 from vgd_kernel.model.errors import FlowError
 
 _EXPECTED: Mapping[ColumnType, str] = {

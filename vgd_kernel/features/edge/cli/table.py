@@ -14,8 +14,8 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.settings import read_settings, tables_file
 
 if TYPE_CHECKING:
-    from vgd_kernel.model.edge_tables import Record, Schema
-    from vgd_kernel.services.edge_tables.table_file import TableFile
+    from vgd_kernel.features.edge.table_model import Record, Schema
+    from vgd_kernel.features.edge.tables.table_file import TableFile
 
 NAME = "table"
 HELP = "show the tables that the flows of this machine keep, and their conflicts"
@@ -38,7 +38,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Print what the verb asks for."""
-    from vgd_kernel.services.edge_tables.table_file import TableFile
+    from vgd_kernel.features.edge.tables.table_file import TableFile
 
     with closing(TableFile(tables_file(read_settings(Path.cwd())))) as tables:
         schemas, name = tables.schemas(), getattr(arguments, "table", "").lower()

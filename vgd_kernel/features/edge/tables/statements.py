@@ -7,7 +7,7 @@ import time
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from vgd_kernel.model.edge_tables import MOST_ROWS, Record
+from vgd_kernel.features.edge.table_model import MOST_ROWS, Record
 from vgd_kernel.model.errors import FlowError
 
 LIMIT_S = 5.0

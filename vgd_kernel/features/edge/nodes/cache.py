@@ -9,6 +9,7 @@ from typing import Any, Literal
 
 from pydantic import Field
 
+from vgd_kernel.features.edge.model import EdgeFiles
 from vgd_kernel.model import (
     UNDEFINED,
     Context,
@@ -21,7 +22,6 @@ from vgd_kernel.model import (
     text_field,
     typed_field,
 )
-from vgd_kernel.model.edge import EdgeFiles
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint

@@ -9,9 +9,9 @@ import sqlite3
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from vgd_kernel.model.edge_tables import Schema
-from vgd_kernel.services.edge_tables.layout import lay_out, listed, matching, quoted, schemas
-from vgd_kernel.services.edge_tables.versions import Stamp, Version, merge
+from vgd_kernel.features.edge.table_model import Schema
+from vgd_kernel.features.edge.tables.layout import lay_out, listed, matching, quoted, schemas
+from vgd_kernel.features.edge.tables.versions import Stamp, Version, merge
 
 BELIEVED_AHEAD_US = 24 * 3600 * 10**6
 """The clock follows stamps up to a day ahead of this machine's. A later one, of a clock that is

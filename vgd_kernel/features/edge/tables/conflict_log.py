@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from datetime import UTC, datetime
 
-from vgd_kernel.model.edge_tables import Record, Schema
-from vgd_kernel.services.edge_tables.values import from_column
-from vgd_kernel.services.edge_tables.versions import Conflict, Stamp
+from vgd_kernel.features.edge.table_model import Record, Schema
+from vgd_kernel.features.edge.tables.values import from_column
+from vgd_kernel.features.edge.tables.versions import Conflict, Stamp
 
 MOST_ENTRIES = 1000
 """Conflicts that are read at a time; the newest."""

@@ -10,7 +10,7 @@ import threading
 from collections.abc import Collection, Sequence
 from pathlib import Path
 
-from vgd_kernel.model.edge import Stored
+from vgd_kernel.features.edge.model import Stored
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.store.database import Database
 from vgd_kernel.services.store.lock import lock
@@ -30,7 +30,7 @@ _MIGRATIONS = (
 
 
 class Outbox:
-    """Implements `vgd_kernel.model.edge.Queue`; any thread may call it."""
+    """Implements `vgd_kernel.features.edge.model.Queue`; any thread may call it."""
 
     def __init__(self, path: Path) -> None:
         """Open the file, and make it when it is not there.

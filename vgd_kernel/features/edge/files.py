@@ -9,10 +9,10 @@ from typing import NoReturn
 
 import msgspec
 
+from vgd_kernel.features.edge.cache import DiskCache
+from vgd_kernel.features.edge.outbox import Outbox
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import Message
-from vgd_kernel.services.edge.cache import DiskCache
-from vgd_kernel.services.edge.outbox import Outbox
 from vgd_kernel.services.wires.parcels import Packer, Unpacker, join
 
 MOST_BYTES = 64 << 20
@@ -20,7 +20,7 @@ MOST_BYTES = 64 << 20
 
 
 class LocalFiles:
-    """Implements `vgd_kernel.model.edge.EdgeFiles`; messages are stored as wires carry them."""
+    """Implements `vgd_kernel.features.edge.model.EdgeFiles`; messages are stored as wires carry them."""
 
     def __init__(self, folder: Path) -> None:
         """Keep files without a path of their own in a folder."""

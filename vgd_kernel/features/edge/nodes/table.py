@@ -8,8 +8,8 @@ from typing import Any, Literal, Self
 
 from pydantic import Field
 
+from vgd_kernel.features.edge.table_model import EdgeTables, Schema
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, text_field
-from vgd_kernel.model.edge_tables import EdgeTables, Schema
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.fields import Text, checked, has_environment
 from vgd_kernel.model.form import hint

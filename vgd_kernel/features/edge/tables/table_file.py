@@ -15,14 +15,14 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.edge_tables import MOST_ROWS, Record, Schema
+from vgd_kernel.features.edge.table_model import MOST_ROWS, Record, Schema
+from vgd_kernel.features.edge.tables import statements
+from vgd_kernel.features.edge.tables.conflict_log import MOST_ENTRIES, describe
+from vgd_kernel.features.edge.tables.layout import MIGRATIONS, listed, matching, quoted
+from vgd_kernel.features.edge.tables.replica import Replica
+from vgd_kernel.features.edge.tables.values import from_column, to_columns
+from vgd_kernel.features.edge.tables.versions import Version
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.services.edge_tables import statements
-from vgd_kernel.services.edge_tables.conflict_log import MOST_ENTRIES, describe
-from vgd_kernel.services.edge_tables.layout import MIGRATIONS, listed, matching, quoted
-from vgd_kernel.services.edge_tables.replica import Replica
-from vgd_kernel.services.edge_tables.values import from_column, to_columns
-from vgd_kernel.services.edge_tables.versions import Version
 from vgd_kernel.services.store.database import Database
 
 logger = logging.getLogger(__name__)

@@ -10,13 +10,13 @@ import math
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
+from vgd_kernel.features.edge.model import EdgeFiles, Queue, Stored
+from vgd_kernel.features.edge.nodes._storing import Storing
 from vgd_kernel.model import Context, Message
-from vgd_kernel.model.edge import EdgeFiles, Queue, Stored
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.receipts import Receipt, Route, route_behind
 from vgd_kernel.model.type_names import builtin_type
-from vgd_kernel.nodes.storage._storing import Storing
 
 BATCH = 100
 LONGEST_PAUSE_S = 60.0

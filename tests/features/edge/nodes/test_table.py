@@ -6,10 +6,10 @@ import pytest
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine import RunOptions
-from vgd_kernel.model.edge_tables import EdgeTables
-from vgd_kernel.nodes.storage.table import Table
-from vgd_kernel.services.edge_tables import statements
-from vgd_kernel.services.edge_tables.table_file import TableFile
+from vgd_kernel.features.edge.nodes.table import Table
+from vgd_kernel.features.edge.table_model import EdgeTables
+from vgd_kernel.features.edge.tables import statements
+from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.testing import run_node
 
 pytestmark = pytest.mark.asyncio

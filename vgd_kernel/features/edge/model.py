@@ -1,6 +1,6 @@
 """Data at the edge: what outboxes and caches keep on the machine where they run.
 
-Implemented in `vgd_kernel.services.edge`, got by ``ctx.service(EdgeFiles)``. Methods of `Queue`
+Implemented in `vgd_kernel.features.edge`, got by ``ctx.service(EdgeFiles)``. Methods of `Queue`
 and `Cache` block, so nodes call them in a thread.
 """
 

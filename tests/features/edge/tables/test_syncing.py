@@ -6,12 +6,12 @@ from contextlib import closing
 
 import pytest
 
-from vgd_kernel.model.edge_tables import Schema
+from vgd_kernel.features.edge.table_model import Schema
+from vgd_kernel.features.edge.tables import replica
+from vgd_kernel.features.edge.tables.syncing import Syncing, answer, question, take
+from vgd_kernel.features.edge.tables.table_file import TableFile
+from vgd_kernel.features.edge.tables.versions import Stamp, Version, merge
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.edge_tables import replica
-from vgd_kernel.services.edge_tables.syncing import Syncing, answer, question, take
-from vgd_kernel.services.edge_tables.table_file import TableFile
-from vgd_kernel.services.edge_tables.versions import Stamp, Version, merge
 
 STOCK = Schema.parse("stock", "count: integer, note: text", "part")
 START_S = 1_800_000_000.0

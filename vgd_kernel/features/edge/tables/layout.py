@@ -1,7 +1,7 @@
 """How tables lie in SQLite: plain tables that any program may use, and their versions beside them.
 
 Triggers only note the keys of rows that were touched (``vgd_touched``); comparing those rows with
-their versions tells what was written (`vgd_kernel.services.edge_tables.replica`).
+their versions tells what was written (`vgd_kernel.features.edge.tables.replica`).
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import json
 import sqlite3
 from collections.abc import Iterable
 
-from vgd_kernel.model.edge_tables import MOST_COLUMNS, MOST_VALUE_BYTES, ColumnType, Schema
+from vgd_kernel.features.edge.table_model import MOST_COLUMNS, MOST_VALUE_BYTES, ColumnType, Schema
 from vgd_kernel.model.errors import FlowError
 
 MIGRATIONS = (

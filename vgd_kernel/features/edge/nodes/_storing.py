@@ -6,8 +6,8 @@ import asyncio
 from collections.abc import Callable
 from functools import partial
 
+from vgd_kernel.features.edge.model import EdgeFiles, Queue
 from vgd_kernel.model import Context, Message, Timer
-from vgd_kernel.model.edge import EdgeFiles, Queue
 from vgd_kernel.model.errors import PlatformError, QueueFullError
 from vgd_kernel.model.javascript_values import truthy
 from vgd_kernel.model.platform_context import platform
