@@ -202,6 +202,8 @@ class Platform:
         """
         # a process that only runs flows starts without these
         from vgd_kernel.features.healing.service import Healing
+        from vgd_kernel.features.mesh.opening import is_wanted
+        from vgd_kernel.features.mesh.survey import Survey
         from vgd_kernel.features.monitoring.alerts import Alerts
         from vgd_kernel.features.monitoring.collector import Collector
         from vgd_kernel.features.monitoring.series.recorder import Recorder
@@ -211,8 +213,6 @@ class Platform:
         from vgd_kernel.services.cluster.deployments import Deployments
         from vgd_kernel.services.cluster.embedded import EmbeddedCluster
         from vgd_kernel.services.gateway.ports import Ports
-        from vgd_kernel.services.mesh.opening import is_wanted
-        from vgd_kernel.services.mesh.survey import Survey
         from vgd_kernel.services.network.port_holders import PortHolders
         from vgd_kernel.services.rights.standing import Standing
         from vgd_kernel.services.schedule.courier import Courier

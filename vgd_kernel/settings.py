@@ -17,6 +17,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from vgd_kernel.features.community.palette.config import PaletteSettings
 from vgd_kernel.features.healing.settings import HealingSettings
+from vgd_kernel.features.mesh.settings import MeshSettings
 from vgd_kernel.features.monitoring.series.config import SeriesSettings
 from vgd_kernel.features.monitoring.settings import TelemetrySettings
 from vgd_kernel.model.errors import PlatformError, wanted
@@ -25,7 +26,6 @@ from vgd_kernel.services.confinement.config import SandboxSettings
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.flows.config import FlowSettings
 from vgd_kernel.services.hub.config import HubSettings
-from vgd_kernel.services.mesh.config import MeshSettings
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.nodejs.config import NodeJsSettings
 from vgd_kernel.services.rights.config import RightsSettings

@@ -14,8 +14,8 @@ from mesh.pictures import plant
 from playwright.sync_api import Locator, Page, expect
 from test_document import open_flow
 
-from vgd_kernel.services.mesh.history import History
-from vgd_kernel.services.mesh.survey import FILE
+from vgd_kernel.features.mesh.history import History
+from vgd_kernel.features.mesh.survey import FILE
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from vgd_kernel.services.mesh import survey
+from vgd_kernel.features.mesh import survey
 
 
 @pytest.fixture(autouse=True)

@@ -6,7 +6,7 @@ import random
 
 from msgspec.structs import replace
 
-from vgd_kernel.services.mesh.picture import Connection, Machine, Picture, PlacedPart
+from vgd_kernel.features.mesh.picture import Connection, Machine, Picture, PlacedPart
 
 SITES = ("berlin", "lyon", "porto", "turku")
 

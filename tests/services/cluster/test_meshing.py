@@ -7,14 +7,14 @@ import pytest
 from cryptography.hazmat.primitives.hashes import SHA256
 from mesh.members import meshes, two_free_ports, until
 
+from vgd_kernel.features.mesh.mdns import find_doors
+from vgd_kernel.features.mesh.opening import open_mesh
+from vgd_kernel.features.mesh.settings import MeshSettings
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.services.cluster.belonging import Belonging
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.directory import MeshDirectory
 from vgd_kernel.services.cluster.meshing import WorkerMesh, leading
-from vgd_kernel.services.mesh.config import MeshSettings
-from vgd_kernel.services.mesh.mdns import find_doors
-from vgd_kernel.services.mesh.opening import open_mesh
 
 pytestmark = pytest.mark.asyncio
 

@@ -16,9 +16,9 @@ from vgd_kernel.services.cluster.embedded import EmbeddedCluster
 from vgd_kernel.services.cluster.meshing import leading
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.mesh.node import Mesh
+    from vgd_kernel.features.mesh.settings import MeshSettings
     from vgd_kernel.services.cluster.trust import Trust
-    from vgd_kernel.services.mesh.config import MeshSettings
-    from vgd_kernel.services.mesh.node import Mesh
     from vgd_kernel.services.security.identity import Identity
 
 

@@ -17,8 +17,8 @@ from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.security.reasons import tls_reason
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.mesh.node import Mesh
-    from vgd_kernel.services.mesh.roster import Member
+    from vgd_kernel.features.mesh.node import Mesh
+    from vgd_kernel.features.mesh.roster import Member
     from vgd_kernel.services.security.identity import Identity
 
 logger = logging.getLogger(__name__)

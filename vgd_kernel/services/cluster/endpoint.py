@@ -36,8 +36,8 @@ from vgd_kernel.services.network.tunnel import serve_tunnel
 from vgd_kernel.services.store import StateKey
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.mesh.config import MeshSettings
-    from vgd_kernel.services.mesh.node import Mesh
+    from vgd_kernel.features.mesh.node import Mesh
+    from vgd_kernel.features.mesh.settings import MeshSettings
     from vgd_kernel.services.security.identity import Identity
 
 HELLO_LIMIT_S = 5.0

@@ -9,15 +9,15 @@ import time
 from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.mesh.opening import open_mesh
 from vgd_kernel.services.cluster.belonging import Belonging
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.tasks import TaskSet
-from vgd_kernel.services.mesh.opening import open_mesh
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.mesh.node import Mesh
+    from vgd_kernel.features.mesh.settings import MeshSettings
     from vgd_kernel.services.cluster.directory import OnCards
-    from vgd_kernel.services.mesh.config import MeshSettings
-    from vgd_kernel.services.mesh.node import Mesh
     from vgd_kernel.services.security.identity import Identity
     from vgd_kernel.services.wires import Exchange
 
@@ -67,7 +67,7 @@ class WorkerMesh:
             return
         if self._belonging is not None and self._belonging.cluster != cluster:
             mesh.belong(self._belonging.cluster)  # a server has spoken meanwhile
-        from vgd_kernel.services.mesh.roster import id_of
+        from vgd_kernel.features.mesh.roster import id_of
 
         async def show_card(*_: object) -> dict[str, Any]:
             return card.to_json()

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 import socket
 
+from vgd_kernel.features.mesh.settings import MeshSettings, own_address
 from vgd_kernel.services.cluster.addresses import host_of
-from vgd_kernel.services.mesh.config import MeshSettings, own_address
 
 LOOK_UP_LIMIT_S = 2.0
 """Without a network, resolving a name takes half a minute to fail; flows do not wait for that."""

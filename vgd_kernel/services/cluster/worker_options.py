@@ -10,12 +10,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.edge.tables.table_file import TableFile
+from vgd_kernel.features.mesh.settings import MeshSettings
 from vgd_kernel.features.monitoring.settings import TelemetrySettings
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.cluster.addresses import LOOPBACK, choose_identity, is_local
 from vgd_kernel.services.cluster.home import Home
 from vgd_kernel.services.cluster.reaching import route_to
-from vgd_kernel.services.mesh.config import MeshSettings
 from vgd_kernel.services.security.reasons import JOIN
 
 if TYPE_CHECKING:

@@ -6,8 +6,8 @@ import math
 import re
 from datetime import datetime, time, timedelta
 
+from vgd_kernel.features.mesh.picture import Connection, Machine, Picture
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.mesh.picture import Connection, Machine, Picture
 
 Moment = str | float | datetime | timedelta
 

@@ -8,8 +8,8 @@ from typing import Any, Literal
 import msgspec
 from msgspec.structs import replace
 
-from vgd_kernel.services.mesh.history import KEEP_S
-from vgd_kernel.services.mesh.picture import Connection, Machine, Picture
+from vgd_kernel.features.mesh.history import KEEP_S
+from vgd_kernel.features.mesh.picture import Connection, Machine, Picture
 
 LEFT_S = 300.0
 """A machine that has left on purpose stays in the picture for so long."""

@@ -11,7 +11,7 @@ from typing import Any
 
 import msgspec
 
-from vgd_kernel.services.mesh.picture import Level, Picture
+from vgd_kernel.features.mesh.picture import Level, Picture
 
 KEEP_S = 24 * 3600.0
 """How far time can be turned back."""

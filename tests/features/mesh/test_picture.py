@@ -13,12 +13,12 @@ from mesh.pictures import plant
 
 import vgd_kernel
 from vgd_kernel.cli.main import main
+from vgd_kernel.features.mesh import history
+from vgd_kernel.features.mesh.drawing import Drawing, Report
+from vgd_kernel.features.mesh.history import KEEP_S, History
+from vgd_kernel.features.mesh.picture import Machine, Picture, PlacedPart, changes
+from vgd_kernel.features.mesh.reading import seconds_of
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.services.mesh import history
-from vgd_kernel.services.mesh.drawing import Drawing, Report
-from vgd_kernel.services.mesh.history import KEEP_S, History
-from vgd_kernel.services.mesh.picture import Machine, Picture, PlacedPart, changes
-from vgd_kernel.services.mesh.reading import seconds_of
 from vgd_kernel.settings import read_settings
 
 PART = PlacedPart("ovens", "ovens", "running", 5.0)
@@ -126,7 +126,7 @@ def client_of(picture):
 
 def test_the_command_prints_machines_and_links_or_json(monkeypatch, capsys):
     client = contextlib.nullcontext(client_of(plant(200, 1.0)))
-    monkeypatch.setattr("vgd_kernel.cli.mesh.server", lambda: client)
+    monkeypatch.setattr("vgd_kernel.features.mesh.cli.mesh.server", lambda: client)
     assert main(["mesh"]) == 0
     lines = [" ".join(line.split()) for line in capsys.readouterr().out.splitlines()]
     assert lines[0].endswith("hub leads, 1 server, 200 workers, 1 libp2p peer, 1 apart, 1 relayed")
@@ -139,7 +139,7 @@ def test_the_figure_has_every_machine_and_names_stay_text(monkeypatch):
     picture = plant(4, 1.0)
     odd = Machine("peer/x", "<b>x</b>", "peer")
     picture = msgspec.structs.replace(picture, machines=(*picture.machines, odd))
-    monkeypatch.setattr("vgd_kernel.notebook.mesh_view.connect", lambda: client_of(picture))
+    monkeypatch.setattr("vgd_kernel.features.mesh.notebook.connect", lambda: client_of(picture))
     view = vgd_kernel.mesh()
     *lines, labels, marks = view.figure().data
     assert [line.name for line in lines] == ["idle", "libp2p", "relayed"]
@@ -160,9 +160,9 @@ def test_on_one_machine_no_member_starts_and_its_libraries_are_not_loaded():
     code = """
 import asyncio, sys
 import vgd_kernel.services.cluster.cluster, vgd_kernel.services.cluster.worker
-import vgd_kernel.services.mesh.survey
-from vgd_kernel.services.mesh.opening import MeshSettings, open_mesh
+import vgd_kernel.features.mesh.survey
+from vgd_kernel.features.mesh.opening import MeshSettings, open_mesh
 assert asyncio.run(open_mesh(MeshSettings(), object(), "127.0.0.1")) is None
-assert not {"kinship", "zeroconf", "vgd_kernel.services.mesh.node"} & sys.modules.keys()
+assert not {"kinship", "zeroconf", "vgd_kernel.features.mesh.node"} & sys.modules.keys()
 """
     subprocess.run((sys.executable, "-c", code), check=True)

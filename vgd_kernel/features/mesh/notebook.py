@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
+from vgd_kernel.features.mesh import reading
+from vgd_kernel.features.mesh.picture import Connection, Machine, Picture
 from vgd_kernel.notebook.cards import card
 from vgd_kernel.notebook.deployment_figure import CLEAR
 from vgd_kernel.notebook.server import connect
-from vgd_kernel.services.mesh import reading
-from vgd_kernel.services.mesh.picture import Connection, Machine, Picture
 
 if TYPE_CHECKING:
     import plotly.graph_objects as go

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 from mesh.members import Cable, lay, meshes, until
 
-from vgd_kernel.services.mesh import paths
+from vgd_kernel.features.mesh import paths
 from vgd_kernel.services.wires import Exchange, Peer
 from vgd_kernel.services.wires.frames import Open, write
 

@@ -30,7 +30,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Print the picture, or the changes."""
-    from vgd_kernel.services.mesh.reading import seconds_of
+    from vgd_kernel.features.mesh.reading import seconds_of
 
     at_s = None if arguments.at is None else seconds_of(arguments.at, time.time())
     with server() as client:
@@ -50,8 +50,8 @@ def run(arguments: argparse.Namespace) -> int:
 def _print_picture(answer: dict[str, Any], *, all_links: bool) -> None:
     import msgspec
 
-    from vgd_kernel.services.mesh import reading
-    from vgd_kernel.services.mesh.picture import Picture
+    from vgd_kernel.features.mesh import reading
+    from vgd_kernel.features.mesh.picture import Picture
 
     picture = msgspec.convert(answer, Picture)
     say(f"{_local(picture.time)}: {reading.summary(picture)}")
