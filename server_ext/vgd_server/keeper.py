@@ -22,7 +22,7 @@ from vgd_kernel.settings import Settings, state_folder
 from vgd_server.forwarding import ElsewhereError
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.servers.member import Member
+    from vgd_kernel.features.servers.member import Member
     from vgd_server.leading import GroupKeeper
 
 ACTIVE_EVERY_S = 30.0
@@ -157,7 +157,7 @@ class PlatformKeeper:
         async with self._regrouping:
             await self._open()
             group = self._group or await self._found()
-        from vgd_kernel.services.servers.joining import invite
+        from vgd_kernel.features.servers.joining import invite
 
         member = group.member
         if not member.has_majority:
@@ -195,12 +195,12 @@ class PlatformKeeper:
             await self._open()
 
     async def _found(self) -> GroupKeeper:
-        from vgd_kernel.services.servers.seat import require_extra
+        from vgd_kernel.features.servers.seat import require_extra
 
         settings, platform = self._settings(), self._platform
         assert platform is not None
         require_extra()
-        from vgd_kernel.services.servers.joining import found
+        from vgd_kernel.features.servers.joining import found
         from vgd_server.grouping import begin_group
 
         await asyncio.to_thread(found, self._folder, settings.store, settings.cluster.listen)
@@ -231,7 +231,7 @@ class PlatformKeeper:
         self._keep(group)
 
     def _new_group(self) -> GroupKeeper:
-        from vgd_kernel.services.servers.seat import require_extra
+        from vgd_kernel.features.servers.seat import require_extra
 
         require_extra()
         from vgd_server.leading import GroupKeeper

@@ -17,6 +17,13 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from vgd_kernel.app import Platform
+from vgd_kernel.features.servers.campaign import Leader
+from vgd_kernel.features.servers.gate import Tunnel
+from vgd_kernel.features.servers.member import Duties, Member
+from vgd_kernel.features.servers.records import AuthorityRecords, SecretRecords
+from vgd_kernel.features.servers.seat import SCHEDULER, Address, Seat
+from vgd_kernel.features.servers.standby import NoCluster
+from vgd_kernel.features.servers.term import PATIENCE, NoTerm, Term
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.cluster.dask_import import import_distributed
@@ -24,13 +31,6 @@ from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.security.identity import KEY
-from vgd_kernel.services.servers.campaign import Leader
-from vgd_kernel.services.servers.gate import Tunnel
-from vgd_kernel.services.servers.member import Duties, Member
-from vgd_kernel.services.servers.records import AuthorityRecords, SecretRecords
-from vgd_kernel.services.servers.seat import SCHEDULER, Address, Seat
-from vgd_kernel.services.servers.standby import NoCluster
-from vgd_kernel.services.servers.term import PATIENCE, NoTerm, Term
 from vgd_kernel.settings import Settings, identity_folder, secrets_folder, security_folder
 from vgd_server.forwarding import ElsewhereError
 

@@ -194,8 +194,8 @@ async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
 
 async def _join(invitation: str, settings: Settings, folder: Path, *, has_file: bool) -> None:
     """Make the folder's server one of several; nothing is asked when it is one of them already."""
+    from vgd_kernel.features.servers.seat import require_extra
     from vgd_kernel.model.errors import FlowError
-    from vgd_kernel.services.servers.seat import require_extra
     from vgd_kernel.settings import identity_folder, security_folder, state_folder
 
     if has_file:
@@ -204,7 +204,7 @@ async def _join(invitation: str, settings: Settings, folder: Path, *, has_file: 
             "a flows file runs alone. Leave it out, and run `vgd deploy` with it."
         )
     require_extra()
-    from vgd_kernel.services.servers.joining import join
+    from vgd_kernel.features.servers.joining import join
 
     seat = await join(
         invitation,

@@ -9,14 +9,14 @@ import sys
 
 from processes import a_free_port
 
+from vgd_kernel.features.servers import joining
+from vgd_kernel.features.servers.errors import NoMajorityError
+from vgd_kernel.features.servers.member import Duties, Member
+from vgd_kernel.features.servers.records import AuthorityRecords, SecretRecords
+from vgd_kernel.features.servers.term import NoTerm
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.secrets import SecretStore
-from vgd_kernel.services.servers import joining
-from vgd_kernel.services.servers.errors import NoMajorityError
-from vgd_kernel.services.servers.member import Duties, Member
-from vgd_kernel.services.servers.records import AuthorityRecords, SecretRecords
-from vgd_kernel.services.servers.term import NoTerm
 from vgd_kernel.services.store import Database, StoreSettings, UnwritableError
 from vgd_kernel.services.store.migrations import MIGRATIONS
 

@@ -18,9 +18,9 @@ import time
 from pathlib import Path
 
 from mesh.machines import host_of
+from vgd_kernel.features.servers import joining
+from vgd_kernel.features.servers.member import Duties, Member
 from vgd_kernel.services.finding import ServerPlace
-from vgd_kernel.services.servers import joining
-from vgd_kernel.services.servers.member import Duties, Member
 from vgd_kernel.services.store import Database, StoreSettings
 from vgd_kernel.services.store.recording import is_replica
 

@@ -7,6 +7,7 @@ import sys
 import pytest
 from processes import until
 
+from vgd_kernel.features.servers.term import NoTerm
 from vgd_kernel.model.errors import WorkerLostError
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.cluster import controller
@@ -14,7 +15,6 @@ from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.cluster.deployment_views import NO_LEADER
 from vgd_kernel.services.cluster.deployments import Deployments
-from vgd_kernel.services.servers.term import NoTerm
 from vgd_kernel.services.store import PlacedCopy, Store
 
 pytestmark = pytest.mark.asyncio

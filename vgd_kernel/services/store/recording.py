@@ -1,4 +1,4 @@
-"""Transactions as statements that other servers replay; see `vgd_kernel.services.servers`.
+"""Transactions as statements that other servers replay; see `vgd_kernel.features.servers`.
 
 A statement must change the same rows wherever it runs: times and random values come in as
 parameters. The number of changed rows is recorded with it, so a replica that differs is noticed.

@@ -6,9 +6,9 @@ import contextlib
 import logging
 from collections.abc import Sequence
 
-from vgd_kernel.services.servers import log
-from vgd_kernel.services.servers.errors import EtcdRefusedError
-from vgd_kernel.services.servers.etcd import Etcd
+from vgd_kernel.features.servers import log
+from vgd_kernel.features.servers.errors import EtcdRefusedError
+from vgd_kernel.features.servers.etcd import Etcd
 
 SPARE_ENTRIES = 5000
 """Kept for a server that is away; replaying more would take longer than a snapshot does."""

@@ -12,10 +12,10 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Self
 
+from vgd_kernel.features.servers.errors import GroupError
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.security.names import check_name
-from vgd_kernel.services.servers.errors import GroupError
 from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.services.store.recording import SEAT
 

@@ -7,14 +7,14 @@ import logging
 import tempfile
 from pathlib import Path
 
+from vgd_kernel.features.servers import log
+from vgd_kernel.features.servers.errors import NoMajorityError
+from vgd_kernel.features.servers.etcd import Etcd
+from vgd_kernel.features.servers.gate import fetch_snapshot
+from vgd_kernel.features.servers.keys import Keys
+from vgd_kernel.features.servers.replica import NOTHING, DivergedError, Replica
+from vgd_kernel.features.servers.seat import Address
 from vgd_kernel.model.errors import PeerError, PlatformError
-from vgd_kernel.services.servers import log
-from vgd_kernel.services.servers.errors import NoMajorityError
-from vgd_kernel.services.servers.etcd import Etcd
-from vgd_kernel.services.servers.gate import fetch_snapshot
-from vgd_kernel.services.servers.keys import Keys
-from vgd_kernel.services.servers.replica import NOTHING, DivergedError, Replica
-from vgd_kernel.services.servers.seat import Address
 
 logger = logging.getLogger(__name__)
 

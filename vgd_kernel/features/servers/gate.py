@@ -23,11 +23,11 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+from vgd_kernel.features.servers.keys import Keys
+from vgd_kernel.features.servers.replica import Replica
+from vgd_kernel.features.servers.seat import Address
 from vgd_kernel.model.errors import PeerError, VgdError
 from vgd_kernel.services.cluster.tasks import TaskSet
-from vgd_kernel.services.servers.keys import Keys
-from vgd_kernel.services.servers.replica import Replica
-from vgd_kernel.services.servers.seat import Address
 
 Json = dict[str, Any]
 

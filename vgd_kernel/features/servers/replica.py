@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from contextlib import closing
 from pathlib import Path
 
-from vgd_kernel.services.servers.log import decode
+from vgd_kernel.features.servers.log import decode
 from vgd_kernel.services.store.database import WAIT_S
 from vgd_kernel.services.store.migrations import LOCAL_TABLES
 

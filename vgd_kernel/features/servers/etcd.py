@@ -17,9 +17,9 @@ import requests  # type: ignore[import-untyped,unused-ignore]  # its stubs are a
 from etcd3gw.client import Etcd3Client
 from etcd3gw.exceptions import Etcd3Exception
 
-from vgd_kernel.services.servers.errors import EtcdRefusedError, NoMajorityError
-from vgd_kernel.services.servers.keys import Keys
-from vgd_kernel.services.servers.seat import CLIENTS, Address
+from vgd_kernel.features.servers.errors import EtcdRefusedError, NoMajorityError
+from vgd_kernel.features.servers.keys import Keys
+from vgd_kernel.features.servers.seat import CLIENTS, Address
 
 Json = dict[str, Any]
 

@@ -20,26 +20,26 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.features.servers import etcd as steps
+from vgd_kernel.features.servers import upkeep
+from vgd_kernel.features.servers.campaign import GROUP, Campaign, is_seated, server_key
+from vgd_kernel.features.servers.errors import NoMajorityError
+from vgd_kernel.features.servers.etcd import Etcd
+from vgd_kernel.features.servers.etcd_process import EtcdProcess
+from vgd_kernel.features.servers.following import Following
+from vgd_kernel.features.servers.gate import Gate
+from vgd_kernel.features.servers.joining import admit
+from vgd_kernel.features.servers.keys import Keys
+from vgd_kernel.features.servers.log import BATCH, HEAD
+from vgd_kernel.features.servers.records import AuthorityRecords, SecretRecords
+from vgd_kernel.features.servers.replica import NOTHING, Replica
+from vgd_kernel.features.servers.roster import Roster, Status
+from vgd_kernel.features.servers.seat import Address, Seat, own_folder
+from vgd_kernel.features.servers.sharing import Sharing
+from vgd_kernel.features.servers.term import Term
 from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.services.cluster.lease import boot_clock
 from vgd_kernel.services.finding import ServerPlace
-from vgd_kernel.services.servers import etcd as steps
-from vgd_kernel.services.servers import upkeep
-from vgd_kernel.services.servers.campaign import GROUP, Campaign, is_seated, server_key
-from vgd_kernel.services.servers.errors import NoMajorityError
-from vgd_kernel.services.servers.etcd import Etcd
-from vgd_kernel.services.servers.etcd_process import EtcdProcess
-from vgd_kernel.services.servers.following import Following
-from vgd_kernel.services.servers.gate import Gate
-from vgd_kernel.services.servers.joining import admit
-from vgd_kernel.services.servers.keys import Keys
-from vgd_kernel.services.servers.log import BATCH, HEAD
-from vgd_kernel.services.servers.records import AuthorityRecords, SecretRecords
-from vgd_kernel.services.servers.replica import NOTHING, Replica
-from vgd_kernel.services.servers.roster import Roster, Status
-from vgd_kernel.services.servers.seat import Address, Seat, own_folder
-from vgd_kernel.services.servers.sharing import Sharing
-from vgd_kernel.services.servers.term import Term
 from vgd_kernel.services.store import StoreSettings, UnwritableError
 from vgd_kernel.services.store.migrations import MIGRATIONS
 

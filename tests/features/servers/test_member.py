@@ -14,13 +14,13 @@ import psutil
 import pytest
 from mesh.rig import HOST, add, leader_of, soon, write_on_leader
 
+from vgd_kernel.features.servers import campaign, gate, log, member, upkeep
+from vgd_kernel.features.servers.errors import GroupError, NotLeaderError
+from vgd_kernel.features.servers.seat import CLIENTS, MEMBERS
+from vgd_kernel.features.servers.term import Term
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.security.identity import CERTIFICATE, KEY, Identity
-from vgd_kernel.services.servers import campaign, gate, log, member, upkeep
-from vgd_kernel.services.servers.errors import GroupError, NotLeaderError
-from vgd_kernel.services.servers.seat import CLIENTS, MEMBERS
-from vgd_kernel.services.servers.term import Term
 from vgd_kernel.services.shared_files import wait_until_shared
 from vgd_kernel.services.store import Database, StateInUseError, Store, UnwritableError
 

@@ -22,19 +22,19 @@ from cryptography import x509
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.hashes import SHA256
 
+from vgd_kernel.features.servers import etcd as steps
+from vgd_kernel.features.servers.campaign import SERVERS, server_key
+from vgd_kernel.features.servers.errors import GroupError
+from vgd_kernel.features.servers.etcd import Etcd
+from vgd_kernel.features.servers.gate import receive, send, visit
+from vgd_kernel.features.servers.keys import Keys
+from vgd_kernel.features.servers.leaving import forget_seat, set_aside
+from vgd_kernel.features.servers.roster import Status
+from vgd_kernel.features.servers.seat import Address, Seat, choose_place, own_folder
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.cluster.addresses import is_local
 from vgd_kernel.services.security.identity import AUTHORITY
 from vgd_kernel.services.security.names import check_name
-from vgd_kernel.services.servers import etcd as steps
-from vgd_kernel.services.servers.campaign import SERVERS, server_key
-from vgd_kernel.services.servers.errors import GroupError
-from vgd_kernel.services.servers.etcd import Etcd
-from vgd_kernel.services.servers.gate import receive, send, visit
-from vgd_kernel.services.servers.keys import Keys
-from vgd_kernel.services.servers.leaving import forget_seat, set_aside
-from vgd_kernel.services.servers.roster import Status
-from vgd_kernel.services.servers.seat import Address, Seat, choose_place, own_folder
 from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.services.store.lock import lock
 from vgd_kernel.services.store.recording import is_replica

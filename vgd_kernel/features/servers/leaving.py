@@ -8,14 +8,14 @@ import sqlite3
 import time
 from pathlib import Path
 
+from vgd_kernel.features.servers import etcd as steps
+from vgd_kernel.features.servers.campaign import server_key
+from vgd_kernel.features.servers.errors import EtcdRefusedError, GroupError, NoMajorityError
+from vgd_kernel.features.servers.etcd import Etcd
+from vgd_kernel.features.servers.etcd_process import member_at
+from vgd_kernel.features.servers.roster import Status
+from vgd_kernel.features.servers.seat import Address, own_folder
 from vgd_kernel.services.durable import sync_folder
-from vgd_kernel.services.servers import etcd as steps
-from vgd_kernel.services.servers.campaign import server_key
-from vgd_kernel.services.servers.errors import EtcdRefusedError, GroupError, NoMajorityError
-from vgd_kernel.services.servers.etcd import Etcd
-from vgd_kernel.services.servers.etcd_process import member_at
-from vgd_kernel.services.servers.roster import Status
-from vgd_kernel.services.servers.seat import Address, own_folder
 from vgd_kernel.services.store.recording import SEAT
 
 PATIENCE_S = 12.0

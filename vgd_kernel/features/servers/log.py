@@ -13,10 +13,10 @@ from base64 import b64decode, b64encode
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from vgd_kernel.services.servers import etcd as steps
-from vgd_kernel.services.servers.errors import NotLeaderError
-from vgd_kernel.services.servers.etcd import Etcd, Outcome
-from vgd_kernel.services.servers.seat import Address
+from vgd_kernel.features.servers import etcd as steps
+from vgd_kernel.features.servers.errors import NotLeaderError
+from vgd_kernel.features.servers.etcd import Etcd, Outcome
+from vgd_kernel.features.servers.seat import Address
 from vgd_kernel.services.store.database import UnwritableError
 from vgd_kernel.services.store.recording import Statement
 

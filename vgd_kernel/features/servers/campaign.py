@@ -10,16 +10,16 @@ from collections.abc import Callable
 from dataclasses import asdict
 from typing import NamedTuple
 
+from vgd_kernel.features.servers import etcd as steps
+from vgd_kernel.features.servers.election import Beat, Election
+from vgd_kernel.features.servers.etcd import Etcd, Outcome
+from vgd_kernel.features.servers.log import HEAD, TERM
+from vgd_kernel.features.servers.roster import Roster, Status
+from vgd_kernel.features.servers.seat import Address, Seat
+from vgd_kernel.features.servers.sharing import SHARED
+from vgd_kernel.features.servers.term import Term
 from vgd_kernel.services.cluster.lease import boot_clock
 from vgd_kernel.services.finding import ServerPlace
-from vgd_kernel.services.servers import etcd as steps
-from vgd_kernel.services.servers.election import Beat, Election
-from vgd_kernel.services.servers.etcd import Etcd, Outcome
-from vgd_kernel.services.servers.log import HEAD, TERM
-from vgd_kernel.services.servers.roster import Roster, Status
-from vgd_kernel.services.servers.seat import Address, Seat
-from vgd_kernel.services.servers.sharing import SHARED
-from vgd_kernel.services.servers.term import Term
 from vgd_kernel.services.store.database import UnwritableError
 
 BEAT, GROUP, SERVERS = "beat", "group", "server"

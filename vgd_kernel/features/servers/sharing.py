@@ -17,11 +17,11 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Protocol
 
+from vgd_kernel.features.servers import etcd as steps
+from vgd_kernel.features.servers.etcd import Etcd
+from vgd_kernel.features.servers.keys import Keys
+from vgd_kernel.features.servers.records import Records
 from vgd_kernel.services.private_files import write_private
-from vgd_kernel.services.servers import etcd as steps
-from vgd_kernel.services.servers.etcd import Etcd
-from vgd_kernel.services.servers.keys import Keys
-from vgd_kernel.services.servers.records import Records
 from vgd_kernel.services.shared_files import base_file, stamp_of
 
 SHARED = "shared"

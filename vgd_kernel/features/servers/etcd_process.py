@@ -12,12 +12,12 @@ import threading
 import time
 from pathlib import Path
 
+from vgd_kernel.features.servers.errors import EtcdRefusedError, NoMajorityError
+from vgd_kernel.features.servers.etcd import Etcd, Json
+from vgd_kernel.features.servers.keys import Keys
+from vgd_kernel.features.servers.log import MAX_ENTRY_BYTES
+from vgd_kernel.features.servers.seat import CLIENTS, MEMBERS, Address, Seat
 from vgd_kernel.services.nodejs.lifeline import lifeline
-from vgd_kernel.services.servers.errors import EtcdRefusedError, NoMajorityError
-from vgd_kernel.services.servers.etcd import Etcd, Json
-from vgd_kernel.services.servers.keys import Keys
-from vgd_kernel.services.servers.log import MAX_ENTRY_BYTES
-from vgd_kernel.services.servers.seat import CLIENTS, MEMBERS, Address, Seat
 
 LOOK_S = 0.2
 """How often the process is looked at."""

@@ -15,10 +15,10 @@ from vgd_server import grouping, leading
 from vgd_server.forwarding import ElsewhereError
 from vgd_server.keeper import PlatformKeeper
 
+from vgd_kernel.features.servers.joining import join
+from vgd_kernel.features.servers.roster import Status
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.services.servers.joining import join
-from vgd_kernel.services.servers.roster import Status
 from vgd_kernel.services.store import UnwritableError
 from vgd_kernel.settings import read_settings
 
