@@ -12,6 +12,7 @@ from vgd_kernel.features.agents.offers import Offers
 from vgd_kernel.features.agents.router import Router
 from vgd_kernel.features.ai.chat_models import ChatModels
 from vgd_kernel.features.ai.graphs import LangGraphs
+from vgd_kernel.features.backup.model import Backups
 from vgd_kernel.features.documents.model import DocumentReader, Vectors
 from vgd_kernel.features.documents.vectors.service import SharedVectors
 from vgd_kernel.features.edge.model import EdgeFiles
@@ -21,7 +22,6 @@ from vgd_kernel.features.monitoring.tracing import make_tracing
 from vgd_kernel.features.serving.model import Predictions
 from vgd_kernel.features.sql.model import Databases
 from vgd_kernel.features.tables.model import Publishing
-from vgd_kernel.model.backups import Backups
 from vgd_kernel.model.confinement import Policy, Sandboxes
 from vgd_kernel.model.graphs import Graphs
 from vgd_kernel.model.javascript_companion import Companions
@@ -167,7 +167,7 @@ def _notebooks(at_once: int) -> Notebooks:
 
 def _backups() -> Backups:
     """Return what backs up the folder that this process works in."""
-    from vgd_kernel.services.backup.command import BackupCommand
+    from vgd_kernel.features.backup.command import BackupCommand
 
     return BackupCommand(Path.cwd(), whole_environment())
 

@@ -4,10 +4,10 @@ import json
 
 from vgd_server import flow_files
 
+from vgd_kernel.features.backup.model import BackupOrder
+from vgd_kernel.features.backup.plans import backup_flow
 from vgd_kernel.model import FlowDocument
-from vgd_kernel.model.backups import BackupOrder
 from vgd_kernel.model.rights import PERMISSIONS
-from vgd_kernel.services.backup.plans import backup_flow
 from vgd_kernel.settings import Settings
 
 

@@ -10,8 +10,8 @@ import argparse
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from vgd_kernel.cli.archives import hub_in
 from vgd_kernel.cli.remote import server
+from vgd_kernel.features.backup.cli.archives import hub_in
 from vgd_kernel.settings import whole_environment
 
 if TYPE_CHECKING:

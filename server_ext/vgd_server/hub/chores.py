@@ -15,10 +15,10 @@ from typing import Any
 from pydantic import ValidationError
 from yarl import URL
 
+from vgd_kernel.features.backup.command import BackupCommand
+from vgd_kernel.features.backup.plans import read_plan, write_plan
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.sizes import size_text
-from vgd_kernel.services.backup.command import BackupCommand
-from vgd_kernel.services.backup.plans import read_plan, write_plan
 from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.spaces import SpaceSettings

@@ -18,9 +18,9 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import IO, Any
 
-from vgd_kernel.services.backup.compression import BLOCK_BYTES, Compressor
-from vgd_kernel.services.backup.contents import Contents, Source
-from vgd_kernel.services.backup.manifest import (
+from vgd_kernel.features.backup.compression import BLOCK_BYTES, Compressor
+from vgd_kernel.features.backup.contents import Contents, Source
+from vgd_kernel.features.backup.manifest import (
     END,
     MANIFEST,
     SEALED_SUFFIX,
@@ -31,9 +31,9 @@ from vgd_kernel.services.backup.manifest import (
     Tell,
     silently,
 )
-from vgd_kernel.services.backup.sealing import Sealer, check_passphrase
-from vgd_kernel.services.backup.snapshots import SIDE_FILES, Snapshot, of_bytes, snapshot
-from vgd_kernel.services.backup.walking import Walk
+from vgd_kernel.features.backup.sealing import Sealer, check_passphrase
+from vgd_kernel.features.backup.snapshots import SIDE_FILES, Snapshot, of_bytes, snapshot
+from vgd_kernel.features.backup.walking import Walk
 from vgd_kernel.services.durable import put_in_place
 from vgd_kernel.services.private_files import locked
 from vgd_kernel.services.states.origin import name_of_state

@@ -9,7 +9,7 @@ from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 
-from vgd_kernel.services.backup.manifest import BackupError, Kind, Part, Role
+from vgd_kernel.features.backup.manifest import BackupError, Kind, Part, Role
 from vgd_kernel.services.hub.folder import HubFolder
 from vgd_kernel.services.hub.space_lists import KNOWN, RUNNING, read_names
 from vgd_kernel.services.spaces.home import FIRST_PERSON, Account, find_account

@@ -15,8 +15,8 @@ from typing import IO, Any
 
 from pydantic import ValidationError
 
-from vgd_kernel.services.backup.compression import BLOCK_BYTES, Decompressor
-from vgd_kernel.services.backup.manifest import (
+from vgd_kernel.features.backup.compression import BLOCK_BYTES, Decompressor
+from vgd_kernel.features.backup.manifest import (
     END,
     FORMAT,
     MANIFEST,
@@ -26,7 +26,7 @@ from vgd_kernel.services.backup.manifest import (
     Tell,
     silently,
 )
-from vgd_kernel.services.backup.sealing import MAGIC, Unsealer
+from vgd_kernel.features.backup.sealing import MAGIC, Unsealer
 from vgd_kernel.services.store.migrations import MIGRATIONS
 
 MOST_MANIFEST_BYTES = 8 * 1024 * 1024

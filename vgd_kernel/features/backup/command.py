@@ -10,8 +10,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.backups import BackupOrder
-from vgd_kernel.services.backup.manifest import BackupError
+from vgd_kernel.features.backup.manifest import BackupError
+from vgd_kernel.features.backup.model import BackupOrder
 
 COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.cli.main", "backup", "--json")
 

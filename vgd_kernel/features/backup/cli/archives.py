@@ -19,14 +19,14 @@ from vgd_kernel.model.sizes import size_text
 from vgd_kernel.settings import Settings, read_settings, secrets_folder, state_folder
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.backup.contents import Places
-    from vgd_kernel.services.backup.manifest import Summary, Tell
+    from vgd_kernel.features.backup.contents import Places
+    from vgd_kernel.features.backup.manifest import Summary, Tell
     from vgd_kernel.services.spaces.hub_note import HubNote
 
 
 def places_of(folder: Path, settings: Settings, state: Path | None = None) -> Places:
     """Return where a server of a folder has its things; ``state`` goes before the settings."""
-    from vgd_kernel.services.backup.contents import Places
+    from vgd_kernel.features.backup.contents import Places
 
     def place(path: Path) -> Path:
         return (folder / path.expanduser()).resolve()  # a server runs in its folder

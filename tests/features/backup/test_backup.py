@@ -14,18 +14,18 @@ from pathlib import Path
 
 import pytest
 
-from vgd_kernel.cli.archives import places_of
 from vgd_kernel.cli.main import main
+from vgd_kernel.features.backup import sealing
+from vgd_kernel.features.backup.cli.archives import places_of
+from vgd_kernel.features.backup.contents import is_root, of_folder
+from vgd_kernel.features.backup.manifest import MANIFEST, BackupError
+from vgd_kernel.features.backup.plans import read_plan
+from vgd_kernel.features.backup.reading import open_archive
+from vgd_kernel.features.backup.restoring import restore
+from vgd_kernel.features.backup.targets import targets_of
+from vgd_kernel.features.backup.writing import write_backup
 from vgd_kernel.model.job import Job, JobRun
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.services.backup import sealing
-from vgd_kernel.services.backup.contents import is_root, of_folder
-from vgd_kernel.services.backup.manifest import MANIFEST, BackupError
-from vgd_kernel.services.backup.plans import read_plan
-from vgd_kernel.services.backup.reading import open_archive
-from vgd_kernel.services.backup.restoring import restore
-from vgd_kernel.services.backup.targets import targets_of
-from vgd_kernel.services.backup.writing import write_backup
 from vgd_kernel.services.hub.space_lists import KNOWN, write_names
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.spaces.home import find_account
@@ -338,7 +338,7 @@ def test_a_hub_moves_with_all_spaces_when_told_where_the_homes_go(hub, tmp_path,
 @pytest.mark.skipif(not is_root() or not find_account("nobody"), reason="needs root and nobody")
 def test_the_home_of_an_account_comes_back_as_its_own(hub, tmp_path, vgd, monkeypatch):
     account = replace(find_account("nobody"), home=tmp_path / "home/nobody")
-    monkeypatch.setattr("vgd_kernel.services.backup.contents.find_account", {"nobody": account}.get)
+    monkeypatch.setattr("vgd_kernel.features.backup.contents.find_account", {"nobody": account}.get)
     monkeypatch.setenv("XDG_STATE_HOME", str(account.home / ".local/state"))
     furnish(account.home)
     (account.home / ".ssh").mkdir()

@@ -22,7 +22,7 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
 
-from vgd_kernel.services.backup.manifest import BackupError
+from vgd_kernel.features.backup.manifest import BackupError
 
 MAGIC = b"age-encryption.org/v1\n"
 

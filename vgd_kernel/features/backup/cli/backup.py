@@ -13,15 +13,16 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.cli import archives, remote
+from vgd_kernel.cli import remote
 from vgd_kernel.cli.progress import watch_run
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.model.backups import BackupOrder
+from vgd_kernel.features.backup.cli import archives
+from vgd_kernel.features.backup.model import BackupOrder
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.settings import read_settings, whole_environment
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.backup.contents import Contents
+    from vgd_kernel.features.backup.contents import Contents
     from vgd_kernel.services.client import Client
     from vgd_kernel.services.spaces.hub_note import HubNote
 
@@ -93,7 +94,7 @@ def _count(text: str) -> int:
 
 
 def _contents(folder: Path, hub: HubNote | None, arguments: argparse.Namespace) -> Contents:
-    from vgd_kernel.services.backup import contents
+    from vgd_kernel.features.backup import contents
 
     if hub is not None and arguments.space:
         return contents.of_space(hub, arguments.space)
@@ -106,8 +107,8 @@ def _contents(folder: Path, hub: HubNote | None, arguments: argparse.Namespace) 
 
 
 def _now(contents: Contents, arguments: argparse.Namespace) -> int:
-    from vgd_kernel.services.backup.sealing import read_passphrase
-    from vgd_kernel.services.backup.writing import write_backup
+    from vgd_kernel.features.backup.sealing import read_passphrase
+    from vgd_kernel.features.backup.writing import write_backup
 
     passphrase = None
     if arguments.passphrase_file:
@@ -134,7 +135,7 @@ def _now(contents: Contents, arguments: argparse.Namespace) -> int:
 
 def _order(seen: Callable[[Path], str] | None, arguments: argparse.Namespace) -> BackupOrder:
     """Return the options for another process, with paths as it sees them; None: as typed."""
-    from vgd_kernel.services.backup.sealing import check_passphrase, read_passphrase
+    from vgd_kernel.features.backup.sealing import check_passphrase, read_passphrase
 
     if arguments.passphrase or arguments.state:
         raise FlowError(
@@ -161,7 +162,7 @@ def _from_folder(folder: Path, path: Path) -> str:
 
 def _plan(hub: HubNote, arguments: argparse.Namespace) -> int:
     """Have the service of a hub back it up by the clock."""
-    from vgd_kernel.services.backup.plans import HubPlan, write_plan
+    from vgd_kernel.features.backup.plans import HubPlan, write_plan
     from vgd_kernel.services.local_zone import local_zone
 
     if arguments.space:
@@ -208,14 +209,14 @@ def _by_job(folder: Path, arguments: argparse.Namespace) -> int:
 
 
 def _job_of(client: Client) -> dict[str, Any] | None:
-    from vgd_kernel.services.backup.plans import FLOW_FILE
+    from vgd_kernel.features.backup.plans import FLOW_FILE
 
     return next((job for job in client.jobs() if job["target"] == FLOW_FILE), None)
 
 
 def _put_job(client: Client, order: BackupOrder, **fields: Any) -> dict[str, Any]:
     """Save the flow of the backup, and make its job or change that."""
-    from vgd_kernel.services.backup.plans import FLOW_FILE, JOB, backup_flow
+    from vgd_kernel.features.backup.plans import FLOW_FILE, JOB, backup_flow
 
     # now, and not each night in place of a backup that worked
     for problem in client.check_flow(backup_flow(order), as_job=True):

@@ -6,8 +6,8 @@ import os
 
 from pydantic import Field
 
+from vgd_kernel.features.backup.model import BackupOrder, Backups
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, text_field
-from vgd_kernel.model.backups import BackupOrder, Backups
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.folders import folder_of
 from vgd_kernel.model.sizes import size_text

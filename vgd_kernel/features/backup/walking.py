@@ -7,8 +7,8 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from fnmatch import fnmatchcase
 from pathlib import Path
 
-from vgd_kernel.services.backup.contents import Source
-from vgd_kernel.services.backup.manifest import ARCHIVE_NAME
+from vgd_kernel.features.backup.contents import Source
+from vgd_kernel.features.backup.manifest import ARCHIVE_NAME
 from vgd_kernel.services.states.surveying import DATABASE
 
 STAGE = ".vgd-restoring"

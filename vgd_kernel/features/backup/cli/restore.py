@@ -9,15 +9,15 @@ from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from vgd_kernel.cli import archives
+from vgd_kernel.features.backup.cli import archives
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.settings import Settings, whole_environment
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.backup.contents import Places
-    from vgd_kernel.services.backup.manifest import Manifest, Summary
-    from vgd_kernel.services.backup.reading import Archive
-    from vgd_kernel.services.backup.targets import Target
+    from vgd_kernel.features.backup.contents import Places
+    from vgd_kernel.features.backup.manifest import Manifest, Summary
+    from vgd_kernel.features.backup.reading import Archive
+    from vgd_kernel.features.backup.targets import Target
 
 NAME = "restore"
 HELP = "restore a backup of a folder, a space or a hub, to any path; --check only verifies it"
@@ -60,8 +60,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Restore or check the archive."""
-    from vgd_kernel.services.backup.reading import check_archive, open_archive
-    from vgd_kernel.services.backup.sealing import read_passphrase
+    from vgd_kernel.features.backup.reading import check_archive, open_archive
+    from vgd_kernel.features.backup.sealing import read_passphrase
 
     if (arguments.folder is None) != arguments.check:
         raise FlowError("expected either the FOLDER to restore to, or --check. Give one of them.")
@@ -92,8 +92,8 @@ def _move(text: str) -> tuple[Path, Path]:
 
 
 def _restore(archive: Archive, arguments: argparse.Namespace) -> Summary:
-    from vgd_kernel.services.backup.restoring import restore
-    from vgd_kernel.services.backup.targets import targets_of
+    from vgd_kernel.features.backup.restoring import restore
+    from vgd_kernel.features.backup.targets import targets_of
 
     folder, manifest = arguments.folder.resolve(), archive.manifest
     if arguments.space:
@@ -146,7 +146,7 @@ def _places(folder: Path, manifest: Manifest, state: Path | None) -> tuple[Place
 
 def _correct_hub(folder: Path, moves: dict[Path, Path]) -> list[str]:
     """Have the hub's note follow its spaces; name what still has the paths of before."""
-    from vgd_kernel.services.backup.targets import moved
+    from vgd_kernel.features.backup.targets import moved
     from vgd_kernel.services.spaces.hub_note import read_note, write_note
 
     def follow(path: Path) -> Path:
@@ -167,9 +167,9 @@ def _correct_hub(folder: Path, moves: dict[Path, Path]) -> list[str]:
 
 
 def _as_space(archive: Archive, folder: Path, arguments: argparse.Namespace) -> Summary:
-    from vgd_kernel.services.backup.contents import Places, places_in_home
-    from vgd_kernel.services.backup.restoring import restore
-    from vgd_kernel.services.backup.targets import targets_of
+    from vgd_kernel.features.backup.contents import Places, places_in_home
+    from vgd_kernel.features.backup.restoring import restore
+    from vgd_kernel.features.backup.targets import targets_of
     from vgd_kernel.services.hub.space_lists import KNOWN, RUNNING, read_names, write_names
     from vgd_kernel.services.spaces import home_of
 

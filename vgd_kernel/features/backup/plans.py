@@ -10,10 +10,10 @@ from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, ValidationError
 
-from vgd_kernel.model.backups import BackupOrder
+from vgd_kernel.features.backup.manifest import BackupError
+from vgd_kernel.features.backup.model import BackupOrder
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
-from vgd_kernel.services.backup.manifest import BackupError
 from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.schedule.timetable import next_cron
 

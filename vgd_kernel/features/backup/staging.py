@@ -15,12 +15,12 @@ from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
+from vgd_kernel.features.backup.contents import is_root
+from vgd_kernel.features.backup.manifest import BackupError
+from vgd_kernel.features.backup.reading import Archive
+from vgd_kernel.features.backup.targets import Target, moved
+from vgd_kernel.features.backup.walking import STAGE
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.backup.contents import is_root
-from vgd_kernel.services.backup.manifest import BackupError
-from vgd_kernel.services.backup.reading import Archive
-from vgd_kernel.services.backup.targets import Target, moved
-from vgd_kernel.services.backup.walking import STAGE
 from vgd_kernel.services.revisions import RevisionStore
 from vgd_kernel.services.spaces.home import Account, find_account
 from vgd_kernel.services.states import origin
