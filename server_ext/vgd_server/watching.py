@@ -19,14 +19,14 @@ from typing import TYPE_CHECKING, Any
 from jupyter_server.utils import ensure_async
 from tornado import web
 
+from vgd_kernel.features.audit.differences import NODES, Facts, Hidden, difference
+from vgd_kernel.features.audit.subjects import Subject, subject_of
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.job import JobPlan, trigger_text
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.rights import PERMISSIONS
 from vgd_kernel.model.secretless import without_secrets
-from vgd_kernel.services.audit.differences import NODES, Facts, Hidden, difference
-from vgd_kernel.services.audit.subjects import Subject, subject_of
 from vgd_server.auditing import CHANGE
 from vgd_server.forwarding import ElsewhereError
 from vgd_server.people import person_of

@@ -7,10 +7,10 @@ from functools import partial
 from typing import Any
 
 from vgd_kernel.equipment import palette_manager
+from vgd_kernel.features.audit import AuditLog
 from vgd_kernel.features.community.palette.errors import PackageError
 from vgd_kernel.features.community.palette.manager import PaletteManager
 from vgd_kernel.features.community.palette.questions import CHANGING, READING
-from vgd_kernel.services.audit import AuditLog
 from vgd_server.access import allowed
 from vgd_server.auditing import note
 from vgd_server.base import Body, VGDHandler

@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from vgd_kernel.features.audit import AuditLog
 from vgd_kernel.model.errors import PlatformError, VgdError
-from vgd_kernel.services.audit import AuditLog
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.headless import HeadlessServer, Order

@@ -18,9 +18,9 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, BinaryIO
 
+from vgd_kernel.features.audit.chain import Entry, link
+from vgd_kernel.features.audit.changes import Question, answer
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.audit.chain import Entry, link
-from vgd_kernel.services.audit.changes import Question, answer
 from vgd_kernel.services.durable import sync_folder
 from vgd_kernel.services.private_files import locked
 

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
+from vgd_kernel.features.audit import AuditLog, first_break, link
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.audit import AuditLog, first_break, link
 
 
 def chain(*names):

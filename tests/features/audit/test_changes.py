@@ -5,9 +5,9 @@ import json
 import pytest
 
 from vgd_kernel.cli.main import main
-from vgd_kernel.services.audit import link
-from vgd_kernel.services.audit.changes import Question, answer
-from vgd_kernel.services.audit.differences import MOST_BYTES, Hidden, difference
+from vgd_kernel.features.audit import link
+from vgd_kernel.features.audit.changes import Question, answer
+from vgd_kernel.features.audit.differences import MOST_BYTES, Hidden, difference
 
 API = "/services/vgd/spaces/@plant/vgd/api"
 DAY_S = 86_400

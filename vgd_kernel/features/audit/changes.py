@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from typing import Any
 
+from vgd_kernel.features.audit.chain import Entry, first_break
+from vgd_kernel.features.audit.subjects import subject_of
 from vgd_kernel.model.periods import bounds
-from vgd_kernel.services.audit.chain import Entry, first_break
-from vgd_kernel.services.audit.subjects import subject_of
 
 FILTERS = ("since", "until", "during", "who", "thing", "space")
 """What can be asked for, in a query and on the command line."""
