@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from vgd_kernel.features.documents.notebook import VectorStore
+    from vgd_kernel.features.hub.notebook.sharing import shared_with_me, shares
+    from vgd_kernel.features.hub.notebook.usage import usage
     from vgd_kernel.features.mesh.notebook import mesh
     from vgd_kernel.features.serving.notebook import ModelRegistry
     from vgd_kernel.notebook.deployment import Deployment, deployments
@@ -20,8 +22,6 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.node_types import node
     from vgd_kernel.notebook.result import output, result
     from vgd_kernel.notebook.server import connect
-    from vgd_kernel.notebook.sharing import shared_with_me, shares
-    from vgd_kernel.notebook.usage import usage
 
     __version__: str
 

@@ -202,6 +202,8 @@ class Platform:
         """
         # a process that only runs flows starts without these
         from vgd_kernel.features.healing.service import Healing
+        from vgd_kernel.features.hub.usage.meter import Meter
+        from vgd_kernel.features.hub.usage.service import Usage
         from vgd_kernel.features.mesh.opening import is_wanted
         from vgd_kernel.features.mesh.survey import Survey
         from vgd_kernel.features.monitoring.alerts import Alerts
@@ -223,8 +225,6 @@ class Platform:
         from vgd_kernel.services.states.moving import settle
         from vgd_kernel.services.store import Store
         from vgd_kernel.services.telemetry.cluster_samples import ClusterSamples
-        from vgd_kernel.services.usage.meter import Meter
-        from vgd_kernel.services.usage.service import Usage
 
         self.root = root.resolve()
         folder = state_folder(settings, root)

@@ -9,10 +9,10 @@ import psutil
 import pytest
 from hub_rights import FLOW
 
+from vgd_kernel.features.hub.spaces import SpaceSettings, home_of
+from vgd_kernel.features.hub.spaces.home import find_account
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.headless import HeadlessServer, Order
-from vgd_kernel.services.spaces import SpaceSettings, home_of
-from vgd_kernel.services.spaces.home import find_account
 
 VERSION = f"python{sys.version_info.major}.{sys.version_info.minor}"
 

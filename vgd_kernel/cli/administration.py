@@ -15,8 +15,8 @@ from vgd_kernel.features.backup.cli.archives import hub_in
 from vgd_kernel.settings import whole_environment
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.hub.spaces.hub_note import HubNote
     from vgd_kernel.services.client import Client
-    from vgd_kernel.services.spaces.hub_note import HubNote
 
 
 def add_hub(parser: argparse.ArgumentParser, *, default: object = False) -> None:

@@ -15,12 +15,13 @@ from vgd_kernel.cli.progress import Progress
 from vgd_kernel.cli.rollout_texts import follow
 from vgd_kernel.features.agents.notebook.offer import Offer, offer_of_deployment
 from vgd_kernel.features.healing.notebook import Healing
+from vgd_kernel.features.hub.notebook.sharing import Shares
+from vgd_kernel.features.hub.sharing import Level
 from vgd_kernel.model import FlowDocument, Message
 from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.model.faults import shown
 from vgd_kernel.model.rollouts import Rollout
 from vgd_kernel.model.serialise import to_jsonable
-from vgd_kernel.model.sharing import Level
 from vgd_kernel.model.urls import url_lines
 from vgd_kernel.notebook.answering import Answering
 from vgd_kernel.notebook.cards import card
@@ -29,7 +30,6 @@ from vgd_kernel.notebook.frames import payload_frame
 from vgd_kernel.notebook.restoring import restored
 from vgd_kernel.notebook.rollouts import History, Promotion
 from vgd_kernel.notebook.server import connect
-from vgd_kernel.notebook.sharing import Shares
 from vgd_kernel.notebook.shown_messages import ShownMessages
 
 if TYPE_CHECKING:

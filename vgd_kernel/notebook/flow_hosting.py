@@ -25,11 +25,11 @@ from vgd_kernel.notebook.whole_files import write_whole
 from vgd_kernel.services.finding import path_on_server
 
 if TYPE_CHECKING:
-    from vgd_kernel.model.sharing import Level
+    from vgd_kernel.features.hub.notebook.sharing import Shares
+    from vgd_kernel.features.hub.sharing import Level
     from vgd_kernel.notebook.deployment import Deployment
     from vgd_kernel.notebook.desk import Desk
     from vgd_kernel.notebook.job import Job
-    from vgd_kernel.notebook.sharing import Shares
     from vgd_kernel.services.client import Client
 
 
@@ -278,8 +278,8 @@ class FlowHosting(Drawable):
             may: ``look``: open it; ``run``: also watch, start and stop the deployment that has the
                 file's name; ``edit``: also save and deploy it, and so run code in your space.
         """
+        from vgd_kernel.features.hub.notebook.sharing import Shares
         from vgd_kernel.notebook.server import connect
-        from vgd_kernel.notebook.sharing import Shares
 
         self.settle()
         if self._has_own_file:

@@ -10,17 +10,17 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli.progress import watch_run
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.hub.client import job_target
+from vgd_kernel.features.hub.notebook.sharing import Shares
+from vgd_kernel.features.hub.sharing import Level
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.job import trigger_text, utc_text
-from vgd_kernel.model.sharing import Level
 from vgd_kernel.notebook.cards import STATE, card
 from vgd_kernel.notebook.job_backfill import Backfill
 from vgd_kernel.notebook.job_figure import draw
 from vgd_kernel.notebook.job_runs import ShownRun, comparison, duration_of, table
 from vgd_kernel.notebook.server import connect
-from vgd_kernel.notebook.sharing import Shares
 from vgd_kernel.services.client import Client
-from vgd_kernel.services.client_sharing import job_target
 from vgd_kernel.services.local_zone import moment_in
 
 if TYPE_CHECKING:

@@ -17,6 +17,7 @@ import httpx
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.features.community.palette.questions import CHANGING
 from vgd_kernel.features.healing.client import HealingCalls
+from vgd_kernel.features.hub.client import SharingCalls
 from vgd_kernel.features.monitoring.client import AlertCalls
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.model.faults import SOURCES_S, shown
@@ -29,7 +30,6 @@ from vgd_kernel.services.client_kept import POLL_S, Json, KeptThings
 from vgd_kernel.services.client_operations import OperationCalls
 from vgd_kernel.services.client_refusals import refusal
 from vgd_kernel.services.client_rollouts import RolloutCalls
-from vgd_kernel.services.client_sharing import SharingCalls
 from vgd_kernel.services.finding import (
     LocalServer,
     ServerPlace,

@@ -9,9 +9,9 @@ from pathlib import Path
 from pydantic import Base64Bytes
 from tornado import web
 
+from vgd_kernel.features.hub.spaces.entry import GROUP
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.rights.group_files import GroupFiles
-from vgd_kernel.services.spaces.entry import GROUP
 from vgd_server.access import allowed, has_permission, refusal
 from vgd_server.base import Body, VGDHandler
 from vgd_server.people import person_of

@@ -8,8 +8,8 @@ import time
 from pydantic import ConfigDict
 from tornado import web
 
+from vgd_kernel.features.hub.usage.limits import Limits, limit_change, table_json
 from vgd_kernel.model.periods import bounds
-from vgd_kernel.services.usage.limits import Limits, limit_change, table_json
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 from vgd_server.watching import note_change

@@ -17,15 +17,15 @@ from yarl import URL
 
 from vgd_kernel.features.backup.command import BackupCommand
 from vgd_kernel.features.backup.plans import read_plan, write_plan
+from vgd_kernel.features.hub.spaces import SpaceSettings
+from vgd_kernel.features.hub.spaces.hub_note import SERVICE_LOCK, HubNote, write_note
+from vgd_kernel.features.hub.usage.limits import table_json
+from vgd_kernel.features.hub.usage.of_hub import ASK_EVERY_S, HubUsage, SpaceReport
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.sizes import size_text
 from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.finding import ServerPlace
-from vgd_kernel.services.spaces import SpaceSettings
-from vgd_kernel.services.spaces.hub_note import SERVICE_LOCK, HubNote, write_note
 from vgd_kernel.services.store.lock import lock
-from vgd_kernel.services.usage.limits import table_json
-from vgd_kernel.services.usage.of_hub import ASK_EVERY_S, HubUsage, SpaceReport
 from vgd_kernel.settings import process_environment
 from vgd_server.forwarding import API, Forwarder
 from vgd_server.hub.running_spaces import RunningSpaces

@@ -6,10 +6,10 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.services.hub.accounts import is_root
-from vgd_kernel.services.hub.folder import ADMIN_SERVICE, SERVICE, HubFolder
-from vgd_kernel.services.hub.process import jupyter_command, search_path
-from vgd_kernel.services.spaces.entry import ROLE_GROUPS
+from vgd_kernel.features.hub.accounts import is_root
+from vgd_kernel.features.hub.folder import ADMIN_SERVICE, SERVICE, HubFolder
+from vgd_kernel.features.hub.process import jupyter_command, search_path
+from vgd_kernel.features.hub.spaces.entry import ROLE_GROUPS
 from vgd_kernel.settings import read_settings, whole_environment
 from vgd_server.hub.configuration import ACCESS, configure, set_before
 from vgd_server.people import HUB_SCOPE

@@ -14,8 +14,8 @@ from urllib.parse import quote
 import aiohttp
 from tornado import web, websocket
 
+from vgd_kernel.features.hub.sharing import Grants
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.sharing import Grants
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.rights import guests
 from vgd_server.forwarding import API, Forwarder, changing_action, relay, send_on, target

@@ -16,11 +16,11 @@ from functools import cache
 
 import httpx
 
+from vgd_kernel.features.hub.folder import ADMIN_SERVICE
+from vgd_kernel.features.hub.spaces.entry import GROUP
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.finding import ServerPlace
-from vgd_kernel.services.hub.folder import ADMIN_SERVICE
-from vgd_kernel.services.spaces.entry import GROUP
 from vgd_server.hub.owners import HubUser
 from vgd_server.people import HEADER, Person
 

@@ -8,9 +8,9 @@ from urllib.parse import quote
 
 from tornado.template import Template
 
+from vgd_kernel.features.hub.spaces import SHARED
+from vgd_kernel.features.hub.spaces.entry import GROUP
 from vgd_kernel.model.rights import PERMISSIONS, ROLES
-from vgd_kernel.services.spaces import SHARED
-from vgd_kernel.services.spaces.entry import GROUP
 
 _PAGE = Template("""<!doctype html>
 <html lang="en">

@@ -10,14 +10,14 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from vgd_kernel.features.audit import AuditLog
+from vgd_kernel.features.hub.folder import HAND_OVER
+from vgd_kernel.features.hub.space_lists import KNOWN, RUNNING, read_names, write_names
+from vgd_kernel.features.hub.spaces import home_of
+from vgd_kernel.features.hub.spaces.locks import SpaceLocks
 from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.headless import HeadlessServer, Order
-from vgd_kernel.services.hub.folder import HAND_OVER
-from vgd_kernel.services.hub.space_lists import KNOWN, RUNNING, read_names, write_names
-from vgd_kernel.services.spaces import home_of
-from vgd_kernel.services.spaces.locks import SpaceLocks
 from vgd_kernel.settings import Settings
 from vgd_server.hub.lost_roles import enforce, rule, work_of
 from vgd_server.hub.owners import HubUser, Owners

@@ -10,9 +10,9 @@ from urllib.parse import quote
 from pydantic import ValidationError
 from tornado import web
 
+from vgd_kernel.features.hub.sharing import Share, SharePlan
+from vgd_kernel.features.hub.spaces.entry import GROUP
 from vgd_kernel.model.errors import FlowError, wanted
-from vgd_kernel.model.sharing import Share, SharePlan
-from vgd_kernel.services.spaces.entry import GROUP
 from vgd_server.access import refusal
 from vgd_server.hub.asking import FromHub, User
 from vgd_server.hub.running_spaces import RunningSpaces

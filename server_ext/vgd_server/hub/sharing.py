@@ -9,8 +9,8 @@ from pathlib import Path, PurePosixPath
 from typing import Protocol
 
 from vgd_kernel.features.audit import AuditLog
+from vgd_kernel.features.hub.sharing import Share, Thing
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.sharing import Share, Thing
 from vgd_kernel.services.rights.shares import Shares
 
 LOOK_EVERY_S = 15.0

@@ -24,12 +24,12 @@ from vgd_kernel.features.backup.reading import open_archive
 from vgd_kernel.features.backup.restoring import restore
 from vgd_kernel.features.backup.targets import targets_of
 from vgd_kernel.features.backup.writing import write_backup
+from vgd_kernel.features.hub.space_lists import KNOWN, write_names
+from vgd_kernel.features.hub.spaces.home import find_account
+from vgd_kernel.features.hub.spaces.hub_note import HubNote, read_note, write_note
 from vgd_kernel.model.job import Job, JobRun
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.services.hub.space_lists import KNOWN, write_names
 from vgd_kernel.services.secrets import SecretStore
-from vgd_kernel.services.spaces.home import find_account
-from vgd_kernel.services.spaces.hub_note import HubNote, read_note, write_note
 from vgd_kernel.services.states.moving import settle
 from vgd_kernel.services.states.origin import read_origin
 from vgd_kernel.services.store import Store

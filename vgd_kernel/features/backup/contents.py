@@ -10,11 +10,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from vgd_kernel.features.backup.manifest import BackupError, Kind, Part, Role
-from vgd_kernel.services.hub.folder import HubFolder
-from vgd_kernel.services.hub.space_lists import KNOWN, RUNNING, read_names
-from vgd_kernel.services.spaces.home import FIRST_PERSON, Account, find_account
-from vgd_kernel.services.spaces.hub_note import HubNote
-from vgd_kernel.services.spaces.locks import SpaceLocks
+from vgd_kernel.features.hub.folder import HubFolder
+from vgd_kernel.features.hub.space_lists import KNOWN, RUNNING, read_names
+from vgd_kernel.features.hub.spaces.home import FIRST_PERSON, Account, find_account
+from vgd_kernel.features.hub.spaces.hub_note import HubNote
+from vgd_kernel.features.hub.spaces.locks import SpaceLocks
 from vgd_kernel.services.states.origin import name_of_state
 
 OF_ACCOUNT = frozenset({

@@ -17,11 +17,11 @@ from vgd_kernel.features.backup.manifest import BackupError, Summary
 from vgd_kernel.features.backup.reading import Archive
 from vgd_kernel.features.backup.staging import Stage
 from vgd_kernel.features.backup.targets import Target, refuse_occupied
+from vgd_kernel.features.hub.spaces.home import Account
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.sizes import size_text
 from vgd_kernel.services.secrets import SecretStore
-from vgd_kernel.services.spaces.home import Account
 from vgd_kernel.services.states import origin
 
 

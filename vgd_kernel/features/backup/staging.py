@@ -20,9 +20,9 @@ from vgd_kernel.features.backup.manifest import BackupError
 from vgd_kernel.features.backup.reading import Archive
 from vgd_kernel.features.backup.targets import Target, moved
 from vgd_kernel.features.backup.walking import STAGE
+from vgd_kernel.features.hub.spaces.home import Account, find_account
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.revisions import RevisionStore
-from vgd_kernel.services.spaces.home import Account, find_account
 from vgd_kernel.services.states import origin
 from vgd_kernel.services.states.moving import correct_runs
 from vgd_kernel.services.states.surveying import DATABASE

@@ -14,8 +14,8 @@ from pathlib import Path
 from vgd_kernel.features.backup.contents import Places, is_root
 from vgd_kernel.features.backup.manifest import ARCHIVE_NAME, BackupError, Manifest, Part, Role
 from vgd_kernel.features.backup.walking import STAGE
-from vgd_kernel.services.spaces.home import find_account
-from vgd_kernel.services.spaces.hub_note import SERVICE_LOCK
+from vgd_kernel.features.hub.spaces.home import find_account
+from vgd_kernel.features.hub.spaces.hub_note import SERVICE_LOCK
 from vgd_kernel.services.store.lock import lock
 
 MOST_NAMED = 3

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 from urllib.parse import unquote
 
-from vgd_kernel.model.sharing import Grants, Kind, Thing
+from vgd_kernel.features.hub.sharing import Grants, Kind, Thing
 
 _ABOUT_ONE: Mapping[Kind, tuple[str, ...]] = {
     "report": ("GET jobs/*/report",),

@@ -8,8 +8,8 @@ from pathlib import Path
 
 from pydantic import TypeAdapter
 
+from vgd_kernel.features.hub.sharing import Share
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.model.sharing import Share
 from vgd_kernel.services.private_files import write_private
 
 FILE = "shares.json"

@@ -21,7 +21,7 @@ from vgd_kernel.settings import Settings, read_settings, secrets_folder, state_f
 if TYPE_CHECKING:
     from vgd_kernel.features.backup.contents import Places
     from vgd_kernel.features.backup.manifest import Summary, Tell
-    from vgd_kernel.services.spaces.hub_note import HubNote
+    from vgd_kernel.features.hub.spaces.hub_note import HubNote
 
 
 def places_of(folder: Path, settings: Settings, state: Path | None = None) -> Places:
@@ -51,7 +51,7 @@ def places_of(folder: Path, settings: Settings, state: Path | None = None) -> Pl
 
 def hub_in(folder: Path) -> HubNote | None:
     """Return the hub whose folder this is, None when it is none's."""
-    from vgd_kernel.services.spaces.hub_note import HubNote, read_note
+    from vgd_kernel.features.hub.spaces.hub_note import HubNote, read_note
 
     if (note := read_note(folder)) is not None:
         return note

@@ -23,8 +23,8 @@ from vgd_kernel.settings import read_settings, whole_environment
 
 if TYPE_CHECKING:
     from vgd_kernel.features.backup.contents import Contents
+    from vgd_kernel.features.hub.spaces.hub_note import HubNote
     from vgd_kernel.services.client import Client
-    from vgd_kernel.services.spaces.hub_note import HubNote
 
 NAME = "backup"
 HELP = "back up a folder, a space or a whole hub while it runs, now or each night"

@@ -114,7 +114,7 @@ def _restore(archive: Archive, arguments: argparse.Namespace) -> Summary:
 
 def _misplaced_homes(targets: list[Target]) -> list[str]:
     """Name the accounts whose files are not in their homes, where the hub will look for them."""
-    from vgd_kernel.services.spaces.home import find_account
+    from vgd_kernel.features.hub.spaces.home import find_account
 
     homes = ((find_account(t.part.account), t.path) for t in targets if t.role == "home")
     return [
@@ -147,7 +147,7 @@ def _places(folder: Path, manifest: Manifest, state: Path | None) -> tuple[Place
 def _correct_hub(folder: Path, moves: dict[Path, Path]) -> list[str]:
     """Have the hub's note follow its spaces; name what still has the paths of before."""
     from vgd_kernel.features.backup.targets import moved
-    from vgd_kernel.services.spaces.hub_note import read_note, write_note
+    from vgd_kernel.features.hub.spaces.hub_note import read_note, write_note
 
     def follow(path: Path) -> Path:
         return path if path.is_relative_to(folder) else moved(path, moves) or path
@@ -170,8 +170,8 @@ def _as_space(archive: Archive, folder: Path, arguments: argparse.Namespace) -> 
     from vgd_kernel.features.backup.contents import Places, places_in_home
     from vgd_kernel.features.backup.restoring import restore
     from vgd_kernel.features.backup.targets import targets_of
-    from vgd_kernel.services.hub.space_lists import KNOWN, RUNNING, read_names, write_names
-    from vgd_kernel.services.spaces import home_of
+    from vgd_kernel.features.hub.space_lists import KNOWN, RUNNING, read_names, write_names
+    from vgd_kernel.features.hub.spaces import home_of
 
     if archive.manifest.kind == "hub":
         raise FlowError(

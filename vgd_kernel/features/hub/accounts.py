@@ -1,0 +1,111 @@
+"""Accounts of this machine, for a hub that runs as root."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+from vgd_kernel.features.hub.folder import new_password
+from vgd_kernel.features.hub.spaces.home import FIRST_PERSON, Account, find_account
+from vgd_kernel.model.errors import PlatformError
+
+_NAME = re.compile(r"[a-z_][a-z0-9._-]{0,31}")
+
+
+def is_root() -> bool:
+    """Tell whether this process may become any account."""
+    return hasattr(os, "geteuid") and os.geteuid() == 0
+
+
+def spaces_account(name: str) -> Account:
+    """Return the account that runs the spaces of groups; nobody can log in to one that is made.
+
+    Raises:
+        PlatformError: It cannot be made.
+    """
+    if find_account(name) is None:
+        _check_name(name)
+        _call("useradd", "--system", "--user-group", "--shell", "/usr/sbin/nologin", name)
+    account = find_account(name)
+    assert account is not None, "useradd has succeeded"
+    return account
+
+
+def give_account(name: str) -> str:
+    """See to it that a person has an account; return the password of a new one, else nothing.
+
+    Raises:
+        PlatformError: The name is that of a system's account, or none can be made.
+    """
+    if (account := find_account(name)) is not None:
+        if account.user < FIRST_PERSON or not account.home.is_dir():
+            raise PlatformError(
+                f"the account {name!r} has the id {account.user} and the home {account.home}; "
+                f"expected that of a person: an id from {FIRST_PERSON} on, and a home that is "
+                "there. Take another name, or make the home."
+            )
+        return ""
+    _check_name(name)
+    password = new_password()
+    _call("useradd", "--create-home", "--shell", "/bin/bash", "--key", "HOME_MODE=0700", name)
+    _call("chpasswd", text=f"{name}:{password}\n")
+    return password
+
+
+def check_reach(account: Account, folder: Path) -> None:
+    """Try what every server of a person will do: run this Python, and pass to the hub's folder.
+
+    Raises:
+        PlatformError: An account other than root cannot.
+    """
+    program = "import os, sys, vgd_server; sys.exit(0 if os.access(sys.argv[1], os.X_OK) else 3)"
+    try:
+        code = subprocess.run(  # noqa: S603 - our own Python
+            [sys.executable, "-P", "-c", program, str(folder)],
+            cwd="/", capture_output=True, check=False, **account.process(),
+        ).returncode  # fmt: skip
+    except PermissionError:
+        code = 1
+    if code == 3:
+        raise PlatformError(
+            f"the account {account.name} cannot reach {folder}; expected a folder that all "
+            "accounts may pass through. Take one such as /srv/vgd."
+        )
+    if code:
+        raise PlatformError(
+            f"the account {account.name} cannot run {Path(sys.executable).resolve()} with "
+            "VisualGridDev, so nobody's server would start; expected an installation that all "
+            "accounts can read. Make it outside /root: /usr/bin/python3 -m venv /opt/vgd"
+        )
+
+
+def _check_name(name: str) -> None:
+    if not _NAME.fullmatch(name):
+        raise PlatformError(
+            f"no account can have the name {name[:60]!r}; expected up to 32 small letters, digits "
+            "or . _ -, with a letter first. Take such a name."
+        )
+
+
+def _call(program: str, *arguments: str, text: str = "") -> None:
+    path = shutil.which(program) or shutil.which(program, path="/usr/sbin:/sbin")
+    if path is None:
+        raise PlatformError(
+            f"this machine has no {program}; expected it for making an account. Make the account "
+            "by the machine's own means, and run this again."
+        )
+    done = subprocess.run(  # noqa: S603 - names are checked, and there is no shell
+        [path, *arguments], input=text, capture_output=True, text=True, check=False
+    )
+    if done.returncode:
+        raise PlatformError(
+            f"{program} failed: {done.stderr.strip()}; expected it to make an account. Make the "
+            "account by hand, and run this again."
+        )
+
+
+__all__ = ("check_reach", "give_account", "is_root", "spaces_account")

@@ -1,0 +1,115 @@
+"""The people of a running hub, by its REST API.
+
+A role is a group of the hub (`ROLE_GROUPS`), and no name stands in the configuration. So roles
+change without a restart, also on the hub's admin page or by an identity provider, and a user who
+was deleted does not return with the next start.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass
+from typing import Any
+from urllib.parse import quote
+
+import httpx
+
+from vgd_kernel.features.hub.spaces.entry import ROLE_GROUPS
+from vgd_kernel.model.errors import PlatformError
+
+ANSWER_S = 60.0
+"""Deleting a user waits for the end of their server."""
+
+
+@dataclass(frozen=True, slots=True)
+class Member:
+    """A user of the hub.
+
+    Attributes:
+        name: By which they log in.
+        roles: Ours.
+        groups: Those that have a space.
+        last_seen: When they last used the hub, in ISO 8601; empty when never.
+    """
+
+    name: str
+    roles: tuple[str, ...]
+    groups: tuple[str, ...]
+    last_seen: str
+
+
+class HubApi:
+    """Asks a hub on this machine; every method raises a `PlatformError` when it refuses."""
+
+    def __init__(self, port: int, token: str) -> None:
+        """Take the port of its API, and a token that may keep users and groups."""
+        self._http = httpx.Client(
+            base_url=f"http://127.0.0.1:{port}/hub/api/",
+            headers={"Authorization": f"token {token}"},
+            timeout=ANSWER_S,
+            trust_env=False,
+        )
+
+    def close(self) -> None:
+        """Close the connection."""
+        self._http.close()
+
+    def members(self) -> dict[str, Member]:
+        """Return all users by name."""
+        users: list[dict[str, Any]] = []
+        while page := self.ask("GET", "users", params={"offset": len(users)}):
+            users += page
+        return {user["name"]: _member(user) for user in users}
+
+    def add(self, name: str) -> Member:
+        """Let somebody log in; the hub may write the name in its own way."""
+        return _member(self.ask("POST", "users", json={"usernames": [name]})[0])
+
+    def remove(self, name: str) -> None:
+        """Delete a user with their tokens, and stop their server."""
+        self.ask("DELETE", f"users/{quote(name, safe='')}")
+
+    def assign(
+        self, member: Member, roles: Collection[str] | None, groups: Collection[str] | None
+    ) -> None:
+        """Let somebody have these roles and groups and no others; None leaves them as they are."""
+        before = {*(ROLE_GROUPS[role] for role in member.roles), *member.groups}
+        after = {ROLE_GROUPS[role] for role in (member.roles if roles is None else roles)}
+        after |= set(member.groups if groups is None else groups)
+        for group in sorted(after - before):
+            path = f"groups/{quote(group, safe='')}"
+            self.ask("POST", path, json={}, harmless=httpx.codes.CONFLICT)
+            self.ask("POST", f"{path}/users", json={"users": [member.name]})
+        for group in sorted(before - after):
+            path = f"groups/{quote(group, safe='')}/users"
+            self.ask("DELETE", path, json={"users": [member.name]})
+
+    def ask(self, method: str, path: str, *, harmless: int = 0, **request: Any) -> Any:
+        """Return the hub's answer; the status ``harmless`` is no refusal."""
+        try:
+            answer = self._http.request(method, path, **request)
+            body = answer.json() if answer.content else {}
+        except (httpx.HTTPError, ValueError) as error:
+            raise PlatformError(
+                f"the hub does not answer at {self._http.base_url}: {error}; expected it to run. "
+                "`vgd hub status` tells more."
+            ) from None
+        if answer.is_error and answer.status_code != harmless:
+            raise PlatformError(
+                f"the hub refuses {method} {path}: {body.get('message')}; expected it to agree. "
+                "Its log, run/hub.log, says more."
+            )
+        return body
+
+
+def _member(user: dict[str, Any]) -> Member:
+    groups = sorted(user.get("groups", ()))
+    return Member(
+        user["name"],
+        tuple(role for role, name in ROLE_GROUPS.items() if name in groups),
+        tuple(name for name in groups if name not in ROLE_GROUPS.values()),
+        user.get("last_activity") or "",
+    )
+
+
+__all__ = ("HubApi", "Member")

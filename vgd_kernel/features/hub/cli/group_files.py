@@ -1,0 +1,67 @@
+"""``vgd files list|get|put|rm``: the files of a group's space."""
+
+from __future__ import annotations
+
+import argparse
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.cli.remote import print_rows, save, server, take_json
+
+NAME = "files"
+HELP = "list, get, put and remove the files of a group's space (--space @GROUP), up to 25 MB each"
+PERMISSION = {"list": "flows:read", "get": "flows:read", "put": "jobs:change", "rm": "jobs:change"}
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
+    listing = verbs.add_parser("list", help="list a folder")
+    listing.add_argument("folder", nargs="?", default="", metavar="FOLDER", help="default: the top")
+    get = verbs.add_parser("get", help="copy a file from the space")
+    get.add_argument("path", metavar="PATH", help="path in the space")
+    get.add_argument("file", nargs="?", metavar="FILE", help="where to (default: its name, here)")
+    put = verbs.add_parser("put", help="copy a file to the space, in place of one that is there")
+    put.add_argument("file", metavar="FILE", help="file of this machine")
+    put.add_argument("path", nargs="?", metavar="PATH", help="where to (default: its name)")
+    remove = verbs.add_parser("rm", help="delete a file of the space")
+    remove.add_argument("path", metavar="PATH", help="path in the space")
+    take_json(verbs.choices.values())
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Do it."""
+    from vgd_kernel.features.hub.client import read_file  # brings an HTTP client
+
+    with server() as client:
+        match arguments.verb:
+            case "list":
+                _show(client.files(arguments.folder), as_json=arguments.json)
+            case "get":
+                file = Path(arguments.file or arguments.path.rpartition("/")[2])
+                save(file, client.file(arguments.path), replace=bool(arguments.file))
+            case "put":
+                file = Path(arguments.file)
+                saved = client.put_file(arguments.path or file.name, read_file(file))
+                _show([saved], as_json=arguments.json)
+            case "rm":
+                client.remove_file(arguments.path)
+    return 0
+
+
+def _show(files: list[dict[str, Any]], *, as_json: bool) -> None:
+    print_rows(
+        files if as_json else map(_row, files), ("path", "bytes", "changed"), as_json=as_json
+    )
+
+
+def _row(file: dict[str, Any]) -> dict[str, Any]:
+    return {
+        "path": file["path"] + "/" * file["is_folder"],
+        "bytes": None if file["is_folder"] else f"{file['size']:,}",
+        "changed": f"{datetime.fromtimestamp(file['modified']).astimezone():%Y-%m-%d %H:%M}",
+    }
+
+
+__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -1,0 +1,222 @@
+"""``vgd hub``: make a JupyterHub with VisualGridDev in a folder, and run it."""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import json
+import shlex
+import subprocess
+from importlib.util import find_spec
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.cli.remote import take_json
+from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.hub.cli import hub_user
+from vgd_kernel.model.errors import PlatformError, VgdError
+
+if TYPE_CHECKING:
+    import psutil  # type: ignore[import-untyped]  # it has no types
+
+    from vgd_kernel.features.hub.folder import HubFolder
+    from vgd_kernel.features.hub.process import HubProcess
+    from vgd_kernel.settings import Settings
+
+NAME = "hub"
+HELP = "make a JupyterHub for a team in a folder, start and restart it, and keep its people"
+PERMISSION = ""
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    parser.add_argument(
+        "--folder", type=Path, default=Path(), metavar="DIR",
+        help="folder of the hub (default: the current one)",
+    )  # fmt: skip
+    verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
+    init = verbs.add_parser("init", help="write configuration, keys and the guide into a folder")
+    init.add_argument("target", nargs="?", type=Path, metavar="DIR", help="the folder; it is made")
+    init.add_argument(
+        "--address", default="http://127.0.0.1:8000", metavar="URL",
+        help="where it listens (default: http://127.0.0.1:8000)",
+    )  # fmt: skip
+    init.add_argument(
+        "--accounts", choices=("system", "one"),
+        help="system: an account of this machine for each person (default as root); one: all run "
+        "as you",
+    )  # fmt: skip
+    init.add_argument(
+        "--spaces-account", default="vgd-spaces", metavar="NAME",
+        help="system account that runs the spaces of groups; it is made (default: vgd-spaces)",
+    )  # fmt: skip
+    verbs.add_parser("start", help="start it in the background, unless it runs")
+    verbs.add_parser("stop", help="stop it, with people's servers, jobs and deployments")
+    verbs.add_parser("status", help="tell whether it runs; the exit code is 1 when it does not")
+    restart = verbs.add_parser("restart", help="start it anew while deployments and kernels go on")
+    restart.add_argument(
+        "--workers", action="store_true",
+        help="then replace the workers one after the other, as an upgrade needs",
+    )  # fmt: skip
+    rotate = verbs.add_parser("rotate", help="restart it with new tokens; the old ones end")
+    rotate.add_argument("--password", action="store_true", help="a new shared password, too")
+    inside = verbs.add_parser("exec", help="run a command as a space, in its folder")
+    inside.add_argument("name", metavar="SPACE", help="a user's name, or @ and a group's")
+    inside.add_argument("words", nargs=argparse.REMAINDER, metavar="COMMAND", help="such as vgd ps")
+    take_json(each for each in verbs.choices.values() if each is not inside)
+    hub_user.add_arguments(verbs.add_parser("user", help="list, add, change and remove people"))
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Carry out one verb."""
+    from vgd_kernel.features.hub.folder import HubFolder
+    from vgd_kernel.features.hub.process import HubProcess
+    from vgd_kernel.settings import read_settings, spaces_folder, whole_environment
+
+    if find_spec("jupyterhub") is None:
+        raise PlatformError(
+            'this Python has no JupyterHub; expected it. Run: pip install "visualgriddev[hub]"'
+        )
+    if arguments.verb == "init":
+        return _init(arguments)
+    folder = HubFolder.at(arguments.folder)
+    with contextlib.chdir(folder.path):  # the paths of its settings begin there
+        settings = read_settings(folder.path)
+        process = HubProcess(folder, settings.hub, spaces_folder(settings), whole_environment())
+        match arguments.verb:
+            case "user":
+                return hub_user.run(arguments, folder, settings, process)
+            case "exec":
+                return _run_as_space(arguments.name, arguments.words, settings)
+            case "start":
+                _start(folder, settings, process, {}, arguments)
+            case "stop":
+                process.stop()
+            case "restart" | "rotate":
+                _restart(arguments, folder, settings, process)
+    hub = process.running()
+    text = (
+        f"The hub runs at {hub.address}; its log is {folder.log}" if hub else "The hub is stopped."
+    )
+    _tell(arguments, {"running": hub is not None, "address": hub and hub.address}, text)
+    return int(arguments.verb == "status" and hub is None)
+
+
+def _init(arguments: argparse.Namespace) -> int:
+    from vgd_kernel.features.hub.accounts import is_root
+    from vgd_kernel.features.hub.creating import create_hub
+    from vgd_kernel.settings import Settings
+
+    accounts = arguments.accounts or ("system" if is_root() else "one")
+    values = {"hub": {"hub_address": arguments.address, "hub_accounts": accounts}}
+    own = Settings().with_values(values).hub
+    path = arguments.target or arguments.folder
+    folder = create_hub(path, own.hub_address, own.hub_accounts, arguments.spaces_account)
+    apart = (
+        "Everybody has an account of this machine."
+        if accounts == "system"
+        else "Everybody runs as you and has the same password: for people who trust each other."
+    )
+    text = (
+        f"{folder.path} is a hub; guide/09_run_a_hub.ipynb in it explains it.\n{apart} Next:\n"
+        f"  cd {shlex.quote(str(folder.path))}\n  vgd hub start\n"
+        "  vgd hub user add NAME --role admin"
+    )
+    _tell(arguments, {"folder": str(folder.path), "accounts": accounts}, text)
+    return 0
+
+
+def _restart(
+    arguments: argparse.Namespace, folder: HubFolder, settings: Settings, process: HubProcess
+) -> None:
+    from vgd_kernel.features.hub.renewing import database_of, rotate_tokens
+
+    has_new_password = arguments.verb == "rotate" and arguments.password
+    if has_new_password and settings.hub.hub_accounts == "system":
+        raise PlatformError(
+            "this hub has no shared password; expected one for --password. People have those of "
+            "their accounts: passwd NAME"
+        )
+    database = database_of(folder)
+    old = _workers_by_space(settings) if arguments.verb == "restart" and arguments.workers else {}
+    process.hand_over()
+    if arguments.verb == "rotate":
+        rotate_tokens(folder, database)
+    if has_new_password:
+        folder.renew("password")
+        password = folder.key("password")
+        _tell(arguments, {"password": password}, f"Everybody's password is now {password}")
+    _start(folder, settings, process, old, arguments)
+
+
+def _start(
+    folder: HubFolder,
+    settings: Settings,
+    process: HubProcess,
+    old: dict[str, list[psutil.Process]],
+    arguments: argparse.Namespace,
+) -> None:
+    """Start the hub, wait for the spaces that take workers in, and replace old workers."""
+    from vgd_kernel.features.hub.renewing import await_joining, renew_workers
+    from vgd_kernel.services.client import Client
+    from vgd_kernel.settings import read_settings
+
+    spaces = f"http://127.0.0.1:{process.start().service_port}/services/vgd/spaces"
+    for name in settings.hub.listening_spaces():
+        port = read_settings(folder.path, settings.hub.variables_of(name)).cluster.join_port
+        try:
+            with Client(f"{spaces}/{name}/", folder.key("admin-token")) as space:
+                problem = await_joining(space, port)
+        except VgdError as error:
+            problem = str(error)
+        if problem:
+            say(f"vgd: no worker can join {name}: {problem}", error=True)
+    for name, workers in old.items():
+        with Client(f"{spaces}/{name}/", folder.key("admin-token")) as space:
+            for worker in renew_workers(space, workers):
+                _tell(arguments, {"space": name, "worker": worker}, f"{name}: {worker} is new")
+
+
+def _workers_by_space(settings: Settings) -> dict[str, list[psutil.Process]]:
+    from vgd_kernel.features.hub.renewing import workers_in
+    from vgd_kernel.features.hub.space_lists import RUNNING, read_names
+    from vgd_kernel.features.hub.spaces import home_of
+    from vgd_kernel.settings import spaces_folder
+
+    spaces = spaces_folder(settings)
+    return {
+        name: workers_in(home_of(name, settings.spaces, spaces).root)
+        for name in read_names(spaces / RUNNING)
+    }
+
+
+def _run_as_space(name: str, words: list[str], settings: Settings) -> int:
+    from vgd_kernel.features.hub.process import search_path
+    from vgd_kernel.features.hub.spaces import home_of
+    from vgd_kernel.settings import process_environment, spaces_folder
+
+    if not words:
+        raise PlatformError(f"saw no command; expected one, as in: vgd hub exec {name} vgd ps")
+    home = home_of(name, settings.spaces, spaces_folder(settings))
+    own = process_environment()  # ours may hold what the space's people must not see
+    variables: dict[str, str] = {key: own[key] for key in ("LANG", "TERM", "TZ") if key in own}
+    variables |= {"PATH": search_path(own), **settings.hub.variables_of(name)}
+    variables |= {"VGD_STATE_DIR": home.state, **(home.account.variables() if home.account else {})}
+    try:
+        return subprocess.run(  # noqa: S603 - the administrator's own command
+            words, cwd=home.root, env=variables, check=False,
+            start_new_session=True,  # else the space's account could type into our terminal
+            **(home.account.process() if home.account else {}),
+        ).returncode  # fmt: skip
+    except OSError as error:
+        raise PlatformError(
+            f"{words[0]} cannot be run as {name}: {error.strerror}; expected a program."
+        ) from None
+
+
+def _tell(arguments: argparse.Namespace, data: dict[str, Any], text: str) -> None:
+    for line in [json.dumps(data)] if arguments.json else text.splitlines():
+        say(line)
+
+
+__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

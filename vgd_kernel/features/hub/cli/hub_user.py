@@ -1,0 +1,145 @@
+"""``vgd hub user list|add|set|rm``: who may log in, with which roles and in which groups."""
+
+from __future__ import annotations
+
+import argparse
+import getpass
+import json
+import re
+from dataclasses import asdict
+from typing import TYPE_CHECKING
+
+from vgd_kernel.cli.remote import print_rows, take_json
+from vgd_kernel.cli.terminal import say
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.rights import ROLES
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.audit import AuditLog
+    from vgd_kernel.features.hub.api import HubApi, Member
+    from vgd_kernel.features.hub.folder import HubFolder
+    from vgd_kernel.features.hub.process import HubProcess
+    from vgd_kernel.settings import Settings
+
+NONE = "none"
+
+_NAME = re.compile(r"(?!vgd(-|$))(?!.*\.(json|jsonl|lock)$)\w[\w.+@-]{0,127}")
+"""Of users and groups: each has a space, and ``vgd-…`` are the roles and the services."""
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    deeds = parser.add_subparsers(dest="deed", required=True, metavar="VERB")
+    deeds.add_parser("list", help="list people with their roles and groups")
+    add = deeds.add_parser("add", help="let somebody log in; as root their account is made")
+    change = deeds.add_parser("set", help="replace the roles or the groups of somebody")
+    remove = deeds.add_parser("rm", help="delete a user; their space is stopped and locked")
+    for each in (add, change, remove):
+        each.add_argument("name", metavar="NAME", help="by which they log in")
+    for each in (add, change):
+        each.add_argument(
+            "--role", action="append", choices=(*ROLES, NONE), required=each is add,
+            help="what they may do; can be repeated",
+        )  # fmt: skip
+        each.add_argument(
+            "--group", action="append", metavar="GROUP",
+            help=f"whose space they share; can be repeated; {NONE} for no group",
+        )  # fmt: skip
+    take_json(deeds.choices.values())
+
+
+def run(
+    arguments: argparse.Namespace, folder: HubFolder, settings: Settings, process: HubProcess
+) -> int:
+    """Do it, note it in the audit log of the hub, and print who there is then."""
+    from vgd_kernel.features.audit import AuditLog
+    from vgd_kernel.settings import spaces_folder
+
+    with process.api() as api:
+        before, name, advice = api.members(), "", {}
+        if arguments.deed != "list":
+            name = arguments.name.lower()  # as the hub writes names
+            advice = _change(arguments, name, before, api, folder, settings)
+        after = api.members()
+    if name:
+        _note(AuditLog(spaces_folder(settings)), name, before.get(name), after.get(name))
+    rows = [asdict(member) for member in after.values()]
+    if not arguments.json:
+        rows = [
+            row | {key: ", ".join(row[key]) for key in ("roles", "groups")}
+            | {"last_seen": row["last_seen"][:10]}
+            for row in rows
+        ]  # fmt: skip
+    print_rows(rows, ("name", "roles", "groups", "last_seen"), as_json=arguments.json)
+    if advice:
+        say(json.dumps(advice) if arguments.json else advice["text"])
+    return 0
+
+
+def _change(
+    arguments: argparse.Namespace,
+    name: str,
+    members: dict[str, Member],
+    api: HubApi,
+    folder: HubFolder,
+    settings: Settings,
+) -> dict[str, str]:
+    """Add, change or remove somebody, and return what the administrator must know then."""
+    from vgd_kernel.features.hub.accounts import give_account
+    from vgd_kernel.features.hub.process import wait_for
+    from vgd_kernel.features.hub.space_lists import KNOWN, read_names
+    from vgd_kernel.features.hub.spaces.locks import SpaceLocks
+    from vgd_kernel.settings import spaces_folder
+
+    if (name in members) == (arguments.deed == "add"):
+        seen, verb = ("is a user already", "set") if name in members else ("is no user", "add")
+        raise PlatformError(
+            f"{name[:60]!r} {seen} of this hub; expected another name. `vgd hub user list` tells "
+            f"who is, and `vgd hub user {verb}` may be what you want."
+        )
+    locks, has_accounts = SpaceLocks(spaces_folder(settings)), settings.hub.hub_accounts == "system"
+    if arguments.deed == "rm":
+        api.remove(name)
+        locks.add(name)
+        wait_for(lambda: name not in read_names(spaces_folder(settings) / KNOWN))  # it has stopped
+        home = f"`userdel --remove {name}` deletes it" if has_accounts else f"it is homes/{name}"
+        return {"text": f"The space is locked until `vgd space rm {name}`. The home stays; {home}."}
+    roles, groups = _without_none(arguments.role), _without_none(arguments.group)
+    for each in [*([] if name in members else [name]), *(groups or ())]:
+        if not _NAME.fullmatch(each):
+            raise PlatformError(
+                f"no user or group can have the name {each[:60]!r}; expected letters and digits "
+                "with . _ + - @ between them, and no vgd- at the start. Take such a name."
+            )
+    if arguments.deed == "set":
+        api.assign(members[name], roles, groups)
+        return {}
+    if name in locks.all():
+        raise PlatformError(
+            f"the space of an earlier {name!r} is locked; expected a decision about it. `vgd space "
+            f"unlock {name}` gives it to the new one, `vgd space rm {name}` deletes it."
+        )
+    password = give_account(name) if has_accounts else folder.key("password")
+    api.assign(api.add(name), roles, groups)
+    how = f"the password {password}" if password else "the password of their account"
+    text = f"{name} logs in at {settings.hub.hub_address} with {how}"
+    return {"text": text, "password": password}
+
+
+def _without_none(names: list[str] | None) -> list[str] | None:
+    return None if names is None else [name for name in names if name != NONE]
+
+
+def _note(log: AuditLog, name: str, before: Member | None, after: Member | None) -> None:
+    action = "added" if before is None else "removed" if after is None else "changed"
+    sides = {
+        side: {"roles": member.roles, "groups": member.groups}
+        for side, member in (("before", before), ("after", after))
+        if member is not None
+    }
+    change = {"kind": "user", "name": name, "action": action, **sides}
+    who = getpass.getuser()
+    log.note(f"{action} user {name}", 200, who=who, permission="spaces:change", change=change)
+
+
+__all__ = ("add_arguments", "run")

@@ -1,0 +1,99 @@
+"""``vgd share``: open a report, job, deployment or flow to people and groups of the hub."""
+
+from __future__ import annotations
+
+import argparse
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.cli.remote import print_rows, server, take_json
+from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.hub.sharing import KINDS, LEVELS
+from vgd_kernel.model.errors import VgdError
+from vgd_kernel.services.finding import path_on_server
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.client import Client
+
+NAME = "share"
+HELP = "share a report, job, deployment or flow with a person or group of the JupyterHub"
+PERMISSION = {
+    "add": "spaces:share",
+    "rm": "spaces:share",
+    "list": "spaces:read",
+    "received": "spaces:read",
+}
+
+_GIVEN = ("kind", "title", "to", "may", "by")
+_RECEIVED = ("kind", "title", "space", "may", "by")
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
+    add = verbs.add_parser("add", help="share something, or change what its receiver may do")
+    remove = verbs.add_parser("rm", help="withdraw a share")
+    for verb in (add, remove):
+        verb.add_argument("kind", choices=KINDS, help="what it is; a report is that of a job")
+        verb.add_argument("name", metavar="NAME", help="of the job or deployment; the flow's file")
+    add.add_argument(
+        "--with", dest="to", action="append", required=True, metavar="WHOM",
+        help="a user's name or @GROUP; may be repeated",
+    )  # fmt: skip
+    add.add_argument(
+        "--may", choices=LEVELS, default="look",
+        help="what they may do, as far as their role allows (default: look). Who may edit a flow "
+        "or deployment can run code in your space",
+    )  # fmt: skip
+    remove.add_argument(
+        "--with", dest="to", default="", metavar="WHOM", help="a user or @GROUP (default: all)"
+    )
+    verbs.add_parser("list", help="list what you share")
+    verbs.add_parser("received", help="list what others share with you; use it with --space")
+    take_json(verbs.choices.values())
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Carry out one verb, and print the shares that it is about."""
+    with server() as client:
+        match arguments.verb:
+            case "add":
+                shares = _add(client, arguments)
+                if arguments.kind in ("report", "job") and not arguments.json:
+                    say(f"The report is at {client.report_url(shares[0]['name'])}", error=True)
+            case "rm":
+                shares = client.withdraw([arguments.kind], _name(client, arguments), arguments.to)
+            case "list":
+                shares = client.shares()
+            case _:
+                shares = client.shared_with_me()
+    print_rows(
+        shares, _RECEIVED if arguments.verb == "received" else _GIVEN, as_json=arguments.json
+    )
+    return 0
+
+
+def _add(client: Client, arguments: argparse.Namespace) -> list[dict[str, Any]]:
+    """Share with each in turn; when one is refused, say who has got it before."""
+    name = _name(client, arguments)
+    shares: list[dict[str, Any]] = []
+    for to in arguments.to:
+        try:
+            shares.append(client.share(arguments.kind, name, to, arguments.may))
+        except VgdError:
+            if shares:
+                receivers = ", ".join(share["to"] for share in shares)
+                say(f"vgd: note: it was shared with {receivers}, but not with {to}.", error=True)
+            raise
+    return shares
+
+
+def _name(client: Client, arguments: argparse.Namespace) -> str:
+    """Return the name of the thing as the space knows it: a flow by its path below the root."""
+    file = Path(arguments.name)
+    if arguments.kind == "flow" and not arguments.space and file.is_file():
+        return path_on_server(file.resolve(), client.url)
+    return str(arguments.name)
+
+
+__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -1,0 +1,64 @@
+"""``vgd usage``: what spaces and flows use now beside their limits, and what they have used."""
+
+from __future__ import annotations
+
+import argparse
+import time
+from pathlib import Path
+
+from vgd_kernel.cli.administration import add_hub, client_of, local_hub
+from vgd_kernel.cli.remote import print_rows, save
+from vgd_kernel.cli.terminal import say
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.periods import bounds
+
+NAME = "usage"
+HELP = "print what each space and flow uses now and has used: workers, memory, CPU, jobs, disk"
+PERMISSION = "workers:read"
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    parser.add_argument(
+        "--during", default="30 days", metavar="TIME",
+        help='as "last month", today or 2026-11; whole days count (default: 30 days)',
+    )  # fmt: skip
+    add_hub(parser)
+    parser.add_argument(
+        "--figure", type=Path, metavar="FILE", help="also draw it day by day, into an HTML file"
+    )
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Print the table, and below it what limits have done."""
+    from vgd_kernel.features.hub.usage import views
+    from vgd_kernel.features.hub.usage.of_hub import HubUsage
+
+    span = bounds(time.time(), during=arguments.during or "30 days")
+    if arguments.figure and arguments.figure.suffix.lower() not in (".html", ".htm"):
+        raise FlowError(f"{arguments.figure} is no web page; expected a name such as usage.html.")
+    if (hub := local_hub(arguments)) is not None:
+        report = HubUsage(hub.spaces).report(*span)
+    else:
+        with client_of(arguments) as client:
+            report = client.usage(arguments.during)
+    if arguments.hub and arguments.space:
+        for key in ("rows", "days"):
+            report[key] = [row for row in report[key] if row["space"] == arguments.space]
+    if arguments.figure:
+        save(arguments.figure, views.draw(report).to_html().encode())
+    if arguments.json:
+        print_rows(report["rows"], (), as_json=True)
+        return 0
+    if not (rows := views.texts(report)):
+        say(f"Nothing was used from {report['first']} to {report['last']}.")
+        return 0
+    say(f"Now (use / limit), and from CPU TIME on: {report['first']} to {report['last']}")
+    print_rows(rows, list(rows[0]), as_json=False)
+    for row in report["rows"]:
+        if row["note"]:
+            say(f"\n{views.label_of(row)}, {row['note']}")
+    return 0
+
+
+__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -1,0 +1,105 @@
+"""Makes the folder of a hub."""
+
+from __future__ import annotations
+
+import shutil
+import socket
+from collections.abc import Iterator
+from importlib.resources import files
+from itertools import islice
+from pathlib import Path
+from string import Template
+from typing import Literal
+from urllib.parse import urlsplit
+
+from vgd_kernel.features.hub.accounts import check_reach, is_root, spaces_account
+from vgd_kernel.features.hub.folder import TOKENS, HubFolder
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.guide import guide_files, guide_folder
+from vgd_kernel.services.private_files import write_private
+
+LAST_PORT = 65535
+
+
+def create_hub(
+    path: Path, address: str, accounts: Literal["system", "one"], account_of_spaces: str
+) -> HubFolder:
+    """Write configuration, keys and guide; people and spaces that are in the folder stay.
+
+    Args:
+        path: The folder; it is made.
+        address: Where people reach the hub. Its other ports are the next free ones.
+        accounts: See `HubSettings.hub_accounts`.
+        account_of_spaces: Runs the spaces of groups with system accounts; it is made.
+
+    Raises:
+        PlatformError: There is a configuration already, or people's servers would not start.
+    """
+    folder = HubFolder(path.resolve())
+    settings_file = folder.path / "vgd.toml"
+    for file in (folder.config, settings_file):
+        if file.exists():
+            raise PlatformError(
+                f"{file} is there already; expected a folder without a configuration. Move the "
+                "file away (people, spaces and homes in the folder stay), or take another folder."
+            )
+    if accounts == "system" and not is_root():
+        raise PlatformError(
+            "system accounts need a hub that runs as root; expected root. Run this with sudo, or "
+            "let all run as you: --accounts one"
+        )
+    api, proxy, service = islice(_free_ports(urlsplit(address).port or 0), 3)
+    try:
+        folder.path.mkdir(parents=True, exist_ok=True)
+        if accounts == "system":
+            folder.path.chmod(0o755)
+            check_reach(spaces_account(account_of_spaces), folder.path)
+            spaces = f'spaces_account = "{account_of_spaces}"  # runs the spaces of groups'
+        else:
+            folder.path.chmod(0o700)
+            spaces = 'spaces_files = "homes/{name}"' + '\nspaces_account = "root"' * is_root()
+        folder.keys.mkdir(mode=0o700, exist_ok=True)
+        for name in TOKENS:
+            folder.renew(name)
+        if accounts == "one":
+            folder.renew("password")
+        folder.database.touch()
+        folder.database.chmod(0o600)  # JupyterHub would leave it open to all accounts
+        _copy_guide(folder.path / "guide")
+        template = Template(files(__package__).joinpath("vgd.toml.in").read_text("utf-8"))
+        text = template.substitute(
+            address=address, api=api, proxy=proxy, service=service, accounts=accounts, spaces=spaces
+        )
+        write_private(settings_file, text.encode())
+        write_private(folder.config, (guide_folder() / "hub" / folder.config.name).read_bytes())
+    except OSError as error:
+        raise PlatformError(
+            f"{error.filename or folder.path} cannot be written: {error.strerror}; expected a "
+            "folder of your own. Take another one."
+        ) from None
+    return folder
+
+
+def is_free(host: str, port: int) -> bool:
+    """Tell whether a server could listen there."""
+    family = socket.AF_INET6 if ":" in host else socket.AF_INET
+    try:
+        socket.create_server((host, port), family=family).close()
+    except OSError:
+        return False
+    return True
+
+
+def _free_ports(public: int) -> Iterator[int]:
+    first = public + 1 if 1024 <= public < LAST_PORT - 100 else 8001
+    return (port for port in range(first, LAST_PORT) if is_free("127.0.0.1", port))
+
+
+def _copy_guide(target: Path) -> None:
+    for name, file in guide_files().items():
+        if not (target / name).exists():
+            (target / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(file, target / name)
+
+
+__all__ = ("create_hub", "is_free")

@@ -1,0 +1,204 @@
+"""The process of a hub: started in the background, stopped, and restarted under running flows.
+
+For a restart the service ends its spaces and leaves their workers, which go on with the flows
+until the new spaces adopt them. People's servers are left, too, so their kernels live on.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import shutil
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from urllib.parse import urlsplit
+
+import psutil  # type: ignore[import-untyped]  # it has no types
+
+from vgd_kernel.features.hub.api import HubApi
+from vgd_kernel.features.hub.creating import is_free
+from vgd_kernel.features.hub.folder import HAND_OVER, SERVICE, HubFolder
+from vgd_kernel.features.hub.settings import HubSettings
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.private_files import write_private
+
+LIMIT_S = 180.0
+"""Time for a start or a stop; five seconds are usual."""
+
+PROXY = "configurable-http-proxy"
+
+LOG_LINES = 12
+"""So much of its log is shown of a hub that does not start."""
+
+
+def jupyter_command(module: str) -> list[str]:
+    """Return what runs ``main`` of a module, 2 s sooner than its own program would."""
+    later = "from vgd_kernel.model.address_grammar import load_addresses_later as later; later()"
+    return [sys.executable, "-P", "-c", f"{later}; from {module} import main; main()"]
+
+
+def search_path(environment: Mapping[str, str]) -> str:
+    """Return a ``PATH`` that begins with the programs of this installation."""
+    folders = [str(Path(sys.executable).parent), *environment.get("PATH", os.defpath).split(":")]
+    return ":".join(dict.fromkeys(folders))
+
+
+@dataclass(frozen=True, slots=True)
+class RunningHub:
+    """What a hub was started with; its settings may say something else by now."""
+
+    pid: int
+    address: str
+    api_port: int
+    service_port: int
+
+
+class HubProcess:
+    """Starts and stops the hub of a folder."""
+
+    def __init__(
+        self, folder: HubFolder, settings: HubSettings, spaces: Path, environment: Mapping[str, str]
+    ) -> None:
+        """Take its folder, its settings, the folder of its spaces, and its variables."""
+        self._folder = folder
+        self._settings = settings
+        self._hand_over = spaces / HAND_OVER
+        self._environment = {**environment, "PATH": search_path(environment)}
+        self._note = folder.run / "hub.json"
+
+    def running(self) -> RunningHub | None:
+        """Return the hub, None when it does not run."""
+        with contextlib.suppress(OSError, ValueError, TypeError, psutil.Error):
+            hub = RunningHub(**json.loads(self._note.read_text("utf-8")))
+            if str(self._folder.config) in psutil.Process(hub.pid).cmdline():  # a zombie has none
+                return hub
+        return None
+
+    def require(self) -> RunningHub:
+        """Return the hub.
+
+        Raises:
+            PlatformError: It does not run.
+        """
+        if (hub := self.running()) is None:
+            raise PlatformError(
+                f"the hub of {self._folder.path} does not run; expected it to. Run: vgd hub start"
+            )
+        return hub
+
+    @contextlib.contextmanager
+    def api(self) -> Iterator[HubApi]:
+        """Give the API of the running hub; raises as `require` does."""
+        port = self.require().api_port
+        with contextlib.closing(HubApi(port, self._folder.key("admin-token"))) as api:
+            yield api
+
+    def start(self) -> RunningHub:
+        """Start it unless it runs, and wait until it serves.
+
+        Raises:
+            PlatformError: It does not start; with the end of its log.
+        """
+        if (hub := self.running()) is not None:
+            return hub
+        self._end_leftovers()
+        self._check_needs()
+        self._hand_over.unlink(missing_ok=True)
+        self._folder.run.mkdir(mode=0o700, exist_ok=True)
+        command = [*jupyter_command("jupyterhub.app"), "-f", str(self._folder.config)]
+        with self._folder.log.open("ab") as log:
+            process = psutil.Popen(
+                command, cwd=self._folder.path, env=self._environment, start_new_session=True,
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+            )  # fmt: skip
+        own = self._settings
+        hub = RunningHub(process.pid, own.hub_address, own.hub_api_port, own.hub_service_port)
+        write_private(self._note, json.dumps(asdict(hub)).encode())
+        with contextlib.closing(HubApi(hub.api_port, self._folder.key("admin-token"))) as api:
+            is_over = wait_for(lambda: process.poll() is not None or _serves(api))
+        if is_over and process.poll() is None:
+            return hub
+        with contextlib.suppress(psutil.NoSuchProcess):
+            process.terminate()
+        lines = self._folder.log.read_text("utf-8", "replace").splitlines()[-LOG_LINES:]
+        raise PlatformError(
+            "\n".join([f"the hub did not start; expected it to. {self._folder.log} ends:", *lines])
+        )
+
+    def stop(self) -> None:
+        """Stop it with people's servers, spaces and workers; harmless when it does not run."""
+        if (hub := self.running()) is not None:
+            self._hand_over.unlink(missing_ok=True)
+            psutil.Process(hub.pid).terminate()
+            self._await_end()
+        self._end_leftovers()
+
+    def hand_over(self) -> None:
+        """Stop it, and leave workers and people's servers to the next one; see `stop`."""
+        if self.running() is not None:
+            self._hand_over.touch()
+            with self.api() as api:
+                api.ask("POST", "shutdown", json={"servers": False, "proxy": True})
+            self._await_end()
+
+    def _await_end(self) -> None:
+        if not wait_for(lambda: self.running() is None):
+            raise PlatformError(
+                f"the hub still runs after {LIMIT_S:g} s; expected it to end. See what it waits "
+                f"for in {self._folder.log}."
+            )
+
+    def _end_leftovers(self) -> None:
+        """End the service and the proxy of a hub that was killed: they hold its ports."""
+        for process in psutil.process_iter(["cmdline", "cwd"]):
+            words = " ".join(process.info["cmdline"] or ())
+            is_ours = words.endswith("-m vgd_server.hub") or f"{PROXY} --ip" in words
+            if is_ours and process.info["cwd"] == str(self._folder.path):
+                with contextlib.suppress(psutil.Error):
+                    process.terminate()
+                    process.wait(LIMIT_S / 6)
+
+    def _check_needs(self) -> None:
+        if shutil.which(PROXY, path=self._environment["PATH"]) is None:
+            raise PlatformError(
+                f"this machine has no {PROXY}; expected JupyterHub's proxy. With Node.js 20 or "
+                f"newer, run: npm install --global --prefix {sys.prefix} {PROXY}"
+            )
+        own, public = self._settings, urlsplit(self._settings.hub_address)
+        for name, host, port in (
+            ("hub_address", public.hostname or "", public.port or 0),
+            ("hub_api_port", "127.0.0.1", own.hub_api_port),
+            ("hub_proxy_port", "127.0.0.1", own.hub_proxy_port),
+            ("hub_service_port", "127.0.0.1", own.hub_service_port),
+        ):
+            if not is_free(host, port):
+                raise PlatformError(
+                    f"the hub cannot listen on {host}:{port}; expected a free port of this "
+                    f"machine. End what uses it, or change {name} in vgd.toml."
+                )
+
+
+def wait_for(claim: Callable[[], bool], limit_s: float = LIMIT_S) -> bool:
+    """Ask until a claim about other processes holds; False when the time has passed."""
+    until_s = time.monotonic() + limit_s
+    while not claim():
+        if time.monotonic() > until_s:
+            return False
+        time.sleep(0.2)
+    return True
+
+
+def _serves(api: HubApi) -> bool:
+    """Tell whether the proxy leads to the service, which is the last thing that a hub sees to."""
+    try:
+        return f"/services/{SERVICE}/" in api.ask("GET", "proxy")
+    except PlatformError:
+        return False
+
+
+__all__ = ("LIMIT_S", "HubProcess", "RunningHub", "jupyter_command", "search_path", "wait_for")

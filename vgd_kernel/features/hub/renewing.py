@@ -1,0 +1,141 @@
+"""Around a restart of a hub: its configuration is tried, its workers and tokens are made anew."""
+
+from __future__ import annotations
+
+import contextlib
+import traceback
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import psutil  # type: ignore[import-untyped]  # it has no types
+
+from vgd_kernel.features.hub.folder import ADMIN_SERVICE, SERVICE, TOKENS, HubFolder
+from vgd_kernel.features.hub.process import LIMIT_S, wait_for
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.client import Client
+
+MOVE_S = 30.0
+"""Time for the copies of a drained worker to move; those that fit no other worker never do."""
+
+
+def workers_in(root: Path) -> list[psutil.Process]:
+    """Return the processes of the own workers of the space that has this folder."""
+    return [
+        process
+        for process in psutil.process_iter(["cmdline", "cwd"])
+        if "--embedded" in (process.info["cmdline"] or ())
+        and process.info["cwd"] == str(root.resolve())
+    ]
+
+
+def renew_workers(space: Client, old: list[psutil.Process]) -> Iterator[str]:
+    """Replace workers of a space one after the other, and yield their names.
+
+    Each is emptied first, so its flows move with their state. What fits no other worker stands
+    still until the replacement is there.
+
+    Args:
+        space: Its client.
+        old: The workers from before the restart.
+
+    Raises:
+        VgdError: A replacement does not come, or the space does not answer.
+    """
+
+    def are_adopted() -> bool:
+        pids = {each["pid"] for each in space.workers()}
+        return all(each.pid in pids for each in old if each.is_running()) and _has_settled(space)
+
+    if not old:
+        return
+    wait_for(are_adopted, MOVE_S)  # those of another protocol never are, and end by themselves
+    processes = {each.pid: each for each in old}
+    for worker in space.workers():
+        if worker["embedded"] and worker["pid"] in processes:
+            _replace(space, worker["name"], processes[worker["pid"]])
+            yield worker["name"]
+    wait_for(lambda: _has_settled(space), MOVE_S)
+
+
+def _replace(space: Client, name: str, process: psutil.Process) -> None:
+    def namesakes() -> list[dict[str, Any]]:
+        return [each for each in space.workers() if each["name"] == name]
+
+    def is_empty() -> bool:
+        return not any(each["deployments"] for each in namesakes()) and _has_settled(space)
+
+    if len(space.workers()) > 1:
+        space.drain(name)
+        wait_for(is_empty, MOVE_S)
+    with contextlib.suppress(psutil.NoSuchProcess):
+        process.terminate()
+    if not wait_for(lambda: any(each["pid"] != process.pid for each in namesakes())):
+        raise PlatformError(
+            f"the worker {name} has no replacement after {LIMIT_S:g} s; expected one. The others "
+            "were left as they are; logs/ in the state folder of the space says more."
+        )
+
+
+def _has_settled(space: Client) -> bool:
+    return all(each["state"] not in ("starting", "waiting") for each in space.deployments())
+
+
+def await_joining(space: Client, port: int) -> str:
+    """Wait until workers of other machines can join a space; return why not, if they cannot."""
+    problem = ""
+
+    def is_decided() -> bool:
+        nonlocal problem
+        sockets = psutil.net_connections("tcp")
+        listens = any(s.status == psutil.CONN_LISTEN and s.laddr.port == port for s in sockets)
+        cluster = space.cluster()
+        problem = cluster["problem"]
+        return bool(problem or (cluster["scheduler"] and (listens or not port)))
+
+    return problem if wait_for(is_decided, 2 * MOVE_S) else f"nothing listens on port {port}"
+
+
+def database_of(folder: HubFolder) -> str:
+    """Read the configuration as the hub will, and return the address of its database.
+
+    Raises:
+        PlatformError: The hub would not start with it.
+    """
+    from traitlets.config import PyFileConfigLoader
+
+    try:
+        config = PyFileConfigLoader(folder.config.name, str(folder.path)).load_config()
+    except Exception as error:  # noqa: BLE001 - boundary: the file is any Python
+        reason = "".join(traceback.format_exception_only(error)).strip()
+        raise PlatformError(
+            f"{folder.config} cannot be read: {reason}; expected a configuration that the hub "
+            "starts with. Correct it; nothing was stopped."
+        ) from None
+    return str(config.JupyterHub.db_url)
+
+
+def rotate_tokens(folder: HubFolder, database: str) -> None:
+    """Make the tokens and the secret of cookies anew, while the hub is stopped.
+
+    JupyterHub never forgets a token that its configuration has named once, and its API cannot
+    revoke those of services. So they are deleted in its database.
+    """
+    import sqlalchemy
+
+    engine = sqlalchemy.create_engine(database)
+    try:
+        if sqlalchemy.inspect(engine).has_table("api_tokens"):
+            revoke = sqlalchemy.text(
+                "DELETE FROM api_tokens WHERE service_id IN "
+                "(SELECT id FROM services WHERE name IN (:service, :admin))"
+            )
+            with engine.begin() as connection:
+                connection.execute(revoke, {"service": SERVICE, "admin": ADMIN_SERVICE})
+    finally:
+        engine.dispose()
+    for name in TOKENS:
+        folder.renew(name)
+
+
+__all__ = ("await_joining", "database_of", "renew_workers", "rotate_tokens", "workers_in")

@@ -1,0 +1,7 @@
+"""Spaces: the platform of a person or a group, beside those of others."""
+
+from vgd_kernel.features.hub.spaces.config import SpaceSettings
+from vgd_kernel.features.hub.spaces.entry import SHARED, permissions_in
+from vgd_kernel.features.hub.spaces.home import SpaceHome, home_of
+
+__all__ = ("SHARED", "SpaceHome", "SpaceSettings", "home_of", "permissions_in")

@@ -1,0 +1,83 @@
+"""What the service notes in the folder of its hub, for commands that are run there.
+
+The service may have its settings from the hub's configuration, which only JupyterHub can read.
+Paths below the folder are noted relative to it, so the note moves with the hub.
+"""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass
+from pathlib import Path
+
+from vgd_kernel.features.hub.spaces.config import SpaceSettings
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.private_files import write_private
+
+FILE = "vgd-hub.json"
+
+SERVICE_LOCK = "service.lock"
+"""In the folder of the spaces; the service holds it while it runs."""
+
+
+@dataclass(frozen=True, slots=True)
+class HubNote:
+    """Where a hub has its spaces.
+
+    Attributes:
+        folder: In which JupyterHub runs.
+        spaces: Folder of the service.
+        files: See ``spaces_files`` of `SpaceSettings`; absolute or empty.
+        account: See ``spaces_account`` there.
+    """
+
+    folder: Path
+    spaces: Path
+    files: str = ""
+    account: str = ""
+
+    def settings(self) -> SpaceSettings:
+        """Return it as the settings of spaces."""
+        return SpaceSettings(
+            spaces_dir=self.spaces, spaces_files=self.files, spaces_account=self.account
+        )
+
+
+def write_note(note: HubNote) -> None:
+    """Write the note into its folder.
+
+    Raises:
+        OSError: It cannot be written.
+    """
+
+    def short(path: Path) -> str:
+        return str(path.relative_to(note.folder) if path.is_relative_to(note.folder) else path)
+
+    fields = {
+        "spaces": short(note.spaces),
+        "files": note.files and short(Path(note.files)),
+        "account": note.account,
+    }
+    write_private(note.folder / FILE, json.dumps(fields, indent=1).encode())
+
+
+def read_note(folder: Path) -> HubNote | None:
+    """Return the note in a folder; None: no service has run there.
+
+    Raises:
+        PlatformError: It cannot be read.
+    """
+    try:
+        fields = json.loads((folder / FILE).read_bytes())
+        files = fields["files"] and str(folder / fields["files"])
+        return HubNote(folder, folder / fields["spaces"], files, str(fields["account"]))
+    except (FileNotFoundError, NotADirectoryError):
+        return None
+    except (OSError, ValueError, TypeError, KeyError) as error:
+        raise PlatformError(
+            f"{folder / FILE} cannot be read: {error}; expected what the hub's service wrote. Run "
+            "this as the account of the hub, or restart the hub, which writes it again."
+        ) from None
+
+
+__all__ = ("FILE", "SERVICE_LOCK", "HubNote", "read_note", "write_note")

@@ -1,0 +1,114 @@
+"""Limits and use of all spaces, in the folder of a hub's service.
+
+The service copies each running space's ledger into its own, so it also knows those that rest and
+those of people who have left.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import time
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from pydantic import BaseModel, ConfigDict, Field
+
+from vgd_kernel.features.hub.space_lists import KNOWN, read_names
+from vgd_kernel.features.hub.spaces.locks import SpaceLocks
+from vgd_kernel.features.hub.usage.ledger import Ledger, days_of, report
+from vgd_kernel.features.hub.usage.limits import FILE, RESOURCES, LimitFile, in_force
+from vgd_kernel.features.hub.usage.rulings import Kind
+from vgd_kernel.services.private_files import write_private
+
+ASK_EVERY_S = 30.0
+"""How often the service asks the running spaces."""
+
+MOST_ROWS = 200_000
+
+
+class _Named(BaseModel):
+    model_config = ConfigDict(allow_inf_nan=False, defer_build=True)
+
+    kind: Kind
+    name: str = Field(max_length=1000)
+
+
+class _Row(_Named):
+    now: dict[str, float]
+    limits: dict[str, float]
+
+
+class _Day(_Named):
+    day: str = Field(pattern=r"^\d{4}-\d\d-\d\d$")
+    cpu_s: float
+    memory_byte_s: float
+    worker_s: float
+    runs: int = Field(ge=0, le=10**12)
+    run_s: float
+    memory_peak: float
+    disk_peak: float
+    note: str = Field(max_length=5000)
+
+
+class SpaceReport(BaseModel):
+    """What a space answers. Its owner can run code there, so it is checked like any input."""
+
+    model_config = ConfigDict(defer_build=True)
+
+    rows: list[_Row] = Field(max_length=MOST_ROWS)
+    days: list[_Day] = Field(max_length=MOST_ROWS)
+
+
+class HubUsage:
+    """Methods block, and raise `PlatformError` when a file cannot be used.
+
+    Attributes:
+        limits: Those of the hub.
+    """
+
+    def __init__(self, folder: Path) -> None:
+        """Take the folder of the service."""
+        self._folder = folder
+        self.limits = LimitFile(folder / FILE)
+        self._ledger = Ledger(folder / "usage.sqlite")
+        self._present = folder / "usage-now.json"
+
+    def take(self, reports: Mapping[str, SpaceReport]) -> None:
+        """Keep what the running spaces say, by their names; of the others, only the disk stays."""
+        resting = {*read_names(self._folder / KNOWN), *SpaceLocks(self._folder).all()} - {*reports}
+        present = [_at_rest(row) for row in self._read()[1] if row["space"] in resting]
+        for space, answer in reports.items():
+            self._ledger.merge({**day.model_dump(), "space": space} for day in answer.days)
+            present += [{**row.model_dump(), "space": space} for row in answer.rows]
+        with contextlib.suppress(OSError):  # the ledger has said what is wrong with the folder
+            write_private(self._present, json.dumps([time.time(), present]).encode())
+
+    def report(self, begin_s: float, end_s: float) -> dict[str, Any]:
+        """Return the answer of ``/usage`` for all spaces."""
+        now_s, (asked_s, present) = time.time(), self._read()
+        if now_s - asked_s > 4 * ASK_EVERY_S:  # the service does not run
+            present = [_at_rest(row) for row in present]
+        table = self.limits.read()
+        for row in present:
+            if row.get("rests"):
+                flow = None if row["kind"] == "space" else row["name"]
+                row["limits"] = in_force({}, table, row["space"], flow).to_json()
+        span = days_of(begin_s, end_s, now_s)
+        return report(span, self._ledger.between(*span), present)
+
+    def _read(self) -> tuple[float, list[dict[str, Any]]]:
+        try:
+            asked_s, present = json.loads(self._present.read_bytes())
+        except (OSError, ValueError):
+            return 0.0, []
+        return asked_s, present
+
+
+def _at_rest(row: dict[str, Any]) -> dict[str, Any]:
+    now = {**dict.fromkeys(RESOURCES, 0), "disk": row["now"].get("disk", 0)}
+    return {**row, "now": now, "rests": True}
+
+
+__all__ = ("ASK_EVERY_S", "HubUsage", "SpaceReport")

@@ -1,0 +1,149 @@
+"""What is done about those who use more than they may. Pure: uses in, rulings out.
+
+- **Memory**: a job's runs are ended and a deployment is stopped. When the space as a whole is over
+  its limit, that happens to the flow that has most.
+- **CPU**: processes are slowed down (`throttle`). A deployment that shares its worker, or runs on
+  another machine, cannot be slowed alone: it is stopped when it stays over its limit.
+- **Disk**: runs are ended, and nothing new starts. A space's deployments go on until it is well
+  over its limit, since a stray file should not stop a plant.
+- **Workers**, **jobs at once**: nothing more is started; a deployment on too many is stopped.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import Literal
+
+from vgd_kernel.features.hub.usage.limits import Limits, amount_text
+
+Kind = Literal["space", "deployment", "job"]
+
+TOLERANCE = 1.2
+"""A space's disk and a deployment's CPU may reach this share of the limit before flows stop."""
+
+BUSY_S = 30.0
+"""How long a deployment may be over its CPU limit: starting takes a core for some seconds."""
+
+SETTLING_S = 5.0
+"""After a ruling on memory, until the memory is back and others can be judged."""
+
+_ADVICE = {
+    "memory": "Have it hold less data at a time",
+    "cpu": "Give it less to do",
+    "disk": "Delete files, old runs or stored messages",
+    "workers": "Scale it down",
+    "jobs_at_once": "Wait for a run to end or cancel one",
+}
+
+
+@dataclass(slots=True)
+class Use:
+    """What a space, a deployment or a job uses now; the units are those of `Limits`.
+
+    Attributes:
+        kind: What it is.
+        name: Its name.
+        limits: Those in force.
+        is_active: It runs, so there is something to end.
+        is_changing: A rollout runs two revisions of it.
+        neighbours: Deployments with which it shares a worker, and so that worker's memory.
+    """
+
+    kind: Kind
+    name: str
+    limits: Limits = field(default_factory=Limits)
+    workers: int = 0
+    memory: float = 0
+    cpu: float = 0.0
+    jobs_at_once: int = 0
+    disk: float = 0
+    is_active: bool = False
+    is_changing: bool = False
+    neighbours: set[str] = field(default_factory=set)
+
+    def is_over(self, resource: str, share: float = 1.0) -> bool:
+        """Tell whether it uses more than a share of its limit."""
+        limit = getattr(self.limits, resource)
+        return limit is not None and getattr(self, resource) > limit * share
+
+    def complaint(self, resource: str) -> str:
+        """Return a sentence that names the use, the limit, and what to do."""
+        use, limit = (amount_text(resource, getattr(of, resource)) for of in (self, self.limits))
+        unit = {"memory": "of memory", "disk": "of disk", "cpu": "cores", "workers": "workers"}
+        seen = f"uses {use} {unit[resource]}" if resource in unit else f"runs {use} at once"
+        if resource == "memory" and self.neighbours:
+            seen += f" (its share of a worker with {', '.join(sorted(self.neighbours))})"
+        who = f"the {self.kind} {self.name}" if self.name else "this server"
+        return (
+            f"{who} {seen}, and its limit is {limit}. {_ADVICE[resource]}, or have the limit "
+            f"raised (vgd limit set --{resource.replace('_', '-')}); `vgd usage` shows all use."
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class Ruling:
+    """End the runs of a job, or stop a deployment.
+
+    Attributes:
+        flow: Which.
+        resource: Of which too much is used.
+        text: Why, for people.
+    """
+
+    flow: Use
+    resource: str
+    text: str
+
+
+class Judge:
+    """Remembers who has been over a limit since when."""
+
+    def __init__(self) -> None:
+        """Begin with nobody."""
+        self._busy_since: dict[str, float] = {}
+        self._settled_s = -float("inf")
+
+    def look(self, space: Use, flows: Sequence[Use], now_s: float) -> list[Ruling]:
+        """Return what is to be done now, at most one ruling for each flow."""
+        active = [flow for flow in flows if flow.is_active]
+        self._busy_since = {
+            flow.name: self._busy_since.get(flow.name, now_s)
+            for flow in active
+            if flow.kind == "deployment" and flow.is_over("cpu", TOLERANCE)
+        }
+        rulings = {}
+        for flow in active:
+            for payer, resource in self._offences(space, flow, now_s):
+                rulings[flow.kind, flow.name] = _ruling(flow, payer, resource)
+        is_open = now_s >= self._settled_s and not rulings
+        if active and is_open and space.is_over("memory"):
+            largest = max(active, key=lambda flow: (flow.memory, flow.cpu))
+            rulings[largest.kind, largest.name] = _ruling(largest, space, "memory")
+        if any(ruling.resource == "memory" for ruling in rulings.values()):
+            self._settled_s = now_s + SETTLING_S
+        return list(rulings.values())
+
+    def _offences(self, space: Use, flow: Use, now_s: float) -> Iterator[tuple[Use, str]]:
+        """Yield whose limit of what a flow is to end for; the last one is named."""
+        is_job = flow.kind == "job"
+        if space.is_over("disk", 1.0 if is_job else TOLERANCE):
+            yield space, "disk"
+        if flow.is_over("disk"):
+            yield flow, "disk"
+        if flow.is_over("workers") and not flow.is_changing:
+            yield flow, "workers"
+        if not is_job and now_s - self._busy_since.get(flow.name, now_s) >= BUSY_S:
+            yield flow, "cpu"
+        if flow.is_over("memory") and (is_job or now_s >= self._settled_s):
+            yield flow, "memory"
+
+
+def _ruling(flow: Use, payer: Use, resource: str) -> Ruling:
+    done = "ended" if flow.kind == "job" else "stopped"
+    is_largest = payer is not flow and resource == "memory"
+    why = f" as the largest, with {amount_text('memory', flow.memory)}" if is_largest else ""
+    return Ruling(flow, resource, f"{done} by a limit{why}: {payer.complaint(resource)}")
+
+
+__all__ = ("Judge", "Kind", "Ruling", "Use")

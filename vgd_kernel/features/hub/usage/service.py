@@ -1,0 +1,345 @@
+"""Measures a server again and again, keeps the ledger, and enforces the limits.
+
+This guards against mistakes, not against malice: it runs in the space's own process and account,
+and memory is looked at once a second. People who must not be able to harm each other need
+containers, whose limits the kernel enforces.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import math
+import os
+import signal
+import sqlite3
+import threading
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.features.hub.usage import disk
+from vgd_kernel.features.hub.usage.ledger import Day, Ledger, day_of, days_of, new_day, report
+from vgd_kernel.features.hub.usage.limits import (
+    ALL,
+    FILE,
+    RESOURCES,
+    LimitError,
+    LimitFile,
+    Limits,
+    Table,
+    in_force,
+)
+from vgd_kernel.features.hub.usage.meter import Key, Meter, Reading
+from vgd_kernel.features.hub.usage.rulings import Judge, Kind, Ruling, Use
+from vgd_kernel.features.hub.usage.throttle import Throttle
+from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.job import Job
+from vgd_kernel.services.cluster.tasks import TaskSet
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.cluster.deployments import Deployments
+    from vgd_kernel.services.schedule.execution import Execution
+    from vgd_kernel.services.store import Store
+
+LOOK_S, IDLE_LOOK_S = 1.0, 5.0
+"""Between two looks: while there are limits, and without."""
+
+WRITE_S = 60.0
+"""So much of the ledger is lost when the server is killed."""
+
+DISK_S, IDLE_DISK_S = 2.0, 600.0
+"""Between two walks through the files: with a limit of the disk, and in a hub without one."""
+
+DISK_WAIT_S = 5.0
+"""Who asks waits so long for a walk, and then gets the figures of the one before."""
+
+logger = logging.getLogger(__name__)
+
+
+class Usage:
+    """All calls on the loop of `start`.
+
+    Attributes:
+        file: The server's own limits; call `refresh` after a change.
+        meter: Is told of runs.
+    """
+
+    def __init__(
+        self,
+        root: Path,
+        store: Store,
+        deployments: Deployments,
+        execution: Execution,
+        meter: Meter,
+        *,
+        hub_limits: Path | None = None,
+        limit_workers: Callable[[int | None], None] | None = None,
+    ) -> None:
+        """Prepare; `start` does the work.
+
+        Args:
+            root: The server's folder.
+            store: Its state.
+            deployments: They ask here before they start.
+            execution: Of jobs; it asks here, too.
+            meter: Measures them.
+            hub_limits: The file with the limits of a hub, if this is a space.
+            limit_workers: Holds the server's own workers to a number.
+        """
+        self.file, self.meter = LimitFile(store.folder / FILE), meter
+        self._root, self._store, self._space = root.resolve(), store, meter.space
+        self._deployments, self._execution = deployments, execution
+        self._hub_file = None if hub_limits is None else LimitFile(hub_limits)
+        self._limit_workers = limit_workers
+        self._own: Table = {}
+        self._of_hub: Table = {}
+        self._trouble = ""
+        self._judge, self._throttle = Judge(), Throttle(store.folder)
+        self._ledger = Ledger(store.folder / "usage.sqlite")
+        self._unwritten: dict[tuple[str, Key], Day] = {}
+        self._reading = Reading(0.0, Use("space", self._space))
+        self._disk = disk.DiskUse()
+        self._walk: asyncio.Task[None] | None = None
+        self._walked_s, self._walk_took_s = -math.inf, 0.0
+        self._turn, self._writing = asyncio.Lock(), asyncio.Lock()
+        self._ending = threading.Event()
+        self._closing = asyncio.Event()
+        self._tasks = TaskSet("usage")
+        deployments.admit, execution.refusal = self._admit, self._refusal
+
+    async def start(self) -> None:
+        """Apply the limits, before anything is started, and begin to look."""
+        await self.refresh()
+        self._tasks.spawn(self._run())
+
+    async def close(self) -> None:
+        """Let paused processes go on, and write the ledger."""
+        self._ending.set()
+        self._closing.set()
+        await self._tasks.wait(DISK_WAIT_S)  # a thread of theirs may be using the store
+        await self._tasks.close()
+        await asyncio.to_thread(self._throttle.hold, {})
+        await self._write()
+
+    def limits_of(self, flow: str | None = None) -> Limits:
+        """Return the limits in force for a deployment or a job, or for the whole space."""
+        return in_force(self._own, self._of_hub, self._space, flow)
+
+    async def refresh(self) -> tuple[Table, Table]:
+        """Read the limits again and apply them; return the server's own, and the hub's."""
+        async with self._turn:
+            had_disk_limit = self._has_disk_limit()
+            of_jobs = await asyncio.to_thread(self._read_limits)
+            space = self.limits_of()
+            self._execution.limit(space.jobs_at_once, of_jobs)
+            if self._limit_workers is not None:
+                self._limit_workers(space.workers)
+            if self._has_disk_limit() and not had_disk_limit:
+                await asyncio.wait([self._walk_files()], timeout=DISK_WAIT_S)
+        return self._own, self._of_hub
+
+    async def report(self, begin_s: float, end_s: float, *, fresh: bool = True) -> dict[str, Any]:
+        """Return what is used now, and what was in a span of time; see `ledger.report`.
+
+        Args:
+            begin_s: Seconds since the epoch; whole days count.
+            end_s: Likewise; infinite: until now.
+            fresh: Measure the disk for this.
+        """
+        await self.refresh()
+        if fresh:
+            await asyncio.wait([self._walk_files()], timeout=DISK_WAIT_S)
+            await self.look()
+        await self._write()
+        span = days_of(begin_s, end_s, time.time())
+        days = await asyncio.to_thread(self._ledger.between, *span)
+        jobs = await asyncio.to_thread(self._store.jobs.all)
+        idle = [self._use("job", each.job.name) for each in jobs]
+        present = [
+            {
+                "space": self._space, "kind": use.kind, "name": use.name,
+                "now": {resource: round(getattr(use, resource), 3) for resource in RESOURCES},
+                "limits": use.limits.to_json(),
+            }
+            for use in (*idle, *self._reading.flows.values(), self._reading.space)
+        ]  # fmt: skip
+        named = [{**day, "space": self._space, "name": day["name"] or self._space} for day in days]
+        return report(span, named, present)
+
+    async def look(self) -> None:
+        """Measure once, and do what the limits ask for."""
+        async with self._turn:
+            reading = self._reading = await self.meter.read()
+            uses = {("space", self._space): reading.space, **reading.flows}
+            for use in uses.values():
+                self._complete(use)
+                self._count(use, reading)
+            groups = {
+                str(key): (use.limits.cpu, reading.processes[key])
+                for key, use in uses.items()
+                if use.limits.cpu is not None and reading.processes[key]
+            }
+            await asyncio.to_thread(self._throttle.hold, groups)
+            self._explain_waits(reading)
+            flows = list(reading.flows.values())
+            for ruling in self._judge.look(reading.space, flows, time.monotonic()):
+                await self._carry_out(ruling, reading)
+
+    async def _run(self) -> None:
+        written_s = time.monotonic()
+        while True:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(LOOK_S if self._own or self._of_hub else IDLE_LOOK_S):
+                    await self._closing.wait()
+            if self._ending.is_set():
+                return
+            try:
+                await self.refresh()
+                pause_s = IDLE_DISK_S if self._space else math.inf
+                pause_s = DISK_S if self._has_disk_limit() else pause_s
+                if time.monotonic() - self._walked_s > max(pause_s, 20 * self._walk_took_s):
+                    self._walk_files()
+                await self.look()
+                if time.monotonic() - written_s > WRITE_S:
+                    written_s = time.monotonic()
+                    await self._write()
+            except Exception:  # boundary: else no limit would be enforced again
+                logger.exception("the use of this server was not measured")
+
+    # -- limits --------------------------------------------------------------------------------
+
+    def _read_limits(self) -> dict[str, int]:
+        """Read both files; return how many runs may go on side by side, by the id of a job."""
+        try:
+            if self._hub_file is not None and self._hub_file.path.exists():
+                table = self._hub_file.read()
+                mine = (name for name in table if name.partition("/")[0] in (ALL, self._space))
+                self._of_hub = {name: table[name] for name in mine}
+            self._own, self._trouble = self.file.read(), ""
+        except VgdError as error:
+            if str(error) != self._trouble:
+                logger.warning("%s The limits of before go on.", error)
+            self._trouble = str(error)
+        if not any(each.jobs_at_once for each in (*self._own.values(), *self._of_hub.values())):
+            return {}
+        jobs = (each.job for each in self._store.jobs.all())
+        return {job.id: most for job in jobs if (most := self.limits_of(job.name).jobs_at_once)}
+
+    def _has_disk_limit(self) -> bool:
+        return any(each.disk for each in (*self._own.values(), *self._of_hub.values()))
+
+    def _use(self, kind: Kind, name: str) -> Use:
+        return self._complete(Use(kind, name))
+
+    def _complete(self, use: Use) -> Use:
+        is_space = use.kind == "space"
+        use.limits = self.limits_of(None if is_space else use.name)
+        use.disk = self._disk.total if is_space else self._disk.flows[use.kind, use.name]
+        return use
+
+    def _full_disk(self, kind: Kind, name: str) -> str | None:
+        uses = (self._use("space", self._space), self._use(kind, name))
+        return next((use.complaint("disk") for use in uses if use.is_over("disk")), None)
+
+    def _refusal(self, job: Job) -> str | None:
+        if complaint := self._full_disk("job", job.name):
+            complaint = f"not run because of a limit: {complaint}"
+            self._day("job", job.name)["note"] = complaint
+        return complaint
+
+    def _admit(self, name: str, copies: int, starts: bool) -> None:
+        most = self.limits_of(name).workers
+        if most is not None and copies > most:
+            raise LimitError(
+                f"the deployment {name} would run as {copies} copies, each on a worker, and its "
+                f"limit of workers is {most}. Ask for fewer replicas or parts, or have the limit "
+                "raised (vgd limit set --workers). Nothing was changed."
+            )
+        if starts and (complaint := self._full_disk("deployment", name)):
+            raise LimitError(f"{complaint} Nothing was changed.")
+
+    def _explain_waits(self, reading: Reading) -> None:
+        """Say of runs that wait, and of processes that are slowed, which limit it is for."""
+
+        def reason(job: str) -> str:
+            for use in (reading.space, reading.flows.get(("job", job))):
+                most = None if use is None else use.limits.jobs_at_once
+                if use is not None and most is not None and use.jobs_at_once >= most:
+                    text = f"waits because of a limit: {use.complaint('jobs_at_once')}"
+                    self._day("job", job)["note"] = text
+                    return text
+            return ""
+
+        self._execution.explain_waits(reason)
+        for use in (reading.space, *reading.flows.values()):
+            if use.is_over("cpu", 0.9) and reading.processes[use.kind, use.name]:
+                day = self._day(use.kind, use.name)
+                day["note"] = day["note"] or f"slowed by a limit: {use.complaint('cpu')}"
+
+    async def _carry_out(self, ruling: Ruling, reading: Reading) -> None:
+        flow = ruling.flow
+        logger.warning("the %s %s was %s", flow.kind, flow.name, ruling.text)
+        for going in reading.runs[flow.kind, flow.name]:
+            await asyncio.to_thread(going.end, ruling.text)
+        if flow.kind == "deployment":
+            with contextlib.suppress(VgdError):  # it was removed meanwhile
+                await self._deployments.stop_for(flow.name, ruling.text)
+            # Python seldom gives memory back; the worker starts again, and so do its other flows
+            for pid in reading.workers[flow.kind, flow.name] * (ruling.resource == "memory"):
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGTERM)
+        self._day(flow.kind, flow.name)["note"] = ruling.text
+
+    # -- disk and ledger -----------------------------------------------------------------------
+
+    def _walk_files(self) -> asyncio.Task[None]:
+        async def walk() -> None:
+            began_s, state = time.monotonic(), self._store.folder
+            try:
+                self._disk = await asyncio.to_thread(disk.measure, self._root, state, self._ending)
+            except sqlite3.Error as error:
+                logger.warning("the use of the disk was not measured: %s", error)
+            self._walked_s = time.monotonic()
+            self._walk_took_s = self._walked_s - began_s
+
+        if self._walk is None or self._walk.done():
+            self._walk = self._tasks.spawn(walk())
+        return self._walk
+
+    def _day(self, kind: str, name: str) -> Day:
+        day = day_of(time.time())
+        # without the name of the space, which another one may get by a restore
+        empty = new_day(day, "", kind, "" if kind == "space" else name)
+        return self._unwritten.setdefault((day, (kind, name)), empty)
+
+    def _count(self, use: Use, reading: Reading) -> None:
+        ended = [
+            took_s
+            for key, runs in reading.ended.items()
+            for took_s in runs
+            if use.kind == "space" or key == (use.kind, use.name)
+        ]
+        if not (use.memory or use.disk or ended):
+            return
+        day = self._day(use.kind, use.name)
+        day["cpu_s"] += use.cpu * reading.elapsed_s
+        day["memory_byte_s"] += use.memory * reading.elapsed_s
+        day["worker_s"] += use.workers * reading.elapsed_s
+        day["runs"] += len(ended)
+        day["run_s"] += sum(ended)
+        day["memory_peak"] = max(day["memory_peak"], use.memory)
+        day["disk_peak"] = max(day["disk_peak"], use.disk)
+
+    async def _write(self) -> None:
+        async with self._writing:
+            days, self._unwritten = list(self._unwritten.values()), {}
+            try:
+                await asyncio.to_thread(self._ledger.add, days)
+            except VgdError as error:
+                logger.warning("%s What was used in the last minute is not counted.", error)
+
+
+__all__ = ("Usage",)

@@ -1,7 +1,0 @@
-"""Spaces: the platform of a person or a group, beside those of others."""
-
-from vgd_kernel.services.spaces.config import SpaceSettings
-from vgd_kernel.services.spaces.entry import SHARED, permissions_in
-from vgd_kernel.services.spaces.home import SpaceHome, home_of
-
-__all__ = ("SHARED", "SpaceHome", "SpaceSettings", "home_of", "permissions_in")
