@@ -21,9 +21,9 @@ from pathlib import Path
 
 import httpx
 
+from vgd_kernel.features.kubernetes.api import Json, KubernetesApi, KubernetesError, manifest
 from vgd_kernel.model.errors import PlatformError, ServerError
 from vgd_kernel.services.finding import ServerPlace
-from vgd_kernel.services.kubernetes.api import Json, KubernetesApi, KubernetesError, manifest
 from vgd_server.pod import PORT
 
 SPACE_LABEL = "visualgriddev.io/space"

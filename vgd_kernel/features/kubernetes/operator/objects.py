@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Mapping
 from typing import Any
 
-from vgd_kernel.services.kubernetes.api import Json, KubernetesApi
+from vgd_kernel.features.kubernetes.api import Json, KubernetesApi
 
 Key = tuple[str, str]
 

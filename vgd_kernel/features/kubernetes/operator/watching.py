@@ -13,9 +13,9 @@ from typing import Any
 
 import kopf
 
-from vgd_kernel.operator.reconciler import RESYNC_S, Reconciler, World
+from vgd_kernel.features.kubernetes.api import FLOW, KINDS, KubernetesError, connection_info
+from vgd_kernel.features.kubernetes.operator.reconciler import RESYNC_S, Reconciler, World
 from vgd_kernel.services.cluster.tasks import TaskSet
-from vgd_kernel.services.kubernetes.api import FLOW, KINDS, KubernetesError, connection_info
 
 WATCHED = (FLOW, "StatefulSet", "Service", "ConfigMap", "Secret")
 

@@ -10,9 +10,9 @@ from typing import Any
 
 import httpx
 
+from vgd_kernel.features.kubernetes.api import Json
+from vgd_kernel.features.kubernetes.operator.spec import ResourceError
 from vgd_kernel.model.errors import ServerError
-from vgd_kernel.operator.spec import ResourceError
-from vgd_kernel.services.kubernetes.api import Json
 
 FRESH_S = 0.5
 """All flows share one list of the workers for so long."""

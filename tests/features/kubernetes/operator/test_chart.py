@@ -12,11 +12,11 @@ from kube.control_plane import CHART, ROOT, program
 from vgd_server.hub.chart_values import hub_values
 from vgd_server.hub.space_pods import objects_of, slug
 
+from vgd_kernel.features.kubernetes.operator.document import deployment_request
+from vgd_kernel.features.kubernetes.operator.spec import FlowSpec, read_spec
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.graph import check
 from vgd_kernel.model.rights import ROLES
-from vgd_kernel.operator.document import deployment_request
-from vgd_kernel.operator.spec import FlowSpec, read_spec
 from vgd_kernel.settings import PROCESS_VARIABLES, Settings, read_settings
 
 needs_helm = pytest.mark.skipif(program("helm") is None, reason="helm is not installed")

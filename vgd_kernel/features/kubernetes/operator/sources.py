@@ -7,10 +7,10 @@ import codecs
 import math
 import time
 
-from vgd_kernel.operator.fetching import Fetcher
-from vgd_kernel.operator.manifests import PART_OF
-from vgd_kernel.operator.objects import Objects
-from vgd_kernel.operator.spec import FlowFrom, KeyRef, ResourceError
+from vgd_kernel.features.kubernetes.operator.fetching import Fetcher
+from vgd_kernel.features.kubernetes.operator.manifests import PART_OF
+from vgd_kernel.features.kubernetes.operator.objects import Objects
+from vgd_kernel.features.kubernetes.operator.spec import FlowFrom, KeyRef, ResourceError
 
 RETRY_S = 10.0
 """Until a fetch that failed is tried again; twice as long each time, up to its interval."""

@@ -14,27 +14,27 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
 
-from vgd_kernel.model.errors import NodeConfigError, ServerError
-from vgd_kernel.model.homes import MAIN
-from vgd_kernel.model.placement import Placement
-from vgd_kernel.operator import identities, manifests, steering
-from vgd_kernel.operator.deploying import Deploying
-from vgd_kernel.operator.document import deployment_request
-from vgd_kernel.operator.fetching import Fetcher
-from vgd_kernel.operator.objects import Objects
-from vgd_kernel.operator.platform import Platform
-from vgd_kernel.operator.scaling import Autoscaler
-from vgd_kernel.operator.sources import Sources
-from vgd_kernel.operator.spec import FlowSpec, ResourceError, read_spec
-from vgd_kernel.operator.status import (
+from vgd_kernel.features.kubernetes.api import FLOW, Json, KubernetesApi, KubernetesError
+from vgd_kernel.features.kubernetes.operator import identities, manifests, steering
+from vgd_kernel.features.kubernetes.operator.deploying import Deploying
+from vgd_kernel.features.kubernetes.operator.document import deployment_request
+from vgd_kernel.features.kubernetes.operator.fetching import Fetcher
+from vgd_kernel.features.kubernetes.operator.objects import Objects
+from vgd_kernel.features.kubernetes.operator.platform import Platform
+from vgd_kernel.features.kubernetes.operator.scaling import Autoscaler
+from vgd_kernel.features.kubernetes.operator.sources import Sources
+from vgd_kernel.features.kubernetes.operator.spec import FlowSpec, ResourceError, read_spec
+from vgd_kernel.features.kubernetes.operator.status import (
     Condition,
     Observation,
     events_for,
     status_after_failure,
     status_of,
 )
+from vgd_kernel.model.errors import NodeConfigError, ServerError
+from vgd_kernel.model.homes import MAIN
+from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.cluster.catalogue import check_placing
-from vgd_kernel.services.kubernetes.api import FLOW, Json, KubernetesApi, KubernetesError
 from vgd_kernel.services.security.certificates import key_to_pem, make_request, new_key, to_pem
 
 FINALIZER = "visualgriddev.io/deployment"

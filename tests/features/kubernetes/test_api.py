@@ -10,8 +10,8 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 
-from vgd_kernel.services.kubernetes import api
-from vgd_kernel.services.kubernetes.api import Access, KubernetesApi, KubernetesError
+from vgd_kernel.features.kubernetes import api
+from vgd_kernel.features.kubernetes.api import Access, KubernetesApi, KubernetesError
 
 pytestmark = pytest.mark.asyncio
 

@@ -9,9 +9,9 @@ import copy
 import re
 from collections.abc import Mapping
 
-from vgd_kernel.operator.document import WORKER_LABEL, secret_variable
-from vgd_kernel.operator.spec import FlowSpec
-from vgd_kernel.services.kubernetes.api import FLOW, KINDS, Json, manifest
+from vgd_kernel.features.kubernetes.api import FLOW, KINDS, Json, manifest
+from vgd_kernel.features.kubernetes.operator.document import WORKER_LABEL, secret_variable
+from vgd_kernel.features.kubernetes.operator.spec import FlowSpec
 
 FLOW_LABEL = "visualgriddev.io/flow"
 

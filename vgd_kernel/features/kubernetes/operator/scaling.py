@@ -18,7 +18,7 @@ from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from vgd_kernel.operator.spec import Autoscaling
+from vgd_kernel.features.kubernetes.operator.spec import Autoscaling
 from vgd_kernel.services.cluster.scaling import AT_EASE
 
 PRESSED_S = 2.0

@@ -13,9 +13,9 @@ import pytest_asyncio
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 
-from vgd_kernel.operator import fetching
-from vgd_kernel.operator.fetching import Fetcher
-from vgd_kernel.operator.spec import GitFile, ResourceError
+from vgd_kernel.features.kubernetes.operator import fetching
+from vgd_kernel.features.kubernetes.operator.fetching import Fetcher
+from vgd_kernel.features.kubernetes.operator.spec import GitFile, ResourceError
 
 pytestmark = pytest.mark.asyncio
 

@@ -5,11 +5,11 @@ import base64
 
 import pytest
 
-from vgd_kernel.operator.fetching import Fetcher
-from vgd_kernel.operator.manifests import PART_OF
-from vgd_kernel.operator.objects import Objects
-from vgd_kernel.operator.sources import Sources
-from vgd_kernel.operator.spec import FlowFrom, KeyRef, ResourceError
+from vgd_kernel.features.kubernetes.operator.fetching import Fetcher
+from vgd_kernel.features.kubernetes.operator.manifests import PART_OF
+from vgd_kernel.features.kubernetes.operator.objects import Objects
+from vgd_kernel.features.kubernetes.operator.sources import Sources
+from vgd_kernel.features.kubernetes.operator.spec import FlowFrom, KeyRef, ResourceError
 
 pytestmark = pytest.mark.asyncio
 

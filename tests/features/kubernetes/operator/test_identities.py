@@ -2,7 +2,7 @@
 
 import time
 
-from vgd_kernel.operator.identities import due, renewed
+from vgd_kernel.features.kubernetes.operator.identities import due, renewed
 from vgd_kernel.services.security.authority import LIFETIME_S, Authority
 from vgd_kernel.services.security.certificates import key_to_pem, make_request, new_key, to_pem
 

@@ -6,11 +6,11 @@ is respected, until the resource's flow changes: deploying the same again would 
 
 from __future__ import annotations
 
-from vgd_kernel.operator.document import WORKER_LABEL
-from vgd_kernel.operator.platform import Platform
-from vgd_kernel.operator.spec import ResourceError
-from vgd_kernel.operator.status import Condition
-from vgd_kernel.services.kubernetes.api import Json
+from vgd_kernel.features.kubernetes.api import Json
+from vgd_kernel.features.kubernetes.operator.document import WORKER_LABEL
+from vgd_kernel.features.kubernetes.operator.platform import Platform
+from vgd_kernel.features.kubernetes.operator.spec import ResourceError
+from vgd_kernel.features.kubernetes.operator.status import Condition
 
 
 class Deploying:

@@ -62,11 +62,11 @@ def run(arguments: argparse.Namespace) -> int:
 async def _operate(arguments: argparse.Namespace, template: dict[str, Any]) -> None:
     import httpx
 
+    from vgd_kernel.features.kubernetes.api import KubernetesApi
+    from vgd_kernel.features.kubernetes.operator.fetching import Fetcher
+    from vgd_kernel.features.kubernetes.operator.platform import Platform
+    from vgd_kernel.features.kubernetes.operator.reconciler import World
     from vgd_kernel.model.confinement import listed
-    from vgd_kernel.operator.fetching import Fetcher
-    from vgd_kernel.operator.platform import Platform
-    from vgd_kernel.operator.reconciler import World
-    from vgd_kernel.services.kubernetes.api import KubernetesApi
     from vgd_kernel.settings import process_environment, whole_environment
 
     url, token = (whole_environment().get(key) for key in ("VGD_SERVER_URL", "VGD_SERVER_TOKEN"))
@@ -90,7 +90,9 @@ async def _operate(arguments: argparse.Namespace, template: dict[str, Any]) -> N
             trust_env=False,
         ) as http,
     ):
-        from vgd_kernel.operator.watching import operate  # the client has said if kopf is missing
+        from vgd_kernel.features.kubernetes.operator.watching import (
+            operate,  # the client has said if kopf is missing
+        )
 
         await operate(
             World(api, Platform(http), fetcher, template, token.encode()), arguments.health

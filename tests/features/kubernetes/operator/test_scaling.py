@@ -1,7 +1,7 @@
 """How many pods a flow gets."""
 
-from vgd_kernel.operator.scaling import Autoscaler, Reading
-from vgd_kernel.operator.spec import Autoscaling
+from vgd_kernel.features.kubernetes.operator.scaling import Autoscaler, Reading
+from vgd_kernel.features.kubernetes.operator.spec import Autoscaling
 
 RULES = Autoscaling(maxReplicas=100, calmSeconds=10)
 

@@ -18,6 +18,12 @@ from typing import Any
 
 from pydantic import ValidationError
 
+from vgd_kernel.features.kubernetes.operator.spec import (
+    FlowSpec,
+    InlineNode,
+    ResourceError,
+    SecretUse,
+)
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.expand import MOST_PORTS
 from vgd_kernel.model.flow import Entry, check_entries, parse_entries
@@ -25,7 +31,6 @@ from vgd_kernel.model.registry import installed
 from vgd_kernel.model.rollouts import RolloutPlan
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.model.wiring import is_structural
-from vgd_kernel.operator.spec import FlowSpec, InlineNode, ResourceError, SecretUse
 
 WORKER_LABEL = "kubernetes-flow"
 """Label of a flow's workers and of its deployment; its value is the name of the resource."""

@@ -15,8 +15,8 @@ from pathlib import Path
 
 import httpx
 
-from vgd_kernel.operator.document import too_large
-from vgd_kernel.operator.spec import GitFile, ResourceError
+from vgd_kernel.features.kubernetes.operator.document import too_large
+from vgd_kernel.features.kubernetes.operator.spec import GitFile, ResourceError
 
 MOST_REDIRECTS = 5
 

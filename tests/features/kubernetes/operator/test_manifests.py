@@ -1,7 +1,7 @@
 """What a flow adds to the chart's template of a pod."""
 
-from vgd_kernel.operator.manifests import stateful_set
-from vgd_kernel.operator.spec import read_spec
+from vgd_kernel.features.kubernetes.operator.manifests import stateful_set
+from vgd_kernel.features.kubernetes.operator.spec import read_spec
 
 
 def test_placement_image_resources_and_secrets_of_a_flow_reach_its_pods_alone():

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from vgd_kernel.operator.status import (
+from vgd_kernel.features.kubernetes.operator.status import (
     Condition,
     Observation,
     events_for,
