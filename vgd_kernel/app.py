@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.equipment import FLOW_COMMAND, deployment_services, make_services, runtime_services
-from vgd_kernel.flows_file import open_runtime
+from vgd_kernel.features.nodered.flows_file import open_runtime
 from vgd_kernel.model.errors import FlowInvalidError, PlatformError, Problem
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.graph import check, refuse

@@ -22,6 +22,7 @@ from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.features.mesh.settings import MeshSettings
 from vgd_kernel.features.monitoring.series.config import SeriesSettings
 from vgd_kernel.features.monitoring.settings import TelemetrySettings
+from vgd_kernel.features.nodered.runtime.config import ServeSettings
 from vgd_kernel.model.errors import PlatformError, wanted
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.confinement.config import SandboxSettings
@@ -30,7 +31,6 @@ from vgd_kernel.services.flows.config import FlowSettings
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.nodejs.config import NodeJsSettings
 from vgd_kernel.services.rights.config import RightsSettings
-from vgd_kernel.services.runtime.config import ServeSettings
 from vgd_kernel.services.schedule.config import ScheduleSettings
 from vgd_kernel.services.secrets.config import SecretSettings
 from vgd_kernel.services.states.origin import name_of_state

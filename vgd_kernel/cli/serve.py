@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING
 from vgd_kernel.cli.ending import end_for_certain
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.admin import ServedRuntime
+    from vgd_kernel.features.nodered.admin import ServedRuntime
     from vgd_kernel.services.headless import Waiting
     from vgd_kernel.settings import Settings
 from vgd_kernel.cli.terminal import visible
@@ -132,9 +132,9 @@ async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
     from vgd_kernel.app import open_runtime
     from vgd_kernel.engine.collector import collector
     from vgd_kernel.features.monitoring.metrics_port import metrics_port
+    from vgd_kernel.features.nodered.admin.metrics import runtime_samples
+    from vgd_kernel.features.nodered.runtime import RuntimeFiles
     from vgd_kernel.model.registry import installed
-    from vgd_kernel.services.admin.metrics import runtime_samples
-    from vgd_kernel.services.runtime import RuntimeFiles
     from vgd_kernel.services.sandbox.address_space import lacking
     from vgd_kernel.settings import read_settings
 

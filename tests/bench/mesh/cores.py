@@ -17,7 +17,7 @@ from nodered.flow_files import Flow
 from nodered.install import install
 from nodered.runtimes import HOST, NodeRed, Runtime, Vgd
 
-from vgd_kernel.services.processes.planner import MAIN, plan_processes
+from vgd_kernel.features.nodered.processes.planner import MAIN, plan_processes
 
 TABS = 4
 HOPS = 8

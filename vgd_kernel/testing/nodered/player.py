@@ -13,17 +13,17 @@ from typing import Any
 
 from vgd_kernel.engine import DeployKind, Run, RunOptions, start
 from vgd_kernel.engine.contexts import GLOBAL, Contexts
+from vgd_kernel.features.nodered.admin.debug import switch_node
+from vgd_kernel.features.nodered.admin.inject import press_node
+from vgd_kernel.features.nodered.runtime.entry_texts import accepted
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.paths import get
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.nodes.common.debug import TOGGLE
-from vgd_kernel.services.admin.debug import switch_node
-from vgd_kernel.services.admin.inject import press_node
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
-from vgd_kernel.services.runtime.entry_texts import accepted
 from vgd_kernel.settings import whole_environment
 from vgd_kernel.testing.engines import engines
 from vgd_kernel.testing.nodered.actions import GAP_S, NETWORK_ACTIONS

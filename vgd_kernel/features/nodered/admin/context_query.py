@@ -1,0 +1,85 @@
+"""A question about a context, as plain data: the process that has the context answers it."""
+
+from __future__ import annotations
+
+import contextlib
+from dataclasses import dataclass
+from typing import Any
+
+from vgd_kernel.engine import Run
+from vgd_kernel.features.nodered.admin.encoding import encode
+from vgd_kernel.model.context import ContextStore
+from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.message import UNDEFINED
+
+
+@dataclass(frozen=True, slots=True)
+class ContextQuery:
+    """What a request asks of a context.
+
+    Attributes:
+        scope: ``global``, ``flow`` or ``node``.
+        id: Of the flow or the node.
+        key: Path of one value; empty for all of them.
+        stores: Their names; of one value the first counts.
+        keys_only: Only what is there is asked for, not the values.
+        deletes: The value is deleted.
+    """
+
+    scope: str
+    id: str
+    key: str
+    stores: list[str]
+    keys_only: bool = False
+    deletes: bool = False
+
+    def answer(self, run: Run) -> dict[str, Any]:
+        """Do it, and return the body of the answer."""
+        context, store = self._context(run), self.stores[0]
+        if context is None:
+            return {}
+        if not self.key:
+            return {name: _all(context, name, keys_only=self.keys_only) for name in self.stores}
+        value = UNDEFINED
+        with contextlib.suppress(ExpressionError):  # no path leads to a value
+            if self.deletes:
+                context.set(self.key, UNDEFINED, store)
+            else:
+                value = context.get(self.key, store)
+        if self.keys_only:
+            return {store: _keys_of(value)}
+        return {**encode(value), **({} if store == run.contexts.default else {"store": store})}
+
+    def _context(self, run: Run) -> ContextStore | None:
+        if self.scope == "global":
+            return run.contexts.store("global", "", "")
+        if self.scope == "flow":
+            return run.contexts.store("flow", "", self.id)
+        plan = run.plan_of(self.id)
+        return None if plan is None else run.contexts.store("node", self.id, plan.container)
+
+
+def _all(context: ContextStore, store: str, *, keys_only: bool) -> dict[str, Any]:
+    keys = context.keys(store)
+    if keys_only:
+        return {"keys": [{"key": key} for key in keys]}
+    return {key: encode(context.get(key, store)) for key in keys}
+
+
+def _keys_of(value: Any) -> dict[str, Any]:
+    if isinstance(value, (list, tuple)):
+        return {"format": f"array[{len(value)}]"}
+    if isinstance(value, dict):
+        return {"keys": [_key(key, item) for key, item in value.items()], "format": "object"}
+    return {"keys": []}
+
+
+def _key(key: str, value: Any) -> dict[str, Any]:
+    if isinstance(value, (list, tuple)):
+        return {"key": key, "format": f"array[{len(value)}]", "length": len(value)}
+    if isinstance(value, dict) or value is None:
+        return {"key": key, "format": "object"}
+    return {"key": key}
+
+
+__all__ = ("ContextQuery",)

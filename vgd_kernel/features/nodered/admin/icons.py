@@ -1,0 +1,43 @@
+"""``/icons`` and ``/locales``: what scripts of Node-RED's editor ask for beside the flows.
+
+The canvas draws the icons of its own; whoever asks here by name gets one drawing for all of them,
+as Node-RED answers for icons that it does not have. There are no translations.
+
+Source: Node-RED, ``editor-api/lib/editor/ui.js`` and ``editor-api/lib/editor/locales.js``.
+"""
+
+from __future__ import annotations
+
+from vgd_kernel.features.nodered.admin.api import AdminApi
+from vgd_kernel.features.nodered.admin.request import AdminRequest, json_answer, tagged
+from vgd_kernel.services.network.asgi import Answer
+
+ARROW = (
+    '<svg xmlns="http://www.w3.org/2000/svg" width="40" height="60" viewBox="0 0 40 60">'
+    '<path d="M6 30h22M20 20l10 10-10 10" fill="none" stroke="#fff" stroke-width="4"/></svg>'
+)
+"""The drawing, in the size and colour of Node-RED's icons."""
+
+
+async def get_all(api: AdminApi, request: AdminRequest) -> Answer:
+    """Return the names of the icons by module."""
+    found: dict[str, set[str]] = {}
+    for node_set in api.node_sets():
+        for type_name in node_set.types:
+            cls = api.runtime.registry.get(type_name)
+            if cls is not None:
+                found.setdefault(node_set.module, set()).add(f"{cls.spec.icon}.svg")
+    return json_answer({module: sorted(names) for module, names in found.items()})
+
+
+async def get_one(api: AdminApi, request: AdminRequest) -> Answer:
+    """Return an icon."""
+    return tagged(200, "image/svg+xml", ARROW.encode())
+
+
+async def get_locale(api: AdminApi, request: AdminRequest) -> Answer:
+    """Return the translations of a namespace, which are none."""
+    return json_answer({})
+
+
+__all__ = ("ARROW", "get_all", "get_locale", "get_one")

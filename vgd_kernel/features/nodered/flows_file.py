@@ -1,0 +1,111 @@
+"""Joins the parts that run one flows file behind Node-RED's admin API."""
+
+from __future__ import annotations
+
+import sys
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING
+
+from vgd_kernel.engine import RunOptions
+from vgd_kernel.equipment import make_services
+from vgd_kernel.model.confinement import Policy
+from vgd_kernel.model.network import HttpServer
+from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.services import (
+    FlowLimits,
+)
+from vgd_kernel.services.contexts import ContextStores, FileKeeper
+from vgd_kernel.services.network.http_server import FlowHttpServer
+from vgd_kernel.settings import (
+    Settings,
+    process_environment,
+)
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.nodered.admin import ServedRuntime
+    from vgd_kernel.features.nodered.runtime import RuntimeFiles
+    from vgd_kernel.features.nodered.runtime.spreading import Spreading
+
+
+async def open_runtime(
+    settings: Settings, files: RuntimeFiles, registry: Registry, *, strict: bool = False
+) -> ServedRuntime:
+    """Run one flows file behind Node-RED's admin API; both listen on the port that is set.
+
+    Args:
+        settings: Where to listen (``network``), who may do what (``serve``).
+        files: The flows file and what belongs to it.
+        registry: The node types.
+        strict: Start nothing while a node type is unknown or a config is wrong.
+
+    Raises:
+        FlowError: The port cannot be listened on, or a file is wrong; nothing runs.
+        PlatformError: The folder or a credential cannot be used.
+    """
+    # workers and notebooks start without these
+    from vgd_kernel.features.community.installed import community_types
+    from vgd_kernel.features.nodered.admin import ServedRuntime
+    from vgd_kernel.features.nodered.runtime import FlowsHold, Runtime, Vault
+
+    registry = registry.with_guests(community_types(settings, files.folder))
+    limits = replace(settings.flows.limits(), module_folder=str(files.folder))
+    policy = settings.sandbox.policy("deployments")
+    services = {**make_services(settings), FlowLimits: limits, Policy: policy}
+    options = RunOptions(
+        name=files.flows.name,
+        counts_by_deploy=False,
+        strict=strict,
+        services=services,
+        environment=policy.visible(process_environment()),
+    )
+    secret = settings.serve.credential_secret
+    vault = Vault(
+        files,
+        secret.get_secret_value() if secret is not None else None,
+        encrypted=settings.serve.encrypt_credentials,
+    )
+    server: FlowHttpServer = services[HttpServer]
+    files.prepare()
+    hold = FlowsHold(files.flows)
+    stores = None
+    try:
+        stores = await ContextStores.open(settings.context, files.folder)
+        state = settings.serve.state
+        keep = None if state is None else partial(FileKeeper, files.folder / state)
+        spreading = _spreading(settings, files, stores)
+        options = stores.options(options)
+        runtime = Runtime(files, vault, registry, options, keep=keep, spreading=spreading)
+        served = ServedRuntime(
+            runtime,
+            files,
+            server,
+            settings.network,
+            settings.serve,
+            closing=(stores.close, hold.close),
+        )
+        await served.open()
+        hold.announce(served.url)
+    except BaseException:
+        if stores is not None:
+            await stores.close()
+        await hold.close()
+        raise
+    return served
+
+
+def _spreading(settings: Settings, files: RuntimeFiles, stores: ContextStores) -> Spreading | None:
+    """Return what runs a flows file in several processes; None when this one runs it alone."""
+    if settings.serve.processes == 1:
+        return None
+    from vgd_kernel.features.nodered.processes.choosing import further_processes
+    from vgd_kernel.features.nodered.processes.spread import Processes
+
+    count = further_processes(settings.serve.processes, stores.backends)
+    tables = settings.model_dump(mode="json", include={"flows", "network", "nodejs", "store"})
+    setup = {"settings": tables, "folder": str(files.folder), "name": files.flows.name}
+    command = (sys.executable, "-P", "-m", "vgd_kernel.features.nodered.share_process")
+    return Processes(count, command, setup) if count else None
+
+
+__all__ = ("open_runtime",)

@@ -1,0 +1,186 @@
+"""What the tabs of a flows file have in common in memory; pure.
+
+A tab stands for all that it needs: its nodes, the subflows of its instances, and the config nodes
+that any of these name. A *bond* joins tabs that must run in one process, and says why.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
+
+from vgd_kernel.features.nodered.processes.reach import (
+    COPIED_TYPES,
+    Entry,
+    calls_by_name,
+    is_variable,
+    texts_in,
+    why_bound,
+)
+from vgd_kernel.model.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.homes import is_node
+from vgd_kernel.model.registry import has_type
+
+LOOSE = ""
+"""Stands for a tab with all that is on none and that no tab needs; it never moves."""
+
+_CONFIG_FIELDS = frozenset({"broker", "client", "proxy", "server", "tls"})
+_PLAIN_START = re.compile(r"[\w/.~-]*")
+
+
+@dataclass(frozen=True, slots=True)
+class Bond:
+    """Tabs that run in one process.
+
+    Attributes:
+        tabs: Their ids.
+        reason: Why, as the end of a sentence.
+        is_to_main: That process is the main one.
+    """
+
+    tabs: tuple[str, ...]
+    reason: str
+    is_to_main: bool = False
+
+
+class Bonds:
+    """The bonds of a flows file.
+
+    Attributes:
+        needs: Each tab that runs, and `LOOSE`, to the ids of the entries that it needs.
+        all: The bonds.
+    """
+
+    def __init__(self, entries: Mapping[str, Entry]) -> None:
+        """Read the entries, by id."""
+        self._entries = entries
+        self._inside: dict[str, list[str]] = defaultdict(list)
+        for id, entry in entries.items():
+            if entry["type"] not in ("tab", "subflow"):
+                self._inside[self._container(entry)].append(id)
+        outside = self._inside[LOOSE]
+        self._configs = dict.fromkeys(id for id in outside if not is_node(entries[id]))
+        common = [id for id in outside if has_type(entries[id], "global-config", "sandbox")]
+        self._sharers: dict[tuple[str, str], dict[str, None]] = defaultdict(dict)
+        self._routes: list[tuple[str, str, str]] = []
+        self._callers: dict[str, str] = {}
+        self._callees: dict[str, None] = {}
+        self._bound: dict[str, str] = {}
+        self.needs: dict[str, set[str]] = {
+            id: self._walk(id, [id, *self._inside[id], *common])
+            for id, entry in entries.items()
+            if entry["type"] == "tab" and not entry.get("disabled")
+        }
+        needed = set[str]().union(*self.needs.values())
+        self.needs[LOOSE] = self._walk(LOOSE, [id for id in outside if id not in needed])
+        self.all = tuple(self._bonds())
+
+    def _container(self, entry: Entry) -> str:
+        """Return the tab or subflow that an entry stands in, `LOOSE` when there is none."""
+        z = str(entry.get("z") or "")
+        return z if self._entries.get(z, {}).get("type") in ("tab", "subflow") else LOOSE
+
+    def _walk(self, tab: str, first: list[str]) -> set[str]:
+        needed, waiting = set(first), first[::-1]
+        while waiting:
+            entry = self._entries[waiting.pop()]
+            more = list(self._subflow_of(entry))
+            if entry["type"] != "comment" and not entry.get("d"):
+                self._examine(tab, entry)
+                more += self._follow(tab, entry)
+            waiting += (id for id in dict.fromkeys(more) if id not in needed)
+            needed.update(more)
+        return needed
+
+    def _subflow_of(self, entry: Entry) -> Iterator[str]:
+        id = entry["type"].removeprefix(SUBFLOW_PREFIX)
+        if id != entry["type"] and id in self._entries:
+            yield id
+            yield from self._inside[id]
+
+    def _follow(self, tab: str, entry: Entry) -> Iterator[str]:
+        """Yield the config nodes that an entry names; note where it names nodes of other tabs."""
+        for key, text in texts_in(entry):
+            if key in _CONFIG_FIELDS and is_variable(text):  # it may become any of them
+                yield from self._configs
+            elif text in self._configs:
+                yield text
+            elif text in self._entries and self._entries[text]["type"] not in ("tab", "subflow"):
+                other = self._container(self._entries[text])
+                around = self._entries.get(other, {})
+                if other != tab and around.get("type") != "subflow" and not around.get("disabled"):
+                    pair = sorted((tab, other))
+                    how = "a link" if entry["type"].startswith("link ") else _name(entry)
+                    self._sharers[repr(pair), f"{how} joins them"].update(dict.fromkeys(pair))
+
+    def _examine(self, tab: str, entry: Entry) -> None:
+        kind, container = entry["type"], self._container(entry)
+        if tab not in self._bound:
+            why = why_bound(entry, in_subflow=container not in (tab, LOOSE))
+            if why:
+                self._bound[tab] = f"{_name(entry)} {why}"
+        if entry["id"] in self._configs and not has_type(entry, *COPIED_TYPES):
+            self._sharers[entry["id"], f"they share {_name(entry)}"][tab] = None
+        if kind == "function" and entry.get("libs"):
+            self._sharers["", "their functions load modules into one Node.js process"][tab] = None
+        if kind == "websocket-listener":
+            path = str(entry.get("path") or "").removeprefix("/")
+            self._sharers["", f"they listen for WebSockets on /{path}"][tab] = None
+        if kind == "http in":
+            method = str(entry.get("method") or "get").lower()
+            self._routes.append((tab, method, str(entry.get("url") or "")))
+        if kind == "link in":
+            self._callees[tab] = None
+        if calls_by_name(entry):
+            self._callers.setdefault(tab, _name(entry))
+
+    def _bonds(self) -> Iterator[Bond]:
+        for tab, reason in self._bound.items():
+            if tab != LOOSE:
+                yield Bond((tab,), reason, is_to_main=True)
+        for (_, reason), tabs in self._sharers.items():
+            if len(tabs) > 1:
+                yield Bond(tuple(tabs), reason)
+        for tab, name in self._callers.items():
+            if len(tabs := {tab: None, **self._callees}) > 1:
+                yield Bond(tuple(tabs), f"{name} may call any link in node")
+        yield from _rival_routes(self._routes)
+
+
+def _rival_routes(routes: Iterable[tuple[str, str, str]]) -> Iterator[Bond]:
+    """Join tabs whose routes may match one request: the first wins, and only one run has an order.
+
+    Two routes may when they are equal, or when one begins as a pattern does before its first
+    variable part. In sorted order these follow the pattern directly.
+    """
+    starts = []
+    for tab, method, url in routes:
+        path = url.lower().strip("/")
+        start = _PLAIN_START.findall(path)[0]
+        is_plain = start == path
+        if not is_plain:  # the character before `?` or `*` is optional, the slash before `:a?` too
+            start = "" if "|" in path else start[:-1]
+        starts.append((method, start, is_plain, url, tab))
+    starts.sort()
+    for index, (method, start, is_plain, url, tab) in enumerate(starts):
+        tabs = {tab: None}
+        for later in range(index + 1, len(starts)):
+            other_method, other, _, _, other_tab = starts[later]
+            if other_method != method or not (
+                other == start if is_plain else other.startswith(start)
+            ):
+                break
+            tabs[other_tab] = None
+        if len(tabs) > 1:
+            yield Bond(tuple(tabs), f"{method.upper()} {url} may match the same requests as others")
+
+
+def _name(entry: Entry) -> str:
+    kind = "subflow" if entry["type"].startswith(SUBFLOW_PREFIX) else entry["type"]
+    name = entry.get("name") or entry.get("label") or entry["id"]
+    return f'the tab "{name}"' if kind == "tab" else f'the {kind} node "{name}"'
+
+
+__all__ = ("LOOSE", "Bond", "Bonds")

@@ -1,0 +1,233 @@
+"""One further process as the main one sees it: started, told its share, and brought back."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+import signal
+import socket
+import subprocess
+import time
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from typing import Any, Protocol
+
+from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.features.nodered.admin.encoding import Encoded
+from vgd_kernel.features.nodered.processes.link import Link, LinkError
+from vgd_kernel.features.nodered.processes.values import Value
+from vgd_kernel.features.nodered.processes.web import FarRoutes
+from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.network import HttpServer
+from vgd_kernel.services.nodejs.process import restart_delay_s
+
+logger = logging.getLogger(__name__)
+
+ANSWER_S = 120.0
+"""A process that takes longer to start, deploy or stop is killed; 25,000 nodes start in 10 s."""
+
+LOOK_S = 5.0
+"""When a process takes longer to show something, the main one answers without it."""
+
+BEAT_S, HUNG_BEATS = 1.0, 30
+"""A process whose loop leaves a heartbeat unanswered for so many beats hangs, and is replaced.
+Beats are counted, not seconds, so that a main process that was held up itself blames nobody."""
+
+STEADY_S = 60.0
+"""A process that lived so long is restarted at once; those that keep dying wait up to 30 s."""
+
+
+class Parent(Protocol):
+    """What a further process needs of the main one."""
+
+    @property
+    def hears_debug(self) -> bool:
+        """Somebody looks at debug messages."""
+
+    def opening(self, number: int) -> tuple[Mapping[str, Any], list[Entry], list[Value]]:
+        """Return what a process starts from now: its setup, its share, its values."""
+
+    def take_values(self, number: int, values: list[Value]) -> None:
+        """Keep what has changed in the contexts of a process."""
+
+    def observe(self, event: Event) -> None:
+        """Take an event of its run."""
+
+
+class Child:
+    """Keeps one further process running until `stop`.
+
+    Attributes:
+        number: Its number in the plan.
+        pid: Of the process; 0 while there is none.
+        restarts: How often it has died.
+        link: To the process; closed while there is none.
+        routes: Its HTTP and WebSocket paths.
+        problems: Why nodes of it did not start.
+        started: Set when the first process has started its flows, or has failed to.
+    """
+
+    def __init__(
+        self, number: int, command: Sequence[str], parent: Parent, server: HttpServer
+    ) -> None:
+        """Start the process; ``command`` gets the file descriptor of its link as an argument."""
+        self.number = number
+        self.pid = self.restarts = 0
+        self.link = Link()
+        self.routes = FarRoutes(server)
+        self.problems: tuple[Problem, ...] = ()
+        self.started = asyncio.Event()
+        self._command, self._parent = command, parent
+        self._with_status: set[str] = set()
+        self._orders = 0  # that wait for their answer
+        self._leaving = asyncio.Event()
+        self._supervisor = asyncio.ensure_future(self._supervise())
+
+    async def deploy(self, entries: list[Entry], kind: DeployKind, values: list[Value]) -> None:
+        """Have it run other entries; one that is away gets them when it comes back."""
+        self._take_problems(await self._order("deploy", entries, kind, values))
+
+    async def park(self, entries: list[Entry], leaving: set[str]) -> None:
+        """Have it stop what the entries disable, and hand over the values of these scopes."""
+        await self._order("park", entries, leaving)
+
+    async def look(self, *call: Any) -> dict[str, Any] | None:
+        """Return what it answers to a question; None when it is away, or too busy."""
+        try:
+            answer: dict[str, Any] = await asyncio.wait_for(self.link.ask(*call), LOOK_S)
+        except (LinkError, TimeoutError):
+            return None
+        return answer
+
+    async def stop(self) -> None:
+        """Stop its flows, take their last values, and end it."""
+        self._leaving.set()
+        await self._order("stop")
+        self.link.close()
+        await self._supervisor
+        self.routes.settle()
+
+    async def _order(self, *call: Any) -> Any:
+        """Return what the process answers; None when it is away, or had to be killed."""
+        link = self.link
+        self._orders += 1
+        try:
+            return await asyncio.wait_for(link.ask(*call), ANSWER_S)
+        except (LinkError, TimeoutError) as error:
+            if self.pid and not link.closed.done():
+                why = str(error) or f"no answer in {ANSWER_S:g} s"
+                logger.error("Process %d failed to %s its flows: %s", self.number, call[0], why)
+                link.close()
+            return None
+        finally:
+            self._orders -= 1
+
+    def _take_problems(self, problems: list[dict[str, Any]] | None) -> None:
+        self.problems = tuple(Problem(**fields) for fields in problems or ())
+
+    async def _supervise(self) -> None:
+        failures = 0
+        while not self._leaving.is_set():
+            began_s = time.monotonic()
+            try:
+                ending = await self._run()
+            except OSError as error:
+                ending = f"could not be started ({error})"
+            finally:
+                self.started.set()
+            if self._leaving.is_set():
+                return
+            self.restarts += 1
+            failures = failures + 1 if time.monotonic() - began_s < STEADY_S else 1
+            delay_s = restart_delay_s(failures)
+            when = f"in {delay_s:g} s" if delay_s else "now"
+            text = f"Process {self.number} {ending}; its flows start again {when}"
+            self._parent.observe(LogRecord("error", "", text, "", time.time()))  # editors show it
+            with suppress(TimeoutError):
+                await asyncio.wait_for(self._leaving.wait(), delay_s)
+
+    async def _run(self) -> str:
+        """Run one process to its end, and return how it ended."""
+        near, far = socket.socketpair()
+        with near, far:
+            process = await asyncio.create_subprocess_exec(
+                *self._command,
+                str(far.fileno()),
+                stdin=subprocess.DEVNULL,
+                pass_fds=(far.fileno(),),
+                start_new_session=True,  # Ctrl-C is for the main process, which stops the others
+            )
+            far.close()
+            link = Link(self._handlers())
+            try:
+                await asyncio.get_running_loop().create_connection(lambda: link, sock=near.dup())
+                near.close()
+                is_hung = await self._serve(link, process.pid)
+            finally:
+                self.pid = 0
+                link.close()
+                with suppress(ProcessLookupError, PermissionError):
+                    os.killpg(process.pid, signal.SIGKILL)  # with what its nodes have started
+                self.routes.detach()
+                for id in tuple(self._with_status):
+                    self._on_events([[id, "", "", "", 0.0]], [], [])
+                code = await process.wait()
+        if is_hung:
+            return f"did not answer for {HUNG_BEATS * BEAT_S:g} s and was killed"
+        return f"ended with code {code}" if code >= 0 else f"was ended by signal {-code}"
+
+    async def _serve(self, link: Link, pid: int) -> bool:
+        """Start its flows and wait until the link closes, or return True when the process hangs."""
+        if self._leaving.is_set():
+            return False
+        self.link, self.pid = link, pid
+        self.routes.attach(link)
+        link.tell("debug", self._parent.hears_debug)
+        self._take_problems(await self._order("start", *self._parent.opening(self.number)))
+        if not link.closed.done():
+            self.routes.settle(is_final=False)
+        self.started.set()
+        return await self._hangs(link)
+
+    async def _hangs(self, link: Link) -> bool:
+        beat: asyncio.Task[None] | None = None
+        missed = 0
+
+        async def ask() -> None:
+            with suppress(LinkError):
+                await link.ask("beat")
+
+        while not link.closed.done():
+            if beat is not None and not beat.done():
+                if (missed := missed + 1) >= HUNG_BEATS:
+                    return True
+            elif not self._orders:  # a deployment may hold the loop for `ANSWER_S`
+                beat, missed = asyncio.ensure_future(ask()), 0
+            await asyncio.wait([link.closed], timeout=BEAT_S)
+        return False
+
+    def _handlers(self) -> dict[str, Callable[..., None]]:
+        return {
+            "events": self._on_events,
+            "log": lambda level, text: logger.log(level, "%s", text),
+            "values": lambda values: self._parent.take_values(self.number, values),
+        }
+
+    def _on_events(self, statuses: list[Any], logs: list[Any], debug: list[Any]) -> None:
+        observe = self._parent.observe
+        for fields in statuses:
+            (self._with_status.add if any(fields[1:4]) else self._with_status.discard)(fields[0])
+            observe(StatusChanged(*fields))
+        for fields in logs:
+            observe(LogRecord(*fields))
+        for node, name, topic, value, *rest in debug:
+            shown = Encoded(topic) if isinstance(topic, dict) else topic
+            msg = {} if topic is UNDEFINED else {"topic": shown}
+            observe(DebugMessage(node, name, msg, Encoded(value), *rest))
+
+
+__all__ = ("Child", "Parent")

@@ -1,0 +1,208 @@
+"""A further process: runs the share of the flows that the main process gives it."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections import deque
+from collections.abc import Callable, Container, Mapping
+from dataclasses import asdict, replace
+from typing import Any
+
+from vgd_kernel.engine import Run, RunOptions, start
+from vgd_kernel.engine.collector import collector
+from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.features.monitoring.metrics import LATENCY_BOUNDS_S
+from vgd_kernel.features.monitoring.readings import read_process
+from vgd_kernel.features.nodered.admin.context_query import ContextQuery
+from vgd_kernel.features.nodered.admin.encoding import encode
+from vgd_kernel.features.nodered.processes.link import Link
+from vgd_kernel.features.nodered.processes.values import Changes, Value, park
+from vgd_kernel.features.nodered.processes.web import FarServer
+from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
+from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.message import UNDEFINED, Message
+from vgd_kernel.model.network import HttpServer
+from vgd_kernel.model.registry import Registry
+from vgd_kernel.services.contexts.keeping import IDLE_SHARE
+
+VALUES_S = 0.5
+"""How often changed contexts go to the main process: what a killed process loses of them."""
+
+EVENTS_S = 0.02
+"""Events of this time go out together, and of a node's statuses only the last."""
+
+MOST_DEBUG = 1000
+"""Debug messages of one such batch, the newest; an editor gets a thousand a second."""
+
+Equip = Callable[[Mapping[str, Any]], tuple[Registry, RunOptions]]
+"""Returns node types and options for what the main process says of its settings."""
+
+
+class Share:
+    """Answers the main process until the link closes."""
+
+    def __init__(self, link: Link, equip: Equip) -> None:
+        """Take the link; nothing runs before the main process says so."""
+        self._link, self._equip = link, equip
+        self._events = _Events(link)
+        self._turn = asyncio.Lock()
+        self._run: Run
+        self._changes: Changes | None = None
+        self._timer: asyncio.TimerHandle | None = None
+        link.handlers |= {
+            "start": self._start, "deploy": self._deploy, "park": self._park, "stop": self.stop,
+            "inject": self._inject, "context": self._context, "debug": self._events.want_debug,
+            "reading": self._reading, "beat": self._beat,
+        }  # fmt: skip
+
+    async def _start(
+        self, setup: Mapping[str, Any], entries: list[Entry], values: list[Value]
+    ) -> list[dict[str, Any]]:
+        def prepare(run: Run) -> None:
+            lasting = [name for name, is_lasting in setup["stores"].items() if is_lasting]
+            self._run, self._changes = run, Changes(run.contexts, lasting)
+            self._changes.put(values)
+
+        async with self._turn:
+            registry, options = self._equip(setup)
+            server = FarServer(self._link, setup["port"], setup["root"])
+            options = replace(
+                options,
+                services={**options.services, HttpServer: server},
+                context_stores=dict.fromkeys(setup["stores"]),
+                default_store=setup["default"],
+                observer=self._events,
+                prepare=prepare,
+            )
+            run = await start(FlowDocument(entries), registry, options)
+            collector.begin(lambda: run.queued)
+            self._tell_values()
+            return self._left_out()
+
+    async def _deploy(
+        self, entries: list[Entry], kind: DeployKind, values: list[Value]
+    ) -> list[dict[str, Any]]:
+        async with self._turn:
+            assert self._changes is not None, "a share starts first"
+            self._changes.put(values)
+            stopped = (await self._run.deploy(FlowDocument(entries), kind)).stopped
+            self._events.stopped(stopped)
+            collector.spare_deployed(len(stopped), self._run.node_count)
+            self._tell_values(whole=True)
+            return self._left_out()
+
+    async def _park(self, entries: list[Entry], leaving: set[str]) -> None:
+        async with self._turn:
+            self._events.stopped(await park(self._run, {entry["id"]: entry for entry in entries}))
+            self._events.flush()
+            self._tell_values(whole=True, leaving=leaving)
+
+    async def stop(self) -> None:
+        """Stop the flows, and hand over what they leave."""
+        async with self._turn:
+            if self._changes is not None:
+                await self._run.stop()
+                self._tell_values(whole=True)
+                self._events.flush()
+                self._changes = None
+
+    def _left_out(self) -> list[dict[str, Any]]:
+        nodes = dict.fromkeys(problem.node for problem in self._run.problems)
+        return [asdict(problem) for id in nodes for problem in self._run.reasons(id)]
+
+    def _inject(self, id: str, msg: Message) -> None:
+        if self._changes is not None and self._run.plan_of(id) is not None:
+            self._run.send(id, msg)
+
+    async def _context(self, fields: dict[str, Any]) -> dict[str, Any]:
+        async with self._turn:
+            answer = ContextQuery(**fields).answer(self._run)
+            self._tell_values()
+            return answer
+
+    async def _beat(self) -> None:
+        """Show that the loop turns."""
+
+    async def _reading(self) -> dict[str, Any]:
+        return {"process": read_process(), "run": self._run.meter.read(LATENCY_BOUNDS_S)}
+
+    def _tell_values(self, *, whole: bool = False, leaving: Container[str] = ()) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        if self._changes is None:
+            return
+        began_s = time.perf_counter()
+        if values := self._changes.look(whole=whole, leaving=leaving):
+            self._link.tell("values", values)
+        pause_s = max(VALUES_S, IDLE_SHARE * (time.perf_counter() - began_s))
+        self._timer = asyncio.get_running_loop().call_later(pause_s, self._tell_values)
+
+
+class _Events:
+    """Observes the run for the main process; values cross in the form that editors get."""
+
+    def __init__(self, link: Link) -> None:
+        self.hears_debug = False
+        self._link = link
+        self._statuses: dict[str, list[Any]] = {}
+        self._logs: list[LogRecord] = []
+        self._debug: deque[DebugMessage] = deque(maxlen=MOST_DEBUG)
+        self._timer: asyncio.TimerHandle | None = None
+
+    def want_debug(self, is_wanted: bool) -> None:
+        self.hears_debug = is_wanted
+
+    def __call__(self, event: Event) -> None:
+        if isinstance(event, StatusChanged):
+            shown = (event.fill, event.shape, event.text)
+            self._statuses[event.node] = [event.node, *shown, event.time_s]
+        elif isinstance(event, LogRecord):
+            self._logs.append(event)
+        elif isinstance(event, DebugMessage):
+            self._debug.append(event)
+        if self._timer is None:
+            self._timer = asyncio.get_running_loop().call_later(EVENTS_S, self.flush)
+
+    def stopped(self, nodes: tuple[str, ...]) -> None:
+        for id in nodes:
+            self(StatusChanged(id, "", "", "", 0.0))
+
+    def flush(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        statuses, logs, debug = self._statuses, self._logs, list(self._debug)
+        self._timer, self._statuses, self._logs = None, {}, []
+        self._debug.clear()
+        self._link.tell(
+            "events",
+            list(statuses.values()),
+            [[each.level, each.node, each.text, each.msgid, each.time_s] for each in logs],
+            [_shown(event) for event in debug] if self._link.is_ready else [],
+        )
+
+
+def _shown(event: DebugMessage) -> list[Any]:
+    topic = event.msg.get("topic", UNDEFINED)
+    if topic is not UNDEFINED and not isinstance(topic, str):
+        topic = encode(topic)
+    return [event.node, event.name, topic, encode(event.value), event.property, event.time_s]
+
+
+class LinkLog(logging.Handler):
+    """Hands the records of this process to the log of the main one; from any thread."""
+
+    def __init__(self, link: Link) -> None:
+        """Take the link, on its loop."""
+        super().__init__()
+        self._link, self._loop = link, asyncio.get_running_loop()
+
+    def emit(self, record: logging.LogRecord) -> None:
+        """Send one record."""
+        if not self._loop.is_closed():
+            text = self.format(record)
+            self._loop.call_soon_threadsafe(self._link.tell, "log", record.levelno, text)
+
+
+__all__ = ("Equip", "LinkLog", "Share")

@@ -1,0 +1,303 @@
+"""A run whose tabs are spread over processes; to the runtime it looks like any other.
+
+A deployment has two steps. First each process *parks* the tabs that leave it: it stops them, and
+their values reach the main process. Then each takes its new share, with the values of the tabs that
+arrive. So no tab ever runs twice, and one that moves only loses the messages on its wires.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import asdict, dataclass
+from typing import Any, cast
+
+from vgd_kernel.engine import Run, RunOptions, start
+from vgd_kernel.engine.compile import NodePlan, Plan, compile_flow
+from vgd_kernel.engine.contexts import GLOBAL
+from vgd_kernel.engine.deployment import Deployed
+from vgd_kernel.engine.differences import DeployKind, differences
+from vgd_kernel.engine.references import References
+from vgd_kernel.engine.snapshot import HELD
+from vgd_kernel.features.nodered.processes.child import Child
+from vgd_kernel.features.nodered.processes.planner import MAIN, ProcessPlan, plan_processes
+from vgd_kernel.features.nodered.processes.values import Value, owners_of, park, put, take
+from vgd_kernel.model.errors import FlowInvalidError, Problem
+from vgd_kernel.model.events import Event, StatusChanged
+from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.graph import refuse
+from vgd_kernel.model.message import Message
+from vgd_kernel.model.network import HttpServer
+from vgd_kernel.model.registry import Registry
+
+logger = logging.getLogger(__name__)
+
+LOGGED_REASONS = 20
+"""More sentences than these stand only in the diagnostics."""
+
+
+@dataclass(slots=True)
+class Processes:
+    """Implements `services.runtime.spreading.Spreading`.
+
+    Attributes:
+        count: Most processes beside the main one.
+        command: Starts one.
+        setup: What each needs to equip its run; plain data.
+    """
+
+    count: int
+    command: Sequence[str]
+    setup: Mapping[str, Any]
+    _run: SpreadRun | None = None
+
+    async def start(self, document: FlowDocument, registry: Registry, options: RunOptions) -> Run:
+        """Start a flow; see `vgd_kernel.engine.start`."""
+        self._run, run = None, SpreadRun(self, registry, options)
+        await run.begin(document)
+        self._run = run
+        self.hear_debug(run.hears_debug)  # an editor may have come meanwhile
+        return cast("Run", run)
+
+    async def context(self, query: Any) -> dict[str, Any] | None:
+        """Return the answer of the process that has a context; None when this one has to answer."""
+        child = self._run.child_of(query.id) if self._run and query.scope != GLOBAL else None
+        return None if child is None else await child.look("context", asdict(query))
+
+    async def readings(self) -> dict[int, dict[str, Any]]:
+        """Return ``process`` and ``run`` of each further process that answers, for metrics."""
+        children = dict(self._run.children) if self._run else {}
+        answers = await asyncio.gather(*(child.look("reading") for child in children.values()))
+        return {number: each for number, each in zip(children, answers, strict=True) if each}
+
+    def hear_debug(self, is_wanted: bool) -> None:
+        """Tell all processes whether anybody looks at debug messages."""
+        for child in self._run.children.values() if self._run else ():
+            child.link.tell("debug", is_wanted)
+
+    def describe(self) -> dict[str, Any]:
+        """Return the further processes with their tabs, and why tabs stay together."""
+        return {"further": [], "reasons": []} if self._run is None else self._run.describe()
+
+
+class SpreadRun:
+    """Stands for the run of the main process, and adds the nodes of the others.
+
+    Attributes:
+        children: The further processes, by number.
+    """
+
+    def __init__(self, processes: Processes, registry: Registry, options: RunOptions) -> None:
+        """Take the parts; `begin` does the rest."""
+        self.children: dict[int, Child] = {}
+        self._processes, self._registry, self._options = processes, registry, options
+        self._main: Run
+        self._plan: ProcessPlan
+        self._whole: Plan
+        self._owners: dict[str, str] = {}
+        self._logged: set[str] = set()
+
+    def __getattr__(self, name: str) -> Any:
+        """Return what the run of the main process has."""
+        return getattr(object.__getattribute__(self, "_main"), name)
+
+    async def begin(self, document: FlowDocument) -> None:
+        """Start all processes.
+
+        Raises:
+            FlowInvalidError: Strict, and there is an error; nothing runs.
+        """
+        whole = self._compile(document)
+        self._adopt(whole, plan_processes(document.by_id(), self._processes.count))
+        share = FlowDocument.adopt(self._plan.share(MAIN))
+        self._main = await start(share, self._registry, self._options)
+        try:
+            await self._start_children()
+            if self._options.strict:
+                refuse(self.problems, strict=True)
+        except (FlowInvalidError, asyncio.CancelledError):
+            await self.stop()
+            raise
+
+    def plan(self, document: FlowDocument, kind: DeployKind = "full") -> None:
+        """Plan nothing ahead: each process plans its own deployment."""
+
+    async def deploy(
+        self, document: FlowDocument, kind: DeployKind = "full", *, planned: None = None
+    ) -> Deployed:
+        """Run another document; return what that did in the main process.
+
+        Raises:
+            FlowInvalidError: Strict, and there is an error; nothing was changed.
+        """
+        whole, before, count = self._compile(document), self._plan, self._processes.count
+        plan = await asyncio.to_thread(
+            plan_processes, document.by_id(), count, before, may_rearrange=kind == "full"
+        )
+        # a tab that is disabled or deleted "moves" to the main process, which keeps its contexts
+        moving = {id for id, number in before.homes.items() if plan.homes.get(id, MAIN) != number}
+        staying = (needed for tab, needed in before.needs.items() if tab not in moving)
+        moving -= set[str]().union(*staying)  # a config node does not stop before its users
+        await self._park(moving, plan.homes)
+        self._forget_restarted(moving, plan, kind)
+        for number in self.children.keys() - set(plan.numbers):
+            await self.children[number].stop()
+            del self.children[number]
+        self._adopt(whole, plan)
+        arriving = {id for id, number in plan.homes.items() if before.homes.get(id) != number}
+        await asyncio.gather(
+            *(
+                child.deploy([*plan.share(number).values()], kind, self._values(number, arriving))
+                for number, child in self.children.items()
+            ),
+            self._start_children(),
+        )
+        deployed = await self._main.deploy(FlowDocument.adopt(plan.share(MAIN)), kind)
+        for child in self.children.values():
+            if child.pid:
+                child.routes.settle()
+        return deployed
+
+    async def stop(self) -> None:
+        """Stop the further processes, then the main run, which writes all that is kept."""
+        await asyncio.gather(*(child.stop() for child in self.children.values()))
+        self.children = {}
+        await self._main.stop()
+        for state in self._main.contexts.states.values():
+            state.pop(HELD, None)  # as with one process, only a state file keeps held messages
+
+    @property
+    def problems(self) -> tuple[Problem, ...]:
+        """What was left out in any process, and why."""
+        far = (problem for child in self.children.values() for problem in child.problems)
+        return tuple(dict.fromkeys((*self._whole.problems, *self._main.problems, *far)))
+
+    def plan_of(self, node_id: str) -> NodePlan | None:
+        """Return what was planned for a node, None when it does not run."""
+        return self._whole.nodes.get(node_id)
+
+    def send(self, node_id: str, msg: Message) -> None:
+        """Hand a message of plain data to a node."""
+        if (child := self.child_of(node_id)) is not None:
+            child.link.tell("inject", node_id, msg)
+        elif self._main.plan_of(node_id) is not None:  # else it is on its way here
+            self._main.send(node_id, msg)
+
+    def child_of(self, id: str) -> Child | None:
+        """Return the further process of a node or a scope; None for those of the main process."""
+        return self.children.get(self._home(id))
+
+    def describe(self) -> dict[str, Any]:
+        """See `Processes.describe`."""
+        further = [
+            {"number": n, "pid": child.pid, "restarts": child.restarts, "tabs": self._plan.tabs(n)}
+            for n, child in sorted(self.children.items())
+        ]
+        return {"further": further, "reasons": list(self._plan.reasons)}
+
+    # what the children ask for
+
+    @property
+    def hears_debug(self) -> bool:
+        """Somebody looks at debug messages."""
+        return bool(getattr(self._options.observer, "hears_debug", True))
+
+    def opening(self, number: int) -> tuple[Mapping[str, Any], list[Entry], list[Value]]:
+        """Return what a process starts from now: its setup, its share, its values."""
+        contexts, server = self._main.contexts, self._options.services[HttpServer]
+        setup = {
+            **self._processes.setup,
+            "stores": {name: store.backend is not None for name, store in contexts.stores.items()},
+            "default": contexts.default,
+            "port": server.port,
+            "root": server.root,
+        }
+        share = [*self._plan.share(number).values()]
+        return setup, share, self._values(number, self._plan.homes)
+
+    def take_values(self, number: int, values: list[Value]) -> None:
+        """Keep what has changed in a process, of the tabs that are its own."""
+        put(self._main.contexts, (value for value in values if self._home(value[1]) == number))
+        if any(value[1] == GLOBAL for value in values):
+            self._log_once(
+                logging.ERROR,
+                f"A node on {self._plan.labels(number)} has set a global value in a way that its "
+                "code does not show, and other processes do not see it. Write the word global in a "
+                "comment of that code, so that its tab stays in the main process.",
+            )
+
+    def observe(self, event: Event) -> None:
+        """Hand an event on."""
+        if self._options.observer is not None:
+            self._options.observer(event)
+
+    # the steps of a deployment
+
+    def _compile(self, document: FlowDocument) -> Plan:
+        whole = compile_flow(document, self._registry, self._options.environment)
+        if self._options.strict:
+            refuse(whole.problems, strict=True)
+        return whole
+
+    def _adopt(self, whole: Plan, plan: ProcessPlan) -> None:
+        self._whole, self._plan, self._owners = whole, plan, owners_of(whole.flow)
+        lines = [f"Process {number} runs {plan.labels(number)}" for number in plan.numbers]
+        lines += plan.reasons[:LOGGED_REASONS]
+        if more := len(plan.reasons[LOGGED_REASONS:]):
+            lines.append(f"GET /diagnostics names {more} more reasons why tabs stay together")
+        self._logged &= set(lines)
+        for line in lines:
+            self._log_once(logging.INFO, line)
+
+    def _log_once(self, level: int, line: str) -> None:
+        if line not in self._logged:
+            self._logged.add(line)
+            logger.log(level, "%s", line)
+
+    def _home(self, id: str) -> int:
+        return self._plan.homes.get(self._owners.get(id, ""), MAIN)
+
+    def _values(self, number: int, owners: Collection[str]) -> list[Value]:
+        scopes = {
+            id for id, owner in self._owners.items() if owner in owners and self._home(id) == number
+        }
+        return take(self._main.contexts, scopes)
+
+    async def _start_children(self) -> None:
+        server = self._options.services[HttpServer]
+        new = [number for number in self._plan.numbers if number not in self.children]
+        for number in new:
+            self.children[number] = Child(number, self._processes.command, self, server)
+        for number in new:
+            await self.children[number].started.wait()
+
+    async def _park(self, moving: set[str], running_on: Collection[str]) -> None:
+        plan, arriving = self._plan, moving.intersection(running_on)
+        losing = {plan.homes[id] for id in moving}
+        scopes = {id for id, owner in self._owners.items() if owner in arriving}
+        shares = {number: [*plan.share(number, moving).values()] for number in losing - {MAIN}}
+        await asyncio.gather(*(self.children[n].park(share, scopes) for n, share in shares.items()))
+        if MAIN in losing:
+            for id in await park(self._main, plan.share(MAIN, moving)):
+                self.observe(StatusChanged(id, "", "", "", 0.0))
+
+    def _forget_restarted(
+        self, moving: Collection[str], plan: ProcessPlan, kind: DeployKind
+    ) -> None:
+        """Forget of moving nodes what this deployment would forget with one process."""
+        if not moving:
+            return
+        old = self._plan.entries
+        changes = differences(old, plan.entries, References(old), kind)
+        restarted, nodes = changes.nodes | changes.containers, self._whole.nodes
+        for id, node in nodes.items():
+            if self._owners[id] in moving:
+                around = [id, node.container]
+                while around[-1] in nodes:
+                    around.append(nodes[around[-1]].container)
+                if changes.everything or not restarted.isdisjoint(around):
+                    self._main.contexts.forget_node(id, node.container)
+
+
+__all__ = ("Processes", "SpreadRun")

@@ -1,0 +1,270 @@
+"""The files of a runtime: Node-RED's user directory, written so that no crash loses them.
+
+``flows.json`` holds the flows, ``flows_cred.json`` their credentials, ``.config.runtime.json``
+what the runtime itself remembers. A file is written beside the old one and then put in its
+place; the old one stays as ``.NAME.backup``.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any, BinaryIO
+
+from vgd_kernel.features.nodered.runtime.json_text import make_pretty, read_json, write_json
+from vgd_kernel.features.nodered.runtime.long_texts import Change, copy_with
+from vgd_kernel.model.errors import FlowSyntaxError, PlatformError
+from vgd_kernel.services.durable import put_in_place
+
+DEFAULT_NAME = "flows.json"
+
+
+class RuntimeFiles:
+    """Reads and writes the files of one runtime.
+
+    Attributes:
+        folder: The user directory.
+        flows: The flows file.
+        credentials: The file of their credentials.
+        config: What the runtime remembers.
+        users: What editors remember for their users.
+    """
+
+    def __init__(
+        self, folder: Path, flows: Path | None = None, *, node_red: Path | None = None
+    ) -> None:
+        """Name the files.
+
+        Args:
+            folder: The user directory; made when it is not there.
+            flows: The flows file; ``flows.json`` in the folder when absent.
+            node_red: Another user directory, which a Node-RED of before may have used.
+        """
+        self.folder = folder
+        self.flows = flows or folder / DEFAULT_NAME
+        self.credentials = self._find_credentials(node_red)
+        self.config = folder / ".config.runtime.json"
+        self.users = folder / ".config.users.json"
+        self._written: tuple[Any, Sequence[Any] | None] = (None, None)
+        self._dropped: BinaryIO | None = None
+
+    def _find_credentials(self, node_red: Path | None) -> Path:
+        """Return where credentials are: beside the flows, or where Node-RED has kept them.
+
+        Node-RED has them in its user directory, wherever its ``flowFile`` lies.
+        """
+        beside = self.flows.with_name(f"{self.flows.stem}_cred{self.flows.suffix}")
+        places = [beside, self.folder / beside.name]
+        if node_red is not None and not (node_red / self.flows.name).exists():
+            places.append(node_red / beside.name)  # else they are those of its own flows
+        return next((place for place in places if place.exists()), beside)
+
+    def prepare(self) -> None:
+        """Make the folders.
+
+        Raises:
+            PlatformError: One cannot be made.
+        """
+        for folder in (self.folder, self.flows.parent):
+            try:
+                folder.mkdir(parents=True, exist_ok=True)
+            except OSError as error:
+                raise PlatformError(
+                    f"the folder {folder} cannot be made: {error.strerror}; expected a folder that "
+                    "this user can write to. Give another one with --folder."
+                ) from None
+
+    def read(self, path: Path, parse: Callable[[bytes, str], Any] = read_json) -> Any:
+        """Return the JSON of a file, None when it is not there; of its backup when it is empty.
+
+        Args:
+            path: The file.
+            parse: Reads a JSON text, whose name in errors it gets too.
+
+        Raises:
+            FlowSyntaxError: It is not JSON.
+            PlatformError: It cannot be read.
+        """
+        data = _bytes_of(path)
+        if data is not None and not data.strip():
+            data = _bytes_of(backup_of(path))
+        if data is None or not data.strip():
+            return None
+        try:
+            return parse(data.removeprefix(b"\xef\xbb\xbf"), str(path))
+        except FlowSyntaxError as error:
+            raise FlowSyntaxError(
+                f"{error} Its last version is {backup_of(path)}, when that is there."
+            ) from None
+
+    def remembered(self, key: str) -> Any:
+        """Return what the runtime remembers under a key, None when nothing.
+
+        Raises:
+            FlowSyntaxError: The file is not JSON.
+            PlatformError: It cannot be read.
+        """
+        return self._config(self.config).get(key)
+
+    def remembered_with_credentials(self, key: str) -> Any:
+        """Return what stands beside the credentials: where Node-RED keeps them, also their secret.
+
+        Raises:
+            FlowSyntaxError: The file is not JSON.
+            PlatformError: It cannot be read.
+        """
+        return self._config(self.credentials.with_name(self.config.name)).get(key)
+
+    def remember(self, key: str, value: Any) -> None:
+        """Keep a value under a key; None forgets it.
+
+        Raises:
+            FlowSyntaxError: The file is not JSON.
+            PlatformError: It cannot be read or written.
+        """
+        config = self._config(self.config)
+        if config.get(key) != value:
+            changed = {**config, key: value}
+            self.write(self.config, {k: v for k, v in changed.items() if v is not None})
+
+    def _config(self, path: Path) -> dict[str, Any]:
+        found = self.read(path)
+        return found if isinstance(found, dict) else {}
+
+    def replace_flows(
+        self,
+        before: Sequence[Any],
+        after: Sequence[Any],
+        *,
+        changes: Sequence[Change] | None,
+        text: Callable[[], bytes],
+        written: Callable[[], object],
+    ) -> None:
+        """Replace the flows file, by a copy with a few new entries where that is enough.
+
+        Args:
+            before: The present flows.
+            after: The new ones; nobody changes them any more.
+            changes: See `few_changes`.
+            text: Returns the new ones as compact JSON.
+            written: Called when they are written, and only the disk is still busy.
+
+        Raises:
+            PlatformError: It cannot be written; the old one is as it was.
+        """
+
+        def fill(file: BinaryIO) -> None:
+            if not self._copy(file, before, changes):
+                file.truncate(0)
+                file.seek(0)
+                file.write(make_pretty(text()))
+            file.flush()
+            written()
+
+        self._replace(self.flows, fill)
+        self._written = _state_of(self.flows), after
+
+    def _copy(
+        self, target: BinaryIO, entries: Sequence[Any], changes: Sequence[Change] | None
+    ) -> bool:
+        """Copy the flows file; False when too much changed, or somebody else wrote it."""
+        state, written = self._written
+        if changes is None or written is not entries or state != _state_of(self.flows):
+            return False
+        texts = [(_item_of_file(old), _item_of_file(new)) for _, old, new in changes]
+        with self.flows.open("rb") as present:
+            return copy_with(present, target, texts)
+
+    def give_back(self) -> None:
+        """Give back the room of the backup that the last one displaced: 7 ms for 12 MB."""
+        if self._dropped is not None:
+            self._dropped.close()
+            self._dropped = None
+
+    def write(self, path: Path, value: Any) -> None:
+        """Replace a file by readable JSON.
+
+        Raises:
+            PlatformError: It cannot be written; the old one is as it was.
+        """
+        self._replace(path, lambda file: file.write(make_pretty(write_json(value))))
+        self.give_back()
+
+    def _replace(self, path: Path, fill: Callable[[BinaryIO], object]) -> None:
+        """Write a file beside an old one, and put it in its place."""
+        with _refusing(path):
+            mode = path.stat().st_mode & 0o777 if path.exists() else None
+            path = path.resolve()  # a link stays a link
+            beside = path.with_name(f"{path.name}.$$$")
+            with beside.open("wb") as file:
+                if mode is not None or path != self.flows.resolve():
+                    beside.chmod(mode or 0o600)
+                fill(file)
+                file.flush()
+                os.fsync(file.fileno())
+            self.give_back()
+            self._dropped = _keep(path) if path.exists() else None
+            put_in_place(beside, path)
+
+
+@contextmanager
+def _refusing(path: Path) -> Iterator[None]:
+    """Tell in one way that a file cannot be written."""
+    try:
+        yield
+    except OSError as error:
+        raise PlatformError(
+            f"{path} cannot be written: {error.strerror}; expected a folder with free space that "
+            "this user can write to. Nothing was changed."
+        ) from None
+
+
+def _item_of_file(entry: Any) -> bytes:
+    """Return the text of an entry as `make_pretty` writes it in an array."""
+    return make_pretty(write_json([entry])).removeprefix(b"[\n").removesuffix(b"\n]\n")
+
+
+def _state_of(path: Path) -> tuple[int, int, int] | None:
+    """Return what is another when a file was written again."""
+    try:
+        found = path.stat()
+    except OSError:
+        return None
+    return found.st_ino, found.st_size, found.st_mtime_ns
+
+
+def backup_of(path: Path) -> Path:
+    """Return where the last version of a file stays."""
+    return path.with_name(f".{path.name}.backup")
+
+
+def _keep(path: Path) -> BinaryIO | None:
+    """Let the backup name the present file, so that it is there at every moment.
+
+    Returns the old backup, whose room the system takes back when it is closed.
+    """
+    backup = backup_of(path)
+    dropped = backup.open("rb") if backup.exists() else None
+    backup.unlink(missing_ok=True)
+    try:
+        backup.hardlink_to(path)
+    except OSError:  # a file system without links
+        backup.write_bytes(path.read_bytes())
+    return dropped
+
+
+def _bytes_of(path: Path) -> bytes | None:
+    try:
+        return path.read_bytes()
+    except FileNotFoundError:
+        return None
+    except OSError as error:
+        raise PlatformError(
+            f"{path} cannot be read: {error.strerror}; expected a file that this user can read. "
+            "Correct its owner or mode."
+        ) from None
+
+
+__all__ = ("DEFAULT_NAME", "RuntimeFiles", "backup_of")
