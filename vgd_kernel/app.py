@@ -37,10 +37,10 @@ from vgd_kernel.settings import (
 )
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.jobs.running.on_worker import Delivery, Order
     from vgd_kernel.services.cluster.cluster import Cluster
     from vgd_kernel.services.cluster.trust import Trust
     from vgd_kernel.services.moves import Move
-    from vgd_kernel.services.schedule.running.on_worker import Delivery, Order
     from vgd_kernel.services.store.recording import Sequencer
 
 CLUSTER_START_S = 30.0
@@ -154,8 +154,8 @@ def open_trust(settings: Settings) -> Trust | None:
 
 def deliver_here(order: Order) -> Delivery:
     """Carry out the run of a job for a server; called on a worker of its Dask cluster."""
-    from vgd_kernel.services.schedule.running.on_worker import deliver
-    from vgd_kernel.services.schedule.running.runner import Runner
+    from vgd_kernel.features.jobs.running.on_worker import deliver
+    from vgd_kernel.features.jobs.running.runner import Runner
 
     return deliver(order, Runner(FLOW_COMMAND, {**whole_environment(), **order.environment}))
 
@@ -204,6 +204,11 @@ class Platform:
         from vgd_kernel.features.healing.service import Healing
         from vgd_kernel.features.hub.usage.meter import Meter
         from vgd_kernel.features.hub.usage.service import Usage
+        from vgd_kernel.features.jobs.courier import Courier
+        from vgd_kernel.features.jobs.running.cluster_runs import ClusterRuns
+        from vgd_kernel.features.jobs.running.folder import KERNEL_START_VARIABLE
+        from vgd_kernel.features.jobs.running.runner import Runner
+        from vgd_kernel.features.jobs.service import Schedule
         from vgd_kernel.features.mesh.opening import is_wanted
         from vgd_kernel.features.mesh.survey import Survey
         from vgd_kernel.features.monitoring.alerts import Alerts
@@ -217,11 +222,6 @@ class Platform:
         from vgd_kernel.services.gateway.ports import Ports
         from vgd_kernel.services.network.port_holders import PortHolders
         from vgd_kernel.services.rights.standing import Standing
-        from vgd_kernel.services.schedule.courier import Courier
-        from vgd_kernel.services.schedule.running.cluster_runs import ClusterRuns
-        from vgd_kernel.services.schedule.running.folder import KERNEL_START_VARIABLE
-        from vgd_kernel.services.schedule.running.runner import Runner
-        from vgd_kernel.services.schedule.service import Schedule
         from vgd_kernel.services.states.moving import settle
         from vgd_kernel.services.store import Store
         from vgd_kernel.services.telemetry.cluster_samples import ClusterSamples

@@ -59,10 +59,10 @@ from vgd_kernel.settings import (
 if TYPE_CHECKING:
     from vgd_kernel.features.agents.routing.router import CallRouter
     from vgd_kernel.features.community.palette.manager import PaletteManager
+    from vgd_kernel.features.jobs.running.notebooks import Notebooks
+    from vgd_kernel.features.jobs.running.server_jobs import ServerJobs
     from vgd_kernel.features.libp2p.service import JsLibp2p
     from vgd_kernel.services.client import Client
-    from vgd_kernel.services.schedule.running.notebooks import Notebooks
-    from vgd_kernel.services.schedule.running.server_jobs import ServerJobs
 
 FLOW_COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.cli.flow_process")
 """Starts the process that runs the flow of a job."""
@@ -158,8 +158,8 @@ def _sandboxes(settings: Settings) -> Sandboxes:
 
 def _notebooks(at_once: int) -> Notebooks:
     """Return what runs the notebooks of flows in this process, so many at once."""
-    from vgd_kernel.services.schedule.running.notebooks import Notebooks
-    from vgd_kernel.services.schedule.running.runner import Runner
+    from vgd_kernel.features.jobs.running.notebooks import Notebooks
+    from vgd_kernel.features.jobs.running.runner import Runner
 
     environment = whole_environment()
     return Notebooks(Runner(FLOW_COMMAND, environment), at_once, environment)
@@ -231,15 +231,15 @@ def _offers() -> Offers:
 
 def _publishing() -> Publishing:
     """Return what writes the tables and report pages of the flows in this process."""
+    from vgd_kernel.features.jobs.running.folder import FOLDER_VARIABLE
     from vgd_kernel.features.tables.publishing import LocalPublishing
-    from vgd_kernel.services.schedule.running.folder import FOLDER_VARIABLE
 
     return LocalPublishing(whole_environment().get(FOLDER_VARIABLE, ""))
 
 
 def _server_jobs() -> ServerJobs:
     """Return what starts jobs for the flows in this process."""
-    from vgd_kernel.services.schedule.running.server_jobs import ServerJobs
+    from vgd_kernel.features.jobs.running.server_jobs import ServerJobs
 
     environment = whole_environment()
     return ServerJobs(partial(_connect, environment), environment)

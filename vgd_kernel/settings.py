@@ -19,6 +19,7 @@ from vgd_kernel.features.community.palette.config import PaletteSettings
 from vgd_kernel.features.healing.settings import HealingSettings
 from vgd_kernel.features.hub.settings import HubSettings
 from vgd_kernel.features.hub.spaces.config import SpaceSettings
+from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.mesh.settings import MeshSettings
 from vgd_kernel.features.monitoring.series.config import SeriesSettings
 from vgd_kernel.features.monitoring.settings import TelemetrySettings
@@ -31,7 +32,6 @@ from vgd_kernel.services.flows.config import FlowSettings
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.nodejs.config import NodeJsSettings
 from vgd_kernel.services.rights.config import RightsSettings
-from vgd_kernel.services.schedule.config import ScheduleSettings
 from vgd_kernel.services.secrets.config import SecretSettings
 from vgd_kernel.services.states.origin import name_of_state
 from vgd_kernel.services.store.config import StoreSettings

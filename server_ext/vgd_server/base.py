@@ -11,6 +11,7 @@ from pydantic import BaseModel, ConfigDict, ValidationError
 from tornado import web
 
 from vgd_kernel.app import Platform
+from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
 from vgd_kernel.features.monitoring.alerting.alert import UnknownAlertError
 from vgd_kernel.model.errors import (
     FlowError,
@@ -30,7 +31,6 @@ from vgd_kernel.services.cluster.errors import (
 )
 from vgd_kernel.services.revisions import UnknownRevisionError
 from vgd_kernel.services.rights.group_files import UnknownFileError
-from vgd_kernel.services.schedule.errors import FieldError, UnknownJobError
 from vgd_server.auditing import note
 from vgd_server.conflicts import RevisionConflictError
 from vgd_server.people import has_token, person_of

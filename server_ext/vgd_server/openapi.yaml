@@ -2885,7 +2885,7 @@ components:
         deployments: {type: array, items: {type: string}, description: "Copies that run there: NAME, NAME/PARTITION, NAME#REPLICA."}
     JobFields:
       type: object
-      description: What a person says of a job; see `vgd_kernel.model.job`.
+      description: What a person says of a job; see `vgd_kernel.features.jobs.model`.
       additionalProperties: false
       properties: &job
         target: {type: string, description: Notebook or flow; path below the server's root.}

@@ -7,7 +7,7 @@ from urllib.parse import urlencode
 
 from tornado.template import Template
 
-from vgd_kernel.model.job import Job, JobRun, utc_text
+from vgd_kernel.features.jobs.model import Job, JobRun, utc_text
 
 POLICY = "sandbox allow-scripts allow-downloads allow-popups"
 """A report has scripts of its author. So it gets an origin of its own, without anybody's log-in."""

@@ -21,9 +21,9 @@ from tornado import web
 
 from vgd_kernel.features.audit.differences import NODES, Facts, Hidden, difference
 from vgd_kernel.features.audit.subjects import Subject, subject_of
+from vgd_kernel.features.jobs.model import JobPlan, trigger_text
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.job import JobPlan, trigger_text
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.rights import PERMISSIONS
 from vgd_kernel.model.secretless import without_secrets

@@ -11,7 +11,7 @@ import pytest
 
 from vgd_kernel.cli import flow_process
 from vgd_kernel.cli.main import main
-from vgd_kernel.services.schedule.running.parameters import TargetError
+from vgd_kernel.features.jobs.running.parameters import TargetError
 
 HEATING: list[dict[str, Any]] = [
     {"id": "t1", "type": "tab", "label": "Heating"},

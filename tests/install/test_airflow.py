@@ -9,7 +9,7 @@ import pytest
 from environments import call, install, make_environment
 from sample_workflow import RESULTS, sample_flow
 
-from vgd_kernel.services.schedule.running.results import notebook_results
+from vgd_kernel.features.jobs.running.results import notebook_results
 
 pytestmark = [pytest.mark.install, pytest.mark.timeout(900)]
 

@@ -7,7 +7,7 @@ import pytest
 from llama import llama_url
 
 from vgd_kernel.app import FLOW_COMMAND
-from vgd_kernel.services.schedule.running.runner import Runner
+from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.settings import whole_environment
 
 NOTEBOOK = Path(__file__).parents[2] / "notebooks" / "11_an_agent_that_asks.ipynb"

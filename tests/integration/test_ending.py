@@ -9,8 +9,8 @@ import pytest
 from steady import PATIENCE_S
 
 from vgd_kernel.app import FLOW_COMMAND
-from vgd_kernel.services.schedule.running.parameters import TargetError
-from vgd_kernel.services.schedule.running.runner import Runner
+from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.features.jobs.running.runner import Runner
 
 pytestmark = pytest.mark.integration
 

@@ -22,10 +22,10 @@ from steady import STEADY
 from traitlets.config import Config
 
 from vgd_kernel.app import FLOW_COMMAND
+from vgd_kernel.features.jobs.running import Outcome
+from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.model.rights import ROLES
 from vgd_kernel.services.headless import HeadlessServer, Order
-from vgd_kernel.services.schedule.running import Outcome
-from vgd_kernel.services.schedule.running.runner import Runner
 from vgd_kernel.settings import whole_environment
 
 NOTEBOOKS = Path(__file__).parents[2] / "notebooks"

@@ -14,10 +14,10 @@ import pytest
 from steady import is_alive, wait_until
 
 from vgd_kernel.app import FLOW_COMMAND
-from vgd_kernel.services.schedule.running import JobRunner, Outcome
-from vgd_kernel.services.schedule.running.folder import LOG, RECORD
-from vgd_kernel.services.schedule.running.parameters import TargetError
-from vgd_kernel.services.schedule.running.runner import Runner
+from vgd_kernel.features.jobs.running import JobRunner, Outcome
+from vgd_kernel.features.jobs.running.folder import LOG, RECORD
+from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.features.jobs.running.runner import Runner
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 

@@ -14,14 +14,14 @@ from processes import Processes
 from steady import PATIENCE_S, is_alive
 
 from vgd_kernel.app import FLOW_COMMAND, deliver_here
+from vgd_kernel.features.jobs.running.cluster_runs import ClusterRuns
+from vgd_kernel.features.jobs.running.folder import LOG
+from vgd_kernel.features.jobs.running.on_worker import Order
+from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.heavy import cluster_tasks
-from vgd_kernel.services.schedule.running.cluster_runs import ClusterRuns
-from vgd_kernel.services.schedule.running.folder import LOG
-from vgd_kernel.services.schedule.running.on_worker import Order
-from vgd_kernel.services.schedule.running.parameters import TargetError
-from vgd_kernel.services.schedule.running.runner import Runner
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 

@@ -151,7 +151,7 @@ def test_a_flows_file_has_one_server(server):
 
 def test_nothing_heavy_is_imported_to_serve():
     heavy = ("dask", "distributed", "pandas", "jupyter_server", "IPython", "papermill", "httpx",
-             "vgd_kernel.services.schedule.running")  # fmt: skip
+             "vgd_kernel.features.jobs.running")  # fmt: skip
     code = (
         "import sys, vgd_kernel.app, vgd_kernel.cli.serve\n"
         "from vgd_kernel.model.registry import installed\n"

@@ -18,10 +18,10 @@ from processes import a_free_port
 from steady import PATIENCE_S, is_alive, wait_until
 
 from vgd_kernel.cli.main import main
+from vgd_kernel.features.jobs.running.server_jobs import ServerJobs
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.finding import find_server
-from vgd_kernel.services.schedule.running.server_jobs import ServerJobs
 
 pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("no_leak")]
 

@@ -9,10 +9,10 @@ import pytest
 from steady import wait_until
 
 from vgd_kernel.app import FLOW_COMMAND
-from vgd_kernel.services.schedule.running.folder import LOG
-from vgd_kernel.services.schedule.running.output_limits import MOST_PRINTED
-from vgd_kernel.services.schedule.running.run_log import MOST_LOG_BYTES, TAIL_BYTES
-from vgd_kernel.services.schedule.running.runner import Runner
+from vgd_kernel.features.jobs.running.folder import LOG
+from vgd_kernel.features.jobs.running.output_limits import MOST_PRINTED
+from vgd_kernel.features.jobs.running.run_log import MOST_LOG_BYTES, TAIL_BYTES
+from vgd_kernel.features.jobs.running.runner import Runner
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 

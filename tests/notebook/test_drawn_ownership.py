@@ -12,11 +12,11 @@ from uuid import uuid4
 import pytest
 from drawing import Hand, Kernel, end_kernel, execute
 
+from vgd_kernel.features.jobs.running.cache import key_of
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook.drawn import drawable, keeping, ownership
 from vgd_kernel.notebook.drawn.notebook import Cell, Notebook
 from vgd_kernel.papermill_engine import _excerpt
-from vgd_kernel.services.schedule.running.cache import key_of
 
 RELEASED = Path(__file__).parent / "saved_by_0_2_0"
 FIRST_CELL = json.loads((RELEASED / "a.ipynb.json").read_text())["cells"][0]

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 
 from vgd_kernel import Flow
+from vgd_kernel.features.jobs.notebook import job as job_module
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook import flow_texts
-from vgd_kernel.notebook import job as job_module
 from vgd_kernel.notebook import server as server_module
 from vgd_kernel.notebook.drawn.notebook import Notebook
 

@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
+from vgd_kernel.features.jobs.notebook import job as job_module
+from vgd_kernel.features.jobs.notebook.job import Job
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.notebook import job as job_module
 from vgd_kernel.notebook.flow import Flow
-from vgd_kernel.notebook.job import Job
 
 
 def ran(id: str, state: str = "succeeded", **more: Any) -> dict[str, Any]:

@@ -15,10 +15,10 @@ import time
 from pathlib import Path
 
 from vgd_kernel.app import FLOW_COMMAND
+from vgd_kernel.features.jobs.model import Progress
+from vgd_kernel.features.jobs.running.folder import new_folder
+from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.job import Progress
-from vgd_kernel.services.schedule.running.folder import new_folder
-from vgd_kernel.services.schedule.running.runner import Runner
 from vgd_kernel.settings import whole_environment
 
 ROOT = Path(__file__).parents[2]

@@ -8,7 +8,7 @@ from typing import Any
 import nbformat
 
 from vgd_kernel import Flow
-from vgd_kernel.services.schedule.running.results import RESULT_TYPE
+from vgd_kernel.features.jobs.running.results import RESULT_TYPE
 
 ODD = "a \"b\" 'c' \\ {{ 7 * 7 }} {{workflow.name}} $(HOME) $$ {x}\nä"
 """What Jinja, Argo, Kubernetes, papermill or a quotation could take for more than text."""

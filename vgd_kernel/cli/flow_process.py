@@ -25,16 +25,16 @@ from vgd_kernel.cli.run import Printer
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.features.jobs.running.flow_parameters import read_flow, with_values
+from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.features.jobs.running.reports import Reports, serve
+from vgd_kernel.features.jobs.running.results import add_result, read_results
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.serialise import to_jsonable
 from vgd_kernel.model.wiring import wires_of
 from vgd_kernel.services.heavy.pool import make_sleep_interruptible
 from vgd_kernel.services.interrupts import INTERRUPT, STOP_GRACE_S, interrupt_all
-from vgd_kernel.services.schedule.running.flow_parameters import read_flow, with_values
-from vgd_kernel.services.schedule.running.parameters import TargetError
-from vgd_kernel.services.schedule.running.reports import Reports, serve
-from vgd_kernel.services.schedule.running.results import add_result, read_results
 from vgd_kernel.settings import read_settings
 
 FIRST = (

@@ -8,10 +8,10 @@ from pathlib import Path
 
 from vgd_kernel.app import check_flow
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.from_notebook import flow_of
-from vgd_kernel.services.schedule.running.notebook_parameters import read_notebook
 
 NAME = "import"
 HELP = "turn a notebook into a flow: tagged cells become nodes, wired by their variables"

@@ -7,7 +7,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any, Self
 
 from vgd_kernel.cli.terminal import visible
-from vgd_kernel.model.job import ENDED
+from vgd_kernel.features.jobs.model import ENDED
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client

@@ -7,13 +7,13 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.job import JobPlan
+from vgd_kernel.features.jobs.model import JobPlan
 from vgd_kernel.notebook.drawn import Drawable
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere
 
 if TYPE_CHECKING:
-    from vgd_kernel.notebook.job import Job
-    from vgd_kernel.services.exporting import Workflow
+    from vgd_kernel.features.jobs.exporting import Workflow
+    from vgd_kernel.features.jobs.notebook.job import Job
 
 When = str | float | timedelta | datetime | Mapping[str, Any] | None
 
@@ -42,7 +42,7 @@ class FlowEngines(Drawable):
             FlowError: Airflow would not do the same: another node stands before a notebook, a
                 parameter is computed, ….
         """
-        from vgd_kernel.services.exporting import to_airflow
+        from vgd_kernel.features.jobs.exporting import to_airflow
 
         workflow = self._workflow(when, like, timezone, fields)
         return to_airflow(workflow, datetime.now(UTC).date()).code
@@ -70,15 +70,15 @@ class FlowEngines(Drawable):
         Raises:
             FlowError: Argo would not do the same.
         """
-        from vgd_kernel.services.exporting import to_argo
+        from vgd_kernel.features.jobs.exporting import to_argo
 
         return to_argo(self._workflow(when, like, timezone, fields), image=image, claim=claim).code
 
     def _workflow(
         self, when: When, like: Job | None, timezone: str, fields: Mapping[str, Any]
     ) -> Workflow:
-        from vgd_kernel.notebook.job import trigger_of
-        from vgd_kernel.services.exporting import read_plan, read_workflow
+        from vgd_kernel.features.jobs.exporting import read_plan, read_workflow
+        from vgd_kernel.features.jobs.notebook.job import trigger_of
 
         self.settle()
         job = {} if like is None else like.status()

@@ -27,9 +27,9 @@ from vgd_kernel.services.finding import path_on_server
 if TYPE_CHECKING:
     from vgd_kernel.features.hub.notebook.sharing import Shares
     from vgd_kernel.features.hub.sharing import Level
+    from vgd_kernel.features.jobs.notebook.job import Job
     from vgd_kernel.notebook.deployment import Deployment
     from vgd_kernel.notebook.desk import Desk
-    from vgd_kernel.notebook.job import Job
     from vgd_kernel.services.client import Client
 
 
@@ -252,7 +252,7 @@ class FlowHosting(Drawable):
             FlowInvalidError: The flow has errors; nothing was saved.
             ServerError: A wrong cron text or parameter (status 400), or no server.
         """
-        from vgd_kernel.notebook.job import schedule
+        from vgd_kernel.features.jobs.notebook.job import schedule
         from vgd_kernel.notebook.server import connect
 
         file, switching = self._save_for_job(name or self.name, is_named=bool(name), space=space)

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, Self, cast, get_args
 
 from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook
 from vgd_kernel.model import FlowDocument, Registry
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.from_notebook import flow_of
@@ -19,7 +20,6 @@ from vgd_kernel.notebook.drawn import Drawable
 from vgd_kernel.notebook.drawn.notebook import this_notebook
 from vgd_kernel.notebook.node_ref import NodeRef
 from vgd_kernel.notebook.shareable import shareable
-from vgd_kernel.services.schedule.running.notebook_parameters import read_notebook
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow

@@ -13,10 +13,10 @@ import sys
 import traceback
 from pathlib import PurePath
 
+from vgd_kernel.features.jobs.running.folder import FOLDER_VARIABLE
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.pins import pins_of, truncation_of, without_pins
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.services.schedule.running.folder import FOLDER_VARIABLE
 from vgd_kernel.settings import whole_environment
 
 logger = logging.getLogger(__name__)

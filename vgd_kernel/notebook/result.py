@@ -6,8 +6,8 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.features.jobs.running.results import RESULT_TYPE, add_result
 from vgd_kernel.model.serialise import to_jsonable
-from vgd_kernel.services.schedule.running.results import RESULT_TYPE, add_result
 
 
 def result(name: str, value: Any) -> None:
@@ -49,7 +49,7 @@ def output(name: str) -> Path:
 
 def _run_folder() -> Path | None:
     # most notebooks only record results: they need not wait for these
-    from vgd_kernel.services.schedule.running.folder import FOLDER_VARIABLE
+    from vgd_kernel.features.jobs.running.folder import FOLDER_VARIABLE
     from vgd_kernel.settings import whole_environment
 
     folder = whole_environment().get(FOLDER_VARIABLE)

@@ -48,7 +48,7 @@ def with_zone(trigger: Mapping[str, Any]) -> dict[str, Any]:
     name.
 
     Args:
-        trigger: See `vgd_kernel.model.job`; what is wrong with it is left to the server.
+        trigger: See `vgd_kernel.features.jobs.model`; what is wrong with it is left to the server.
     """
     match trigger:
         case {"kind": "cron"} if not trigger.get("timezone"):

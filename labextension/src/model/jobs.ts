@@ -1,4 +1,4 @@
-/** Jobs and their runs, as the server tells of them (`vgd_kernel/model/job.py`). */
+/** Jobs and their runs, as the server tells of them (`vgd_kernel/features/jobs/model.py`). */
 
 import { ownerOf } from './cluster.js';
 import { isObject, numberOf, objectsOf, textOf, type Json, type JsonObject } from './entry.js';

@@ -7,8 +7,8 @@ from typing import Any
 
 from pydantic import ConfigDict
 
-from vgd_kernel.services.schedule.preview import defaults
-from vgd_kernel.services.schedule.service import Schedule
+from vgd_kernel.features.jobs.preview import defaults
+from vgd_kernel.features.jobs.service import Schedule
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 

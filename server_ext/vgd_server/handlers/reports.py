@@ -10,12 +10,12 @@ from urllib.parse import quote
 
 from jupyter_server.base.handlers import JupyterHandler
 
+from vgd_kernel.features.jobs.enclosing import file_stem
+from vgd_kernel.features.jobs.errors import UnknownJobError
+from vgd_kernel.features.jobs.model import ENDED, Job, JobRun
+from vgd_kernel.features.jobs.run_report import RunReport, report_url
+from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.job import ENDED, Job, JobRun
-from vgd_kernel.services.schedule.config import ScheduleSettings
-from vgd_kernel.services.schedule.enclosing import file_stem
-from vgd_kernel.services.schedule.errors import UnknownJobError
-from vgd_kernel.services.schedule.run_report import RunReport, report_url
 from vgd_server.access import allowed
 from vgd_server.base import BodyError, VGDHandler
 from vgd_server.people import person_of

@@ -15,12 +15,12 @@ from jupyter_scheduler.executors import ExecutionManager
 from jupyter_scheduler.models import JobFeature
 
 from vgd_kernel.app import FLOW_COMMAND
+from vgd_kernel.features.jobs.running import Outcome
+from vgd_kernel.features.jobs.running.folder import LOG
+from vgd_kernel.features.jobs.running.runner import Runner
+from vgd_kernel.features.jobs.running.targets import read_parameters
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.reports.cell_tags import apply_tags
-from vgd_kernel.services.schedule.running import Outcome
-from vgd_kernel.services.schedule.running.folder import LOG
-from vgd_kernel.services.schedule.running.runner import Runner
-from vgd_kernel.services.schedule.running.targets import read_parameters
 from vgd_kernel.settings import whole_environment
 
 

@@ -25,7 +25,7 @@ from pathlib import Path
 from goals import NO_GOAL, Measure, Row, middle_of
 
 from vgd_kernel.features.hub.spaces.hub_note import HubNote, write_note
-from vgd_kernel.model.job import Job, JobRun
+from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.services.states.origin import describe, write_origin
 from vgd_kernel.services.store import Store
 

@@ -16,7 +16,7 @@ from pathlib import Path
 from goals import Row
 
 from vgd_kernel.app import FLOW_COMMAND
-from vgd_kernel.services.schedule.running.runner import Runner
+from vgd_kernel.features.jobs.running.runner import Runner
 
 CELLS = ("n = 1", "total = sum(range(n))", "print(total)")
 BARE = "import papermill, sys; papermill.execute_notebook(*sys.argv[1:], parameters={'n': 9})"

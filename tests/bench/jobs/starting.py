@@ -15,7 +15,7 @@ from pathlib import Path
 from goals import Row, single
 
 from vgd_kernel.app import Platform
-from vgd_kernel.model.job import Job
+from vgd_kernel.features.jobs.model import Job
 from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.settings import Settings
 

@@ -27,7 +27,7 @@ from vgd_kernel.features.backup.writing import write_backup
 from vgd_kernel.features.hub.space_lists import KNOWN, write_names
 from vgd_kernel.features.hub.spaces.home import find_account
 from vgd_kernel.features.hub.spaces.hub_note import HubNote, read_note, write_note
-from vgd_kernel.model.job import Job, JobRun
+from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.states.moving import settle

@@ -6,12 +6,12 @@ from aiohttp import web
 from aiohttp.test_utils import TestServer
 from processes import until
 
+from vgd_kernel.features.jobs.courier import Courier
+from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.monitoring.alerts import Alerts
 from vgd_kernel.features.monitoring.settings import TelemetrySettings
 from vgd_kernel.features.monitoring.snapshot import Sample, Snapshot
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.services.schedule.config import ScheduleSettings
-from vgd_kernel.services.schedule.courier import Courier
 from vgd_kernel.services.store import Store
 
 pytestmark = pytest.mark.asyncio

@@ -20,7 +20,7 @@ from websockets.exceptions import ConnectionClosed
 import vgd_kernel as vgd
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.audit import AuditLog
-from vgd_kernel.model.job import JobRun
+from vgd_kernel.features.jobs.model import JobRun
 from vgd_kernel.notebook import server as notebook_server
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.rights import RightsSettings

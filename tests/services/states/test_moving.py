@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from vgd_kernel.model.job import Job, JobRun
+from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.revisions import RevisionStore
 from vgd_kernel.services.states.moving import StateError, look_around, settle, take

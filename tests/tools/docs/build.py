@@ -27,7 +27,7 @@ TEXTS = (
     "CONTRIBUTING.md",
     "vgd_kernel/nodes/REVIEW.md",
     "server_ext/deploy/README.md",
-    "vgd_kernel/services/exporting/README.md",
+    "vgd_kernel/features/jobs/exporting/README.md",
     "vgd_kernel/PUBLIC_API.md",
     "CHANGELOG.md",
     "tests/bench/README.md",

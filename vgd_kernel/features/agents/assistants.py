@@ -19,8 +19,8 @@ from mcp.server.mcpserver.exceptions import ToolError
 from mcp.types import Tool, ToolAnnotations
 from pydantic import Field
 
+from vgd_kernel.features.jobs.model import ENDED
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.job import ENDED
 from vgd_kernel.model.rights import PERMISSIONS
 from vgd_kernel.services.client import Client
 

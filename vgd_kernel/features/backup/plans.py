@@ -12,10 +12,10 @@ from pydantic import BaseModel, ConfigDict, ValidationError
 
 from vgd_kernel.features.backup.manifest import BackupError
 from vgd_kernel.features.backup.model import BackupOrder
+from vgd_kernel.features.jobs.timetable import next_cron
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.private_files import write_private
-from vgd_kernel.services.schedule.timetable import next_cron
 
 JOB = "backup"
 FLOW_FILE = "backup.flow.json"

@@ -15,8 +15,8 @@ import httpx
 
 from vgd_kernel.features.hub.sharing import Kind, Level
 from vgd_kernel.features.hub.spaces.entry import GROUP
+from vgd_kernel.features.jobs.client import JobCalls
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.client_jobs import JobCalls
 from vgd_kernel.services.client_kept import Json
 from vgd_kernel.services.finding import local_servers, servers_with
 from vgd_kernel.services.rights.group_files import check_size

@@ -14,6 +14,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.features.jobs.courier import Courier, Letter
 from vgd_kernel.features.monitoring.alerting.alert import (
     Alert,
     Silence,
@@ -27,7 +28,6 @@ from vgd_kernel.features.monitoring.settings import TelemetrySettings
 from vgd_kernel.features.monitoring.snapshot import Snapshot
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.services.cluster.tasks import TaskSet
-from vgd_kernel.services.schedule.courier import Courier, Letter
 from vgd_kernel.services.store.alerts import AlertTable
 
 Json = dict[str, Any]

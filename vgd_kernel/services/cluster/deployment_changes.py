@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.features.jobs.moved_nodes import retarget
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.origin import Origin, stored_path
@@ -22,7 +23,6 @@ from vgd_kernel.services.cluster.errors import UnknownWorkerError
 from vgd_kernel.services.cluster.machine_events import Drain, Restart, Want
 from vgd_kernel.services.cluster.watching import REMOVED
 from vgd_kernel.services.moves import Move
-from vgd_kernel.services.moves.notebook_nodes import retarget
 from vgd_kernel.services.rollouts.service import Rollouts
 from vgd_kernel.services.store import Revision
 

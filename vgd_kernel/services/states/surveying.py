@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from enum import IntEnum
 from pathlib import Path
 
-from vgd_kernel.services.schedule.running.folder import read_record
+from vgd_kernel.features.jobs.running.folder import read_record
 from vgd_kernel.services.states.origin import Origin, folder_among, read_origin
 
 DATABASE = "vgd.sqlite"

@@ -9,7 +9,7 @@ import { SideStore, useSide, type Requests, type Side } from '../sidebar/store.j
 export interface Draft {
   /** Empty: it is a new one. */
   readonly id: string;
-  /** As the server takes it (`vgd_kernel/model/job.py`, JobPlan). */
+  /** As the server takes it (`vgd_kernel/features/jobs/model.py`, JobPlan). */
   readonly plan: JsonObject;
 }
 

@@ -10,7 +10,7 @@ from collections import Counter
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from vgd_kernel.services.schedule.running.folder import RUNS
+from vgd_kernel.features.jobs.running.folder import RUNS
 from vgd_kernel.services.states.surveying import DATABASE
 
 _OF_DEPLOYMENTS = """

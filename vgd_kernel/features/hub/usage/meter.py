@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.hub.usage.processes import Family, families, is_own_worker
 from vgd_kernel.features.hub.usage.rulings import Use
-from vgd_kernel.services.schedule.running.going import Going
+from vgd_kernel.features.jobs.running.going import Going
 
 if TYPE_CHECKING:
     from vgd_kernel.features.monitoring.snapshot import Snapshot

@@ -35,13 +35,13 @@ from vgd_kernel.features.hub.usage.limits import (
 from vgd_kernel.features.hub.usage.meter import Key, Meter, Reading
 from vgd_kernel.features.hub.usage.rulings import Judge, Kind, Ruling, Use
 from vgd_kernel.features.hub.usage.throttle import Throttle
+from vgd_kernel.features.jobs.model import Job
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.job import Job
 from vgd_kernel.services.cluster.tasks import TaskSet
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.jobs.execution import Execution
     from vgd_kernel.services.cluster.deployments import Deployments
-    from vgd_kernel.services.schedule.execution import Execution
     from vgd_kernel.services.store import Store
 
 LOOK_S, IDLE_LOOK_S = 1.0, 5.0

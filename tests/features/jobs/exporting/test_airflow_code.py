@@ -1,0 +1,61 @@
+"""The code of a DAG; tests/install/test_airflow.py runs it."""
+
+from __future__ import annotations
+
+import ast
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from sample_workflow import ODD, sample_flow
+
+from vgd_kernel.features.jobs.exporting.airflow import literal
+
+
+@pytest.mark.parametrize("value", [None, -1.5, "", ODD, "\\", ["\0\ud800"], [True, {'"': ["'"]}]])
+def test_a_literal_reads_back_as_its_value(value) -> None:
+    assert ast.literal_eval(literal(value)) == value
+
+
+def test_names_stay_text_and_each_task_gets_its_own(tmp_path: Path) -> None:
+    flow = sample_flow(tmp_path)
+    titles = ["class", "task", "Count", "count task", '"""\nimport this #', "数据"]
+    for title in titles:
+        flow["start"] >> flow.add("notebook", name=title, notebook="load.ipynb")
+    flow.add("debug", name="x\nimport this\r\x0cimport this")
+
+    tree = ast.parse(flow.to_airflow(name='"""\nimport this'))
+
+    workflow = next(node for node in tree.body if getattr(node, "name", "") == "workflow")
+    names = {node.name for node in workflow.body if isinstance(node, ast.FunctionDef)}
+    assert names == {
+        "load_data", "count", "report", "class_2", "task_2", "count_2", "count_task", "import_this",
+        "step",
+    }  # fmt: skip
+    variables = {node.targets[0].id for node in workflow.body if isinstance(node, ast.Assign)}
+    assert len(variables - names) == len(names)
+    assert "this" not in {node.name for node in ast.walk(tree) if isinstance(node, ast.alias)}
+
+
+def test_the_code_imports_what_it_uses_and_no_more(tmp_path: Path) -> None:
+    flow = sample_flow(tmp_path)
+    once = {"kind": "once", "at": "2040-01-01T00:00Z"}
+    for index, when in enumerate((None, "@daily", 90, once)):
+        (tmp_path / f"plain{index}.py").write_text(flow.to_airflow(when), "utf-8")
+        full = flow.to_airflow(when, catch_up="all", timeout_s=0.5, kernel="other")
+        (tmp_path / f"full{index}.py").write_text(full, "utf-8")
+    ruff = [sys.executable, "-m", "ruff", "check", "--isolated", "--no-cache", "--select", "F,I001"]
+    linted = subprocess.run([*ruff, *tmp_path.glob("*.py")], capture_output=True, text=True)
+    assert linted.returncode == 0, linted.stdout
+
+
+def test_what_airflow_does_not_take_of_a_job_is_named_at_the_top(tmp_path: Path) -> None:
+    code = sample_flow(tmp_path).to_airflow(
+        {"kind": "file", "path": "*.csv"}, when_busy="skip", notify=[{"to": "log"}]
+    )
+    assert [line for line in code.splitlines() if line.startswith("# - ")] == [
+        "# - It runs on demand only, not when *.csv changes.",
+        '# - The setting "notify" of the job is left out.',
+        "# - A run that is due while others go on waits; Airflow does not skip it.",
+    ]

@@ -1,0 +1,372 @@
+"""Jobs, their due times and their runs, with a clock that the test turns."""
+
+import asyncio
+import json
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
+from vgd_kernel.features.jobs.execution import MOST_RESTARTS, STOPPED
+from vgd_kernel.model.errors import FlowError
+
+pytestmark = pytest.mark.asyncio
+
+MINUTE = 60.0
+
+REPORT = {"target": "report.ipynb"}
+EVERY_MINUTE = {"kind": "cron", "cron": "* * * * *"}
+
+
+async def test_a_job_that_is_run_now_tells_its_results_and_where_its_copy_is(
+    schedule, runner, finished
+):
+    job = await schedule.create({**REPORT, "parameters": {"n": "2"}}, owner="a")
+    assert (job.name, dict(job.parameters), job.owner) == ("report", {"n": 2}, "a")
+    runner.ends.set()
+    run = await schedule.run_now(job.id, cause="asked by a")
+    assert (run.state, run.cause) == ("queued", "asked by a")
+    (ended,) = await finished(schedule, job)
+    assert (ended.state, ended.results) == ("succeeded", {"sum": 3})
+    assert ended.output == f"{ended.folder}/report.ipynb"
+    assert ended.files == (f"{ended.folder}/plot.png",)
+    assert runner.asked == [("report.ipynb", {"n": 2})]
+    assert (await schedule.describe(job.id))["last_run"]["id"] == run.id
+
+
+async def test_a_run_may_have_parameters_of_its_own(schedule, runner, finished):
+    job = await schedule.create({**REPORT, "parameters": {"n": 2}})
+    runner.ends.set()
+    await schedule.run_now(job.id, {"n": "5"})
+    await finished(schedule, job)
+    assert runner.asked == [("report.ipynb", {"n": 5})]
+    with pytest.raises(FieldError, match="expected int"):
+        await schedule.run_now(job.id, {"n": "many"})
+
+
+async def test_no_run_waits_for_a_run_of_its_own_job(schedule, runner):
+    first, second = await schedule.create(REPORT), await schedule.create(REPORT)
+    outer = await schedule.run_now(first.id)
+    inner = await schedule.run_now(second.id, within=outer.id)
+    with pytest.raises(FieldError, match="would start itself and wait for that"):
+        await schedule.run_now(first.id, within=inner.id)
+
+
+async def test_a_failure_is_kept_with_its_reason(schedule, runner, finished):
+    job = await schedule.create(REPORT)
+    runner.error = FlowError("cell 3: no such file")
+    runner.ends.set()
+    await schedule.run_now(job.id)
+    (ended,) = await finished(schedule, job)
+    assert (ended.state, ended.error) == ("failed", "cell 3: no such file")
+
+
+async def test_a_run_that_failed_is_tried_again_after_its_wait(schedule, runner, clock, finished):
+    job = await schedule.create({**REPORT, "retries": {"times": 1, "delay_s": 30}})
+    runner.error = FlowError("no network")
+    runner.ends.set()
+    run = await schedule.run_now(job.id)
+    async with asyncio.timeout(30):
+        while (waiting := await schedule.run(job.id, run.id)).attempt == 1:
+            await asyncio.sleep(0)
+    assert (waiting.state, waiting.error) == ("queued", "no network")
+    runner.error = None
+    clock.now += 30
+    await schedule.change(job.id, {"name": "awake"})  # a change makes it look at the clock
+    (ended,) = await finished(schedule, job)
+    assert (ended.id, ended.state, ended.attempt, ended.error) == (run.id, "succeeded", 2, "")
+
+
+async def test_a_run_that_takes_too_long_is_ended_and_has_failed(schedule, finished):
+    job = await schedule.create({**REPORT, "timeout_s": 0.01})
+    await schedule.run_now(job.id)
+    (ended,) = await finished(schedule, job)
+    assert ended.state == "failed"
+    assert "longer than its timeout_s, 0.01 s" in ended.error
+
+
+async def test_a_due_job_is_run_once_for_each_due_time(schedule, runner, clock, finished):
+    runner.ends.set()
+    job = await schedule.create({**REPORT, "trigger": EVERY_MINUTE})
+    assert (await schedule.describe(job.id))["next_run"] == clock.now + MINUTE
+    clock.now += MINUTE + 1
+    await schedule.change(job.id, {"name": "renamed"})
+    (ended,) = await finished(schedule, job)
+    assert ended.scheduled == 1001 * MINUTE
+    await schedule.change(job.id, {"name": "again"})
+    assert len(await schedule.runs(job.id)) == 1
+
+
+async def test_a_job_that_is_added_paused_stays_so_when_it_gets_a_trigger(schedule):
+    job = await schedule.create({**REPORT, "paused": True})
+    assert (await schedule.change(job.id, {"trigger": EVERY_MINUTE})).paused
+
+
+async def test_a_paused_job_is_not_due_but_can_be_run(schedule, runner, clock, finished):
+    runner.ends.set()
+    job = await schedule.create({**REPORT, "trigger": EVERY_MINUTE, "paused": True})
+    assert (await schedule.describe(job.id))["next_run"] is None
+    clock.now += MINUTE + 1
+    await schedule.change(job.id, {"name": "renamed"})
+    await schedule.run_now(job.id)
+    assert len(await finished(schedule, job)) == 1
+    await schedule.change(job.id, {"paused": False})
+    assert (await schedule.describe(job.id))["next_run"] == 1002 * MINUTE
+
+
+async def test_runs_beyond_the_limit_wait_their_turn(schedule, runner, finished):
+    job = await schedule.create(REPORT)
+    first = await schedule.run_now(job.id)
+    await runner.began.wait()
+    second = await schedule.run_now(job.id)
+    assert (await schedule.run(job.id, first.id)).state == "running"
+    assert (await schedule.run(job.id, second.id)).state == "queued"
+    runner.ends.set()
+    await finished(schedule, job, 2)
+
+
+async def test_a_cancelled_run_says_so_whether_it_went_on_or_waited(schedule, runner):
+    job = await schedule.create(REPORT)
+    runs = [await schedule.run_now(job.id), await schedule.run_now(job.id)]
+    await runner.began.wait()
+    for run in reversed(runs):
+        await schedule.cancel(run.id, reason="cancelled by ada")
+        ended = await schedule.run(job.id, run.id)
+        assert (ended.state, ended.error) == ("cancelled", "cancelled by ada")
+    assert len(runner.asked) == 1
+
+
+async def test_a_job_runs_after_another_one_and_gets_its_results(schedule, runner, finished):
+    first = await schedule.create(REPORT)
+    after = {"kind": "job", "job": first.id, "parameter": "n"}
+    second = await schedule.create({**REPORT, "name": "second", "trigger": after})
+    runner.ends.set()
+    await schedule.run_now(first.id)
+    (ended,) = await finished(schedule, second)
+    assert ended.cause == "after report"
+    assert runner.asked[1] == ("report.ipynb", {"n": {"sum": 3}})
+    with pytest.raises(FieldError, match="followed by other jobs: second"):
+        await schedule.remove(first.id)
+
+
+async def test_jobs_that_would_start_each_other_are_refused(schedule):
+    first = await schedule.create(REPORT)
+    after = {"kind": "job", "job": first.id}
+    second = await schedule.create({**REPORT, "name": "second", "trigger": after})
+    with pytest.raises(FieldError, match="report after second after report") as caught:
+        await schedule.change(first.id, {"trigger": {"kind": "job", "job": second.id}})
+    assert caught.value.field == "trigger.job"
+    with pytest.raises(FieldError, match="no job 'none'"):
+        await schedule.change(first.id, {"trigger": {"kind": "job", "job": "none"}})
+
+
+async def test_what_ran_when_the_server_stopped_runs_again_at_once(
+    schedule, runner, begin, finished
+):
+    job = await schedule.create({**REPORT, "name": "nightly", "trigger": EVERY_MINUTE})
+    runs = [await schedule.run_now(job.id), await schedule.run_now(job.id)]
+    await runner.began.wait()
+    await schedule.close()
+    runner.ends.set()
+    again = await begin()
+    assert [found["name"] for found in json.loads(await again.describe_all())] == ["nightly"]
+    ended = {run.id: run for run in await finished(again, job, 2)}
+    assert [ended[run.id].state for run in runs] == ["succeeded", "succeeded"]
+    assert [ended[run.id].attempt for run in runs] == [2, 1]
+
+
+async def test_a_run_that_ends_its_server_again_and_again_fails_in_the_end(
+    schedule, runner, begin, finished
+):
+    job = await schedule.create(REPORT)
+    await schedule.run_now(job.id)
+    for _ in range(MOST_RESTARTS + 1):
+        await runner.began.wait()
+        await schedule.close()
+        runner.began.clear()
+        schedule = await begin()
+    (ended,) = await finished(schedule, job)
+    assert (ended.state, ended.error) == ("failed", STOPPED)
+
+
+async def test_an_owner_who_may_not_run_jobs_any_more_is_told(begin, runner, finished):
+    def may_run(owner):
+        return f"{owner} may run no jobs. Ask an admin for the role runner."
+
+    schedule = await begin(may_run=may_run)
+    job = await schedule.create({**REPORT, "retries": {"times": 3}}, owner="ada")
+    await schedule.run_now(job.id)
+    (ended,) = await finished(schedule, job)
+    assert (ended.state, ended.error) == (
+        "failed", "ada may run no jobs. Ask an admin for the role runner.",
+    )  # fmt: skip
+    assert runner.asked == []
+
+
+async def test_a_run_tells_how_far_it_has_come(schedule, runner, finished):
+    job = await schedule.create(REPORT)
+    run = await schedule.run_now(job.id)
+    await runner.began.wait()
+    assert (await schedule.run(job.id, run.id)).progress.text == "half"
+    runner.ends.set()
+    (ended,) = await finished(schedule, job)
+    assert ended.progress is None
+
+
+async def test_a_flow_goes_on_where_its_last_try_or_another_run_failed(
+    schedule, runner, root, finished
+):
+    (root / "plant.flow.json").write_text("[]")
+    job = await schedule.create(
+        {"target": "plant.flow.json", "retries": {"times": 1, "delay_s": 0}}
+    )
+    runner.error = FlowError("no network")
+    runner.ends.set()
+    first = await schedule.run_now(job.id)
+    await finished(schedule, job)
+    runner.error = None
+    await schedule.run_now(job.id, resumes=first.id)
+    await finished(schedule, job, 2)
+    assert runner.resumed == [None, first.id, first.id]
+    report = await schedule.create(REPORT)
+    run = await schedule.run_now(report.id)
+    with pytest.raises(FieldError, match="has no steps to resume from"):
+        await schedule.run_now(report.id, resumes=run.id)
+
+
+async def test_a_flow_is_told_of_a_failure_and_of_the_recovery(schedule, runner, sent, finished):
+    job = await schedule.create({**REPORT, "notify": [{"to": "flow:plant/alarm"}]})
+    runner.ends.set()
+    for count, error in enumerate((None, FlowError("no network"), FlowError("no network"), None)):
+        runner.error = error
+        await schedule.run_now(job.id)
+        await finished(schedule, job, count + 1)
+    told = [await sent.get(), await sent.get()]
+    assert [(name, node, msg["topic"]) for name, node, msg in told] == [
+        ("plant", "alarm", "jobs/report/failure"), ("plant", "alarm", "jobs/report/recovery"),
+    ]  # fmt: skip
+    assert told[0][2]["payload"]["run"]["error"] == "no network"
+
+
+async def test_the_folders_of_runs_that_are_not_kept_are_removed(schedule, runner, root):
+    job = await schedule.create({**REPORT, "keep": {"runs": 1}})
+    runner.ends.set()
+    for _ in range(3):
+        run = await schedule.run_now(job.id)
+        await schedule.wait(run.id, timeout_s=30)
+    (kept,) = await schedule.runs(job.id)
+    assert [folder.name for folder in (root / "runs").iterdir()] == [Path(kept.folder).name]
+
+
+CRON = {"kind": "cron", "cron": "0 3 * * *"}
+
+
+@pytest.mark.parametrize(
+    ("field", "fields"),
+    [
+        ("trigger.cron", {"trigger": {**CRON, "cron": "every day"}}),
+        ("trigger.timezone", {"trigger": {**CRON, "timezone": "Mars/Olympus"}}),
+        ("trigger.cron", {"trigger": {"kind": "cron"}}),
+        ("trigger.every_s", {"trigger": {"kind": "interval", "every_s": 0}}),
+        ("trigger.at", {"trigger": {"kind": "once", "at": "1970-01-01T00:00:00Z"}}),
+        ("trigger.at", {"trigger": {"kind": "once", "at": "2036-01-01T00:00:00"}}),
+        ("trigger", {"trigger": {"kind": "moon"}}),
+        ("trigger.path", {"trigger": {"kind": "file", "path": "../*.csv"}}),
+        ("trigger.path", {"trigger": {"kind": "file", "path": "**x"}}),
+        ("trigger.topic", {"trigger": {"kind": "topic", "topic": "a/#/b"}}),
+        ("trigger.parameter", {"trigger": {"kind": "topic", "topic": "a", "parameter": "a b"}}),
+        ("retries.times", {"retries": {"times": -1}}),
+        ("notify.0.to", {"notify": [{"to": "somebody"}]}),
+        ("colour", {"colour": "red"}),
+        ("owner", {"owner": "me"}),
+        ("target", {"target": "none.ipynb"}),
+        ("target", {"target": "../outside.ipynb"}),
+        ("target", {"target": "/etc/passwd"}),
+        ("parameters.n", {"parameters": {"n": "many"}}),
+        ("parameters.class", {"parameters": {"class": 1}}),
+    ],
+)
+async def test_a_field_that_cannot_be_used_is_named_and_nothing_is_kept(schedule, field, fields):
+    with pytest.raises(FieldError, match=r"expected|it has|cannot be set") as caught:
+        await schedule.create({**REPORT, **fields})
+    assert caught.value.field == field
+    assert json.loads(await schedule.describe_all()) == []
+
+
+async def test_values_that_the_notebook_does_not_declare_are_taken_with_a_warning(schedule):
+    trigger = {"kind": "topic", "topic": "a", "parameter": "m"}
+    job = await schedule.create({**REPORT, "parameters": {"town": 1, "n": 1}, "trigger": trigger})
+    town, m = await schedule.undeclared(job.id)
+    assert "'town'" in town
+    assert "'m'" in m
+    told = await schedule.preview({**REPORT, "parameters": {"town": 1}})
+    assert (told.problems, told.warnings) == ((), (town,))
+
+
+async def test_a_change_that_cannot_be_used_changes_nothing(schedule):
+    job = await schedule.create({**REPORT, "trigger": CRON})
+    with pytest.raises(FieldError):
+        await schedule.change(job.id, {"trigger": {**CRON, "cron": "61 * * * *"}})
+    assert await schedule.get(job.id) == job
+
+
+async def test_what_is_not_there_is_named(schedule):
+    job = await schedule.create(REPORT)
+    with pytest.raises(UnknownJobError, match="no job 'none'"):
+        await schedule.get("none")
+    with pytest.raises(UnknownJobError, match="no run 'none'"):
+        await schedule.run(job.id, "none")
+
+
+async def test_a_removed_job_is_ended_and_forgotten(schedule, runner):
+    job = await schedule.create(REPORT)
+    await schedule.run_now(job.id)
+    await runner.began.wait()
+    await schedule.remove(job.id)
+    assert json.loads(await schedule.describe_all()) == []
+
+
+async def test_an_absolute_path_below_the_root_is_kept_as_a_relative_one(schedule, root):
+    job = await schedule.create({"target": str(root / "report.ipynb")})
+    assert job.target == "report.ipynb"
+
+
+async def test_the_process_of_a_run_is_started_before_its_due_time(schedule, runner, clock, root):
+    await schedule.create({**REPORT, "trigger": EVERY_MINUTE})
+    later = {"kind": "cron", "cron": "0 3 * * *"}
+    await schedule.create({**REPORT, "trigger": later})
+    for seconds, expected in ((40, []), (51, [root / "report.ipynb"])):
+        clock.now = 1000 * MINUTE + seconds
+        runner.expected = None
+        schedule._execution.changed.set()
+        async with asyncio.timeout(30):
+            while runner.expected != expected:  # a look that was under way has the time of before
+                await asyncio.sleep(0.001)
+
+
+async def test_another_cron_text_without_a_zone_is_meant_in_the_zone_of_the_one_before(schedule):
+    trigger = {"kind": "cron", "cron": "0 6 * * *", "timezone": "Europe/Berlin"}
+    job = await schedule.create({**REPORT, "trigger": trigger})
+    changed = await schedule.change(job.id, {"trigger": {"kind": "cron", "cron": "0 7 * * *"}})
+    assert changed.trigger.timezone == "Europe/Berlin"
+
+
+async def test_a_deposed_leader_ends_its_run_and_the_next_one_waits_for_that(
+    begin, runner, store, clock, finished
+):
+    deposed = asyncio.Event()
+    leading = SimpleNamespace(deposed=deposed.wait, handover_s=lambda: 8.0)
+    first = await begin(leading=leading)
+    job = await first.create(REPORT)
+    await first.run_now(job.id)
+    await runner.began.wait()
+    await first.close()
+    await (await begin(leading=leading)).close()
+    ((run, ready),) = store.runs.unfinished()
+    assert (run.state, ready, len(runner.asked)) == ("queued", clock.now + 8, 1)
+
+    clock.now += 8
+    deposed.set()
+    (ended,) = await finished(await begin(leading=leading), job)
+    assert (ended.state, ended.error) == ("failed", STOPPED)

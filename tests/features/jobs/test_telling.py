@@ -1,0 +1,44 @@
+"""Who is told what when a run has ended."""
+
+import pytest
+
+from vgd_kernel.features.jobs.model import Job, JobRun
+from vgd_kernel.features.jobs.telling import notices, text
+
+HOUR = 3600.0
+
+
+def run(state, finished):
+    return JobRun(id="r", job="j", scheduled=finished, finished=finished, state=state, error="why")
+
+
+@pytest.mark.parametrize(
+    ("before", "now", "occasion"),
+    [
+        (None, ("failed", 0), "failure"),
+        (None, ("succeeded", 0), None),
+        (("succeeded", 0), ("failed", 1), "failure"),
+        (("failed", 0), ("failed", HOUR / 2), None),
+        (("failed", 0), ("failed", 24 * HOUR), "failure"),
+        (("failed", 0), ("succeeded", 1), "recovery"),
+        (("succeeded", 0), ("succeeded", 1), None),
+        (("failed", 0), ("cancelled", 1), None),
+    ],
+)
+def test_a_failure_and_the_recovery_are_told_but_not_every_minute(before, now, occasion):
+    to = [{"to": "log"}, {"to": "mailto:a@b", "on": ["failure"]}, {"to": "log", "on": ["recovery"]}]
+    job = Job(id="j", target="a.ipynb", name="daily", created=0, notify=to)
+    told = notices(job, run(*now), before and run(*before))
+    assert [(notice.to, notice.on) for notice in told] == {
+        None: [],
+        "failure": [("log", "failure"), ("mailto:a@b", "failure")],
+        "recovery": [("log", "recovery"), ("log", "recovery")],
+    }[occasion]
+
+
+def test_the_text_names_job_run_and_reason():
+    job = Job(id="j", target="a.ipynb", name="daily", created=0, notify=[{"to": "log"}])
+    (notice,) = notices(job, run("failed", 0), None)
+    assert text(notice) == (
+        "The job daily failed.\n\nDue: 1970-01-01 00:00:00 UTC\nRun: r, try 1\n\nwhy"
+    )

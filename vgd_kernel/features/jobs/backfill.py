@@ -1,0 +1,170 @@
+"""Backfills: one run for each due time of a past range.
+
+A backfill is nothing but its runs, which share a ``backfill`` id and are stored in one transaction.
+So it survives a restart as any queued run does, and its progress is the states of its runs.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import secrets
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
+from datetime import datetime
+from typing import Any
+
+from vgd_kernel.features.jobs.checks import Checks
+from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
+from vgd_kernel.features.jobs.execution import Execution
+from vgd_kernel.features.jobs.model import ENDED, MOST_BACKFILL_RUNS, Job, JobRun, TimeTrigger
+from vgd_kernel.features.jobs.timetable import due_between, due_text, read_time
+from vgd_kernel.services.store import Store
+
+
+def plan(
+    job: Job, start: str, end: str, now: float, runs: Iterable[JobRun], *, rerun: bool
+) -> list[dict[str, str]]:
+    """Return the due times of a range, oldest first, each with its ``action``.
+
+    The action is ``run``, or why the time is skipped: ``succeeded``, or ``pending`` when a run for
+    it is queued or running.
+
+    Args:
+        job: The job.
+        start: ISO date or time, in the job's zone unless it has an offset.
+        end: Likewise, and included: a date means its whole day. Empty or in the future: now.
+        now: Seconds since the epoch.
+        runs: The job's run history.
+        rerun: Also run the times that have succeeded.
+
+    Raises:
+        FieldError: The job has no schedule, or the range is invalid, empty or too long.
+    """
+    if not isinstance(job.trigger, TimeTrigger):
+        text = (
+            f"the job {job.name} has no schedule, so it has no past due times. Backfill the job "
+            "that it follows, or run it for one time: vgd job run JOB --due TIME."
+        )
+        raise FieldError(("trigger", text))
+    first = read_time(job, start, field="start")
+    last = read_time(job, end, field="end", is_end=True) if end else now
+    if first > now:
+        raise FieldError(("start", f"the start {start} is in the future. Choose a past one."))
+    if first > last:
+        raise FieldError(("end", f"the end {end} is before the start {start}. Swap them."))
+    times = due_between(job, first, min(last, now), most=MOST_BACKFILL_RUNS + 1)
+    if not times:
+        text = f"the job {job.name} is not due between {start} and {end or 'now'}. Widen the range."
+        raise FieldError(("start", text))
+    if len(times) > MOST_BACKFILL_RUNS:
+        text = (
+            f"the range has more than {MOST_BACKFILL_RUNS} due times, the limit of one backfill. "
+            f"End it at {due_text(job, times[-2])}, and backfill the rest separately."
+        )
+        raise FieldError(("end", text))
+    skipped: dict[int, str] = {}
+    for run in runs:
+        if run.state not in ENDED:
+            skipped[_second(run)] = "pending"
+        elif run.state == "succeeded" and not rerun:
+            skipped.setdefault(_second(run), "succeeded")
+    return [
+        {"due_time": due_text(job, due), "action": skipped.get(int(due), "run")} for due in times
+    ]
+
+
+def _second(run: JobRun) -> int:
+    """Return the due time of a run in seconds; runs of earlier releases have only ``scheduled``."""
+    return int(datetime.fromisoformat(run.due_time).timestamp() if run.due_time else run.scheduled)
+
+
+def status(runs: Sequence[JobRun]) -> dict[str, Any]:
+    """Return the progress of one backfill as JSON, given its runs."""
+    counts = Counter(run.state for run in runs)
+    done = sum(count for state, count in counts.items() if state in ENDED)
+    ended = next((state for state in ("cancelled", "failed") if counts[state]), "succeeded")
+    return {
+        "id": runs[0].backfill,
+        "job": runs[0].job,
+        "state": ended if done == len(runs) else "running",
+        "first": min(runs, key=_second).due_time,
+        "last": max(runs, key=_second).due_time,
+        "total": len(runs),
+        "done": done,
+        "counts": dict(counts),
+    }
+
+
+class Backfills:
+    """Starts, lists and cancels backfills. All calls on the loop of the schedule."""
+
+    def __init__(
+        self, store: Store, execution: Execution, checks: Checks, clock: Callable[[], float]
+    ) -> None:
+        """Use the parts of a schedule."""
+        self._store = store
+        self._execution = execution
+        self._checks = checks
+        self._clock = clock
+        self._starting = asyncio.Lock()  # or two requests would both queue the same times
+
+    async def start(
+        self,
+        job: Job,
+        start: str,
+        end: str = "",
+        *,
+        rerun: bool = False,
+        dry_run: bool = False,
+        cause: str = "backfill",
+    ) -> dict[str, Any]:
+        """Queue the runs of a range; see `plan` for the arguments and errors.
+
+        Returns:
+            ``times`` as `plan` gives them, ``warnings``, and the `status` as ``backfill``, which
+            is None for a dry run and when no time needs a run.
+        """
+        async with self._starting:
+            now, id = self._clock(), secrets.token_hex(8)
+            history = await asyncio.to_thread(self._store.runs.of, job.id)
+            times = await asyncio.to_thread(plan, job, start, end, now, history, rerun=rerun)
+            warnings = await asyncio.to_thread(self._checks.ignored_due_time, job)
+            runs = [
+                JobRun(
+                    id=secrets.token_hex(8), job=job.id, scheduled=now, cause=cause, backfill=id,
+                    due_time=each["due_time"], parameters=dict(job.parameters),
+                )
+                for each in times
+                if each["action"] == "run" and not dry_run
+            ]  # fmt: skip
+            if runs:
+                await asyncio.to_thread(self._store.runs.add_all, runs)
+                self._execution.add(job, runs)
+        return {"times": times, "warnings": warnings, "backfill": status(runs) if runs else None}
+
+    async def of(self, job: Job) -> list[dict[str, Any]]:
+        """Return the `status` of each backfill in a job's run history, newest first."""
+        return [status(runs) for runs in (await self._runs(job)).values()]
+
+    async def cancel(self, job: Job, id: str, reason: str) -> dict[str, Any]:
+        """Cancel the queued and running runs of a backfill, and return its `status`.
+
+        Raises:
+            UnknownJobError: The job has no such backfill.
+        """
+        runs = (await self._runs(job)).get(id)
+        if runs is None:
+            raise UnknownJobError(
+                f"the job {job.name} has no backfill {id!r}. List its backfills to see their ids."
+            )
+        await self._execution.cancel_all([run for run in runs if run.state not in ENDED], reason)
+        return status((await self._runs(job)).get(id, runs))
+
+    async def _runs(self, job: Job) -> dict[str, list[JobRun]]:
+        backfills: dict[str, list[JobRun]] = {}
+        for run in await asyncio.to_thread(self._store.runs.of_backfills, job.id):
+            backfills.setdefault(run.backfill, []).append(run)
+        return backfills
+
+
+__all__ = ("Backfills", "plan", "status")

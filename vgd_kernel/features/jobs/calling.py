@@ -1,0 +1,195 @@
+"""Runs the target of a job once, within its time, in a folder of its own."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import errno
+import logging
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.features.jobs.checks import Checks
+from vgd_kernel.features.jobs.cleaning import remove_copies
+from vgd_kernel.features.jobs.model import FileTrigger, Job, JobRun, Progress, TimeTrigger
+from vgd_kernel.features.jobs.running import JobRunner
+from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
+from vgd_kernel.features.jobs.running.folder import LOG, files_of, new_folder
+from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook
+from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.features.jobs.running.results import notebook_results, read_results
+from vgd_kernel.features.jobs.running.targets import kind_of, read_parameters
+from vgd_kernel.features.jobs.running.written import WRITTEN
+from vgd_kernel.features.jobs.timetable import due_text
+from vgd_kernel.model.errors import FlowError, VgdError
+from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
+
+MOST_LOG_BYTES = 1024 * 1024
+"""Longest part of a log in one answer."""
+
+logger = logging.getLogger(__name__)
+
+
+class Calls:
+    """Runs targets; knows how far each has come.
+
+    Attributes:
+        progress: Id of a run that goes on to how far it has come, as far as it told.
+    """
+
+    def __init__(self, runner: JobRunner, checks: Checks) -> None:
+        """Prepare.
+
+        Args:
+            runner: Runs notebooks and flows.
+            checks: Knows where targets lie.
+        """
+        self._runner = runner
+        self._checks = checks
+        self.progress: dict[str, Progress] = {}
+
+    def expect(self, jobs: Iterable[Job]) -> None:
+        """Get ready for runs of these jobs, which will begin within seconds."""
+        here = (job for job in jobs if not (job.placement and job.placement.names_a_worker))
+        self._runner.expect([self._checks.root / job.target for job in here])
+
+    async def close(self) -> None:
+        """End what is ready for runs that have not begun."""
+        await self._runner.close()
+
+    def new_folder(self, job: Job) -> str:
+        """Return a fresh folder for a run, as a path below the server's folder."""
+        return new_folder(self._checks.root / job.target).relative_to(self._checks.root).as_posix()
+
+    def with_due_time(self, job: Job, run: JobRun) -> JobRun:
+        """Return a run with its due time among its parameters, unless it has a value there.
+
+        A run that follows another one gets it in the parameter of the same name, if it has one.
+
+        Raises:
+            VgdError: The target cannot be read, or the parameter cannot hold a time.
+        """
+        due_time = run.due_time or due_text(job, run.scheduled)  # queued by an earlier release
+        own = job.trigger.parameter if isinstance(job.trigger, TimeTrigger) else ""
+        name, parameters = own or run.due_parameter, dict(run.parameters)
+        if name and name not in parameters:
+            declared = (read_parameters(self._checks.path(job.target)) or {}).get(name)
+            if own or (declared and declared.kind not in NOT_FOR_TIMES):
+                parameters[name] = due_value(declared, due_time)
+        return run.model_copy(
+            update={"due_time": due_time, "due_parameter": name, "parameters": parameters}
+        )
+
+    async def call(self, job: Job, run: JobRun, resumes: str) -> dict[str, Any]:
+        """Run the target of a job; cancelled, it ends with all that it started.
+
+        Args:
+            job: The job.
+            run: Its run; names the folder.
+            resumes: Id of the run whose work a flow goes on with; empty: of none.
+
+        Returns:
+            What the run gets: ``output``, ``files`` and ``results``.
+
+        Raises:
+            VgdError: It cannot run, failed, or took too long.
+        """
+        target = await asyncio.to_thread(self._checks.path, job.target)
+        is_flow = kind_of(target) == "flow"
+        kernel = {"kernel": job.kernel} if job.kernel else {}
+        if isinstance(job.trigger, FileTrigger):
+            await asyncio.to_thread(_watch_writes, self._checks.root / run.folder)
+        try:
+            async with asyncio.timeout(job.timeout_s) as limit:
+                outcome = await self._runner.run(
+                    target,
+                    run.parameters,
+                    run=run.id,
+                    folder=self._checks.root / run.folder,
+                    progress=lambda progress: self.progress.__setitem__(run.id, progress),
+                    placement=job.placement,
+                    resume=resumes if resumes and is_flow else None,
+                    variables={
+                        DUE_TIME_VARIABLE: run.due_time,
+                        DUE_PARAMETER_VARIABLE: run.due_parameter,
+                    },
+                    **kernel,
+                    **({"traceparent": run.traceparent} if run.traceparent else {}),
+                )
+        except TimeoutError:
+            if not limit.expired():
+                raise
+            raise FlowError(
+                f"it took longer than its timeout_s, {job.timeout_s:g} s, and was ended. Make it "
+                "faster, or give it more time."
+            ) from None
+        finally:
+            self.progress.pop(run.id, None)
+        return {
+            "output": "" if outcome.output is None else self._text(outcome.output),
+            "files": tuple(self._text(file) for file in outcome.files),
+            "results": outcome.results,
+        }
+
+    def left(self, job: Job, run: JobRun) -> dict[str, Any]:
+        """Return what a run left that did not succeed; see `call`."""
+        if not run.folder:  # it has not begun
+            return {}
+        folder = self._checks.root / run.folder
+        copy = folder / Path(job.target).name
+        results = read_results(folder)
+        if copy.is_file():
+            with contextlib.suppress(TargetError):  # it ended while it was written
+                results = notebook_results(read_notebook(copy))
+        return {
+            "output": self._text(copy) if copy.is_file() else "",
+            "files": tuple(self._text(file) for file in files_of(folder) if file != copy),
+            "results": results,
+        }
+
+    def log(self, run: JobRun, after: int) -> tuple[str, int]:
+        """Return a part of what a run printed, and at which byte it ends.
+
+        Args:
+            run: The run.
+            after: Where the part begins, in bytes.
+        """
+        try:
+            with (self._checks.root / run.folder / LOG).open("rb") as file:
+                file.seek(after)
+                part = file.read(MOST_LOG_BYTES)
+        except OSError:  # it has not begun, or its folder is gone
+            return "", after
+        whole = part[: part.rfind(b"\n") + 1] or part  # a character may be cut in the last line
+        return whole.decode(errors="replace"), after + len(whole)
+
+    def remove(self, dropped: Iterable[JobRun]) -> None:
+        """Remove what runs left on disk that are not kept any more."""
+        remove_copies(self._checks.root, dropped)
+
+    def _text(self, path: Path) -> str:
+        below = path.is_relative_to(self._checks.root)
+        return (path.relative_to(self._checks.root) if below else path).as_posix()
+
+
+def _watch_writes(folder: Path) -> None:
+    """Have a run note what it writes."""
+    folder.mkdir(parents=True, exist_ok=True)
+    (folder / WRITTEN).touch()
+
+
+def reason_of(job: Job, error: BaseException) -> str:
+    """Return why a run failed, for people."""
+    if isinstance(error, VgdError):
+        return str(error)
+    if isinstance(error, OSError) and error.errno == errno.ENOSPC:
+        return (
+            "no space is left on the disk that its folder lies on; expected some for the executed "
+            "copy. Free space, and run it again."
+        )
+    logger.error("the job %s failed", job.name, exc_info=error)
+    return f"{type(error).__name__}: {error}"
+
+
+__all__ = ("Calls", "reason_of")

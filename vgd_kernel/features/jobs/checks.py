@@ -1,0 +1,358 @@
+"""What is wrong with a job, told before it is kept."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any
+
+from pydantic import ValidationError
+
+from vgd_kernel.features.jobs.errors import FieldError
+from vgd_kernel.features.jobs.model import (
+    CronTrigger,
+    EventTrigger,
+    FileTrigger,
+    Job,
+    Notify,
+    OnceTrigger,
+    TimeTrigger,
+    TopicTrigger,
+)
+from vgd_kernel.features.jobs.no_effect import refuse_no_effect
+from vgd_kernel.features.jobs.running.cache import dates_files, reads_due_time
+from vgd_kernel.features.jobs.running.due_time import due_value
+from vgd_kernel.features.jobs.running.flow_parameters import read_flow
+from vgd_kernel.features.jobs.running.kernels import check_kernel, kernel_of
+from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
+from vgd_kernel.features.jobs.running.parameters import ParameterError, TargetError
+from vgd_kernel.features.jobs.running.targets import (
+    FLOW,
+    kind_of,
+    read_parameters,
+    typed_values,
+    undeclared,
+)
+from vgd_kernel.features.jobs.timetable import CronError, due_text, next_cron, zone
+from vgd_kernel.model.errors import wanted
+from vgd_kernel.model.mqtt_topics import can_subscribe
+from vgd_kernel.model.registry import installed
+from vgd_kernel.model.run_variables import DUE_TIME_VARIABLE
+
+_KINDS = "an object whose kind is cron, interval, once, file, job, topic or none"
+_MOMENT = "a date and time with its UTC offset, as in 2026-12-24T06:00:00+01:00"
+_EXPECTED = {
+    "union_tag_invalid": _KINDS,
+    "union_tag_not_found": _KINDS,
+    "timezone_aware": _MOMENT,
+    "datetime_from_date_parsing": _MOMENT,
+    "datetime_parsing": _MOMENT,
+    "string_pattern_mismatch": "log, https://…, mailto:ADDRESS or flow:DEPLOYMENT/NODE",
+}
+"""What was expected, where the library's words help nobody."""
+
+
+def read_job(data: Mapping[str, Any]) -> Job:
+    """Return a job made of JSON.
+
+    Raises:
+        FieldError: A field is unknown, missing or of the wrong kind; names them all.
+    """
+    try:
+        return Job.model_validate(data)
+    except ValidationError as error:
+        found = error.errors(include_url=False, include_context=False)
+        raise FieldError(*(_problem(dict(item)) for item in found)) from None
+
+
+def _problem(item: dict[str, Any]) -> tuple[str, str]:
+    parts = [str(part) for part in item["loc"]]
+    if parts[0] == "trigger" and len(parts) > 1:
+        del parts[1]  # the kind of the trigger, which is no field
+    field = ".".join(parts)
+    if item["type"] == "missing":
+        return field, f"the field {field} is missing; expected a value. Add it."
+    if item["type"] == "extra_forbidden":
+        return field, f"a job has no field {field}; expected one that it has. Remove it."
+    expected = _EXPECTED.get(item["type"]) or wanted(item)
+    return field, f"the field {field} is {item['input']!r}; expected {expected}. Correct it."
+
+
+def in_its_zone(fields: Mapping[str, Any], before: Job) -> Mapping[str, Any]:
+    """Return changed fields with a new cron text in the zone of the old one, if it names none."""
+    trigger = fields.get("trigger")
+    if isinstance(before.trigger, CronTrigger) and isinstance(trigger, Mapping):
+        zone = {"timezone": before.trigger.timezone} if trigger.get("kind") == "cron" else {}
+        return {**fields, "trigger": {**zone, **trigger}}
+    return fields
+
+
+class Checks:
+    """Checks jobs against the folder that their targets lie in."""
+
+    def __init__(self, root: Path) -> None:
+        """Take the folder; nothing outside of it is run."""
+        self.root = root.resolve()
+
+    def check(self, job: Job, now: float, *, stored: Job | None = None) -> Job:
+        """Return a job with its target as a relative path and its parameters typed.
+
+        Args:
+            job: The job.
+            now: Seconds since the epoch.
+            stored: The job before a change. What is unchanged may be over, or have no effect.
+
+        Raises:
+            FieldError: A field cannot be used.
+        """
+        trigger = job.trigger
+        if isinstance(trigger, TimeTrigger) and (trigger.timezone or trigger.kind == "cron"):
+            try:
+                zone(trigger.timezone)
+            except CronError as error:
+                raise FieldError(("trigger.timezone", str(error))) from None
+        stored_at = getattr(stored and stored.trigger, "at", None)
+        match trigger:
+            case CronTrigger(cron=cron, timezone=timezone):
+                try:
+                    next_cron(cron, timezone, now)
+                except CronError as error:
+                    raise FieldError(("trigger.cron", str(error))) from None
+            case OnceTrigger(at=at) if at != stored_at and at.timestamp() <= now:
+                text = (
+                    f"the moment {at.isoformat()} has passed; expected one in the future. Choose a "
+                    "later one, or run the job now."
+                )
+                raise FieldError(("trigger.at", text))
+            case FileTrigger(path=path):
+                _check_pattern(path)
+            case TopicTrigger(topic=topic) if not can_subscribe(topic):
+                text = (
+                    f"the topic {topic!r} cannot be subscribed to; expected levels between '/', "
+                    "'+' for one of any name, '#' at the end for all further ones. Correct it."
+                )
+                raise FieldError(("trigger.topic", text))
+        for index, notify in enumerate(job.notify):
+            _check_attachments(notify, f"notify.{index}.attach")
+        values = self.values(job, job.parameters)
+        if isinstance(job.trigger, EventTrigger) and job.trigger.parameter:
+            self._check_parameter(job, job.trigger.parameter)
+        if isinstance(trigger, TimeTrigger) and trigger.parameter:
+            self._check_due_parameter(job, trigger.parameter, now)
+        refuse_no_effect(job, stored)
+        self._check_payload(job, stored)
+        if kind_of(self.path(job.target)) == "notebook":
+            self._check_kernel(job)
+        elif job.kernel:
+            text = f"{job.target} is a flow, which needs no kernel; expected none. Remove it."
+            raise FieldError(("kernel", text))
+        target = self.path(job.target).relative_to(self.root)
+        name = job.name or target.name.partition(".")[0]
+        return job.model_copy(
+            update={"target": target.as_posix(), "parameters": values, "name": name}
+        )
+
+    def _check_kernel(self, job: Job) -> None:
+        path = self.path(job.target)
+        elsewhere = job.placement is not None and job.placement.names_a_worker
+        try:
+            kernel_of(path, job.kernel) if elsewhere else check_kernel(path, job.kernel)
+        except TargetError as error:
+            raise FieldError(("kernel" if job.kernel else "target", str(error))) from None
+
+    def _check_parameter(self, job: Job, name: str) -> None:
+        try:  # of any type: what happened is not known yet
+            typed_values(self.path(job.target), {name: None})
+        except ParameterError as error:
+            known = self.form(job.target)["parameters"] or ()
+            if name not in [each["name"] for each in known]:
+                raise FieldError(("trigger.parameter", str(error))) from None
+
+    def _check_due_parameter(self, job: Job, name: str, now: float) -> None:
+        self._check_parameter(job, name)
+        path = self.path(job.target)
+        known, problem = read_parameters(path), ""
+        if kind_of(path) == "flow":
+            if name == "run_for_s":
+                problem = "run_for_s is the duration of the run. Choose another parameter."
+        elif known is not None and name not in known:
+            names_in_code = re.findall(r"\w+", "\n".join(code_of(read_notebook(path))))
+            if name not in names_in_code:
+                problem = (
+                    f"{path.name} has no parameter {name!r} (it has: {', '.join(known) or 'none'})"
+                    ". Correct the name, or add it to the cell tagged 'parameters'."
+                )
+        try:
+            due_value((known or {}).get(name), due_text(job, now))
+        except ParameterError as error:
+            problem = str(error)
+        if problem:
+            raise FieldError(("trigger.parameter", problem))
+
+    def _check_payload(self, job: Job, stored: Job | None) -> None:
+        """Refuse a new ``payload`` for a flow that has no inject node to send it."""
+        path, field = self.path(job.target), _payload_field(job)
+        if not field or kind_of(path) != "flow" or (stored and _payload_field(stored)):
+            return
+        if not any(map(_takes_payload, read_flow(path))):
+            text = (
+                f"payload has no effect: {path.name} has no inject node that the job triggers. Add "
+                "one that does not inject at the start, or use a variable of the flow."
+            )
+            raise FieldError((field, text))
+
+    def ignored_due_time(self, job: Job) -> list[str]:
+        """Return a warning when a job's target does not seem to read its due time.
+
+        Raises:
+            FieldError: The target cannot be used.
+        """
+        self.form(job.target)
+        path = self.path(job.target)
+        if isinstance(job.trigger, TimeTrigger) and job.trigger.parameter:
+            return []
+        if kind_of(path) == "notebook":
+            is_read = reads_due_time(path)
+        else:  # its steps are not searched
+            has_steps = any(entry["type"] in ("notebook", "job") for entry in read_flow(path))
+            has_variable = DUE_TIME_VARIABLE in path.read_text(encoding="utf-8")
+            is_read = has_steps or has_variable or dates_files(path)
+        warning = (
+            f"The job has no parameter for the due time, and {path.name} does not mention "
+            f"{DUE_TIME_VARIABLE}, so every run may compute the same result."
+        )
+        return [] if is_read else [warning]
+
+    def values(self, job: Job, given: Mapping[str, Any]) -> dict[str, Any]:
+        """Return values for the parameters of a job's target, in their types.
+
+        Raises:
+            FieldError: The target cannot be used, or a value.
+        """
+        try:
+            return typed_values(self.path(job.target), given)
+        except TargetError as error:
+            raise FieldError(("target", str(error))) from None
+        except ParameterError as error:
+            raise FieldError((f"parameters.{error.name}", str(error))) from None
+
+    def undeclared(self, job: Job, names: Iterable[str]) -> list[str]:
+        """Return a warning for each name that a job's notebook does not declare."""
+        into = job.trigger.parameter if isinstance(job.trigger, EventTrigger | TimeTrigger) else ""
+        try:
+            return undeclared(self.path(job.target), [*names, *([into] if into else [])])
+        except TargetError:
+            return []  # the run says so
+
+    def watched(self, job: Job) -> str:
+        """Return the absolute pattern of the files that start a job; empty for other triggers."""
+        return str(self.root / job.trigger.path) if isinstance(job.trigger, FileTrigger) else ""
+
+    def misplaced_pattern(self, job: Job) -> list[str]:
+        """Return a warning when a file pattern seems to be meant for the folder of the target."""
+        if not isinstance(job.trigger, FileTrigger):
+            return []
+        pattern, beside = Path(job.trigger.path), Path(job.target).parent
+        probe = pattern.parent if pattern.parent.name else pattern  # its folder, if it has one
+        here, there = (any((self.root / base).glob(str(probe))) for base in ("", beside))
+        if here or not there:
+            return []
+        return [
+            f"The pattern {job.trigger.path!r} starts at the server's root folder, {self.root}, "
+            f"where {str(probe)!r} is not found. To watch beside {Path(job.target).name}, use "
+            f"{(beside / pattern).as_posix()!r}."
+        ]
+
+    def form(self, target: str) -> dict[str, Any]:
+        """Return a target's kind and parameters; ``parameters`` is None when it takes any.
+
+        Raises:
+            FieldError: The target cannot be used.
+        """
+        try:
+            path = self.path(target)
+            known = read_parameters(path)
+            kind = kind_of(path)
+        except TargetError as error:
+            raise FieldError(("target", str(error))) from None
+        parameters = None
+        if known is not None:
+            parameters = [
+                {"name": each.name, "default": each.default, "kind": each.kind, "help": each.help}
+                for each in known.values()
+            ]
+        return {"target": target, "kind": kind, "parameters": parameters}
+
+    def problem(self, target: str) -> str:
+        """Return why a job cannot run its target, without reading it; empty when it is there."""
+        if not os.path.isfile(os.path.join(self.root, target)):  # noqa: PTH113, PTH118 - polled often
+            return f"The file {target} is missing. Restore it, or choose another file for the job."
+        try:
+            if target.startswith("../") or not target.endswith((".ipynb", FLOW)):
+                kind_of(self.path(target))  # a rename has put it out of reach
+        except TargetError as error:
+            return str(error)
+        return ""
+
+    def path(self, target: str) -> Path:
+        """Return where a target lies.
+
+        Raises:
+            TargetError: Outside of the folder.
+        """
+        path = (self.root / target).resolve()  # an absolute path replaces the root here
+        if not path.is_relative_to(self.root):
+            raise TargetError(
+                f"{target!r} is outside the server's folder; expected a path below it, as in "
+                "'notebooks/report.ipynb'. Move the file or correct the path."
+            )
+        return path
+
+
+def _takes_payload(entry: Mapping[str, Any]) -> bool:
+    """Tell whether a job may start a node with its ``payload``."""
+    if entry["type"] == "inject":
+        return not entry.get("once")
+    node_class = installed().get(entry["type"])
+    return node_class is not None and node_class.spec.button == "press"
+
+
+def _payload_field(job: Job) -> str:
+    """Return the field by which a job sets the parameter ``payload``, empty when it does not."""
+    if getattr(job.trigger, "parameter", "") == "payload":
+        return "trigger.parameter"
+    return "" if job.parameters.get("payload") is None else "parameters.payload"
+
+
+def _check_attachments(notify: Notify, field: str) -> None:
+    """Refuse attachments that nobody would get."""
+    if notify.attach and not notify.to.startswith("mailto:"):
+        text = f"only a mail has attachments, and {notify.to} is none; expected mailto:ADDRESS."
+        raise FieldError((field, text))
+    if notify.attach and set(notify.on) == {"failure"}:
+        text = "a run that fails has no report to attach; expected a notice on success, too."
+        raise FieldError((field, text))
+
+
+def _check_pattern(pattern: str) -> None:
+    """Refuse a pattern that cannot name files below the server's folder.
+
+    Raises:
+        FieldError: It cannot.
+    """
+    path = Path(pattern)
+    try:
+        if path.is_absolute() or ".." in path.parts:
+            raise ValueError("it leads outside the server's folder")
+        next(Path("/dev/null").glob(pattern), None)
+    except (ValueError, NotImplementedError) as error:
+        text = (
+            f"the path {pattern!r} names no files: {str(error).lower()}; expected one below the "
+            "server's folder, as in 'data/*.csv'. Correct it."
+        )
+        raise FieldError(("trigger.path", text)) from None
+
+
+__all__ = ("Checks", "in_its_zone", "read_job")

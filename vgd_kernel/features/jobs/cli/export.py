@@ -1,0 +1,104 @@
+"""``vgd export airflow|argo FILE``: a workflow of notebooks as code for another engine."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.cli.files import read_flow
+from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.jobs.cli.job_fields import add_fields, read_fields
+from vgd_kernel.features.jobs.model import JobPlan
+from vgd_kernel.model.errors import FlowError
+
+NAME = "export"
+HELP = "write a workflow of notebooks as code for Apache Airflow or Argo Workflows"
+PERMISSION = {"--like": "jobs:read"}
+EPILOG = """\
+The options of the schedule are those of `vgd job add`. What would change the work of a notebook is
+refused; all else that is left behind is named here and at the top of the code.
+
+  vgd export airflow weekly.flow.json --cron '0 7 * * MON' --retries 2 -o weekly.py
+  vgd export argo weekly.flow.json --like weekly --image my-notebooks:1 -o weekly.yaml
+"""
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    parser.formatter_class = argparse.RawDescriptionHelpFormatter
+    parser.epilog = EPILOG
+    parser.add_argument("engine", choices=("airflow", "argo"), help="the engine that is to run it")
+    parser.add_argument("flow", metavar="FILE", help="flow file; - reads standard input")
+    parser.add_argument("-o", "--output", metavar="FILE", help="default: standard output")
+    parser.add_argument(
+        "--like", default="", metavar="JOB",
+        help="take schedule, retries and parameters from a job of the server; options replace them",
+    )  # fmt: skip
+    parser.add_argument("--strict", action="store_true", help="refuse if anything is left behind")
+    parser.add_argument("--image", default="", help="Argo: the image that runs the notebooks")
+    parser.add_argument(
+        "--claim", default="", help="Argo: the volume claim that holds them (default: its name)"
+    )
+    add_fields(parser)
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Write the code, and say what is left behind."""
+    from vgd_kernel.features.jobs import exporting
+
+    if arguments.engine != "argo" and (arguments.image or arguments.claim):
+        raise FlowError("saw --image or --claim for Airflow; expected them for Argo alone.")
+    document, file = read_flow(arguments.flow), Path(arguments.flow)
+    name = file.name.removesuffix(".json").removesuffix(".flow")
+    plan = exporting.read_plan({"name": "workflow" if name == "-" else name, **_fields(arguments)})
+    workflow = exporting.read_workflow(document, file.parent, plan)
+    if arguments.engine == "airflow":
+        export = exporting.to_airflow(workflow, datetime.now(UTC).date())
+    else:
+        export = exporting.to_argo(workflow, image=arguments.image, claim=arguments.claim)
+    for note in export.notes:
+        say(f"vgd: note: {note}", error=True)
+    if arguments.strict and export.notes:
+        raise FlowError("saw notes; expected none with --strict. Nothing was written.")
+    if arguments.output:
+        _write(Path(arguments.output), export.code, file)
+    if arguments.json:
+        print(json.dumps({"code": export.code, "notes": export.notes}))
+    elif not arguments.output:
+        sys.stdout.write(export.code)
+    return 0
+
+
+def _fields(arguments: argparse.Namespace) -> dict[str, Any]:
+    """Return the fields of the job that is named, and over them those that options have set."""
+    blank = argparse.ArgumentParser()
+    add_fields(blank)
+    defaults = read_fields(blank.parse_args([]))
+    options = {k: value for k, value in read_fields(arguments).items() if value != defaults.get(k)}
+    if not arguments.like:
+        return options
+    from vgd_kernel.cli.remote import server
+
+    with server() as client:
+        job = client.find_job(arguments.like)
+    fields = {name: job[name] for name in JobPlan.model_fields if name in job}
+    merged = {k: fields[k] | options[k] for k in ("parameters", "retries") if k in options}
+    return fields | options | merged
+
+
+def _write(path: Path, code: str, flow: Path) -> None:
+    try:
+        if path.resolve() == flow.resolve() or path.suffix == ".ipynb":
+            raise FlowError(f"saw -o {path}; expected a file that is no flow and no notebook.")
+        path.write_text(code, encoding="utf-8")
+    except OSError as error:
+        raise FlowError(
+            f"{path} cannot be written: {error.strerror}; expected a file in a folder that exists."
+        ) from None
+
+
+__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

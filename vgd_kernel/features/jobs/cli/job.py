@@ -1,0 +1,254 @@
+"""``vgd job``: notebooks and flows that run by the clock, after each other, or on demand."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+from collections.abc import Iterator
+from datetime import datetime
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.cli.progress import watch_run
+from vgd_kernel.cli.remote import print_rows, save, server, take_json
+from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.jobs.cli.job_backfill import (
+    add_backfill_arguments,
+    backfill,
+    cancel_backfills,
+)
+from vgd_kernel.features.jobs.cli.job_fields import (
+    add_fields,
+    add_parameters,
+    read_fields,
+    refuse_unused,
+    send_parameters,
+)
+from vgd_kernel.features.jobs.model import ENDED, trigger_text
+from vgd_kernel.model.errors import FlowError
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.client import Client
+
+NAME = "job"
+HELP = "run notebooks and flows on a schedule, one after another, or now"
+PERMISSION = {
+    "add": "jobs:change",
+    "list": "jobs:read",
+    "show": "jobs:read",
+    "run": "jobs:run",
+    "backfill": "jobs:run",
+    "runs": "jobs:read",
+    "logs": "jobs:read",
+    "report": "jobs:read",
+    "cancel": "jobs:run",
+    "pause": "jobs:run",
+    "resume": "jobs:run",
+    "rm": "jobs:change",
+}
+
+_VERBS = {
+    "list": "list the jobs",
+    "show": "print all fields of a job",
+    "run": "run a job now, and wait for its end",
+    "backfill": "run a job for each due time of a past range",
+    "runs": "list the runs of a job, newest first",
+    "logs": "print the output of the last run of a job, or of another run",
+    "report": "print the address of a job's newest report, or save the report",
+    "cancel": "cancel the running and waiting runs of a job",
+    "pause": "run a job only on demand",
+    "resume": "resume the schedule of a paused job",
+    "rm": "cancel the runs of a job and delete it; executed copies are kept",
+}
+
+_JOB = ("id", "name", "target", "when", "next", "last")
+_RUN = ("id", "state", "due", "took", "try", "cause", "error")
+
+FOLLOW_S = 1.0
+"""Wait between two looks at a log that grows."""
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
+    add = verbs.add_parser("add", help="add a job")
+    add.add_argument("target", metavar="FILE", help="notebook (.ipynb) or flow (.flow.json)")
+    add_fields(add)
+    add.add_argument(
+        "--bring", action="append", default=[], metavar="FILE",
+        help="with --space @GROUP, where FILE is copied to: a further file or folder that it "
+        "needs; may be repeated",
+    )  # fmt: skip
+    made = {"add": add}
+    for verb, text in _VERBS.items():
+        made[verb] = verbs.add_parser(verb, help=text, description=text)
+        if verb != "list":
+            made[verb].add_argument("job", metavar="JOB", help="id or name")
+    add_parameters(made["run"])
+    made["run"].add_argument("--no-wait", action="store_true", help="do not wait for its end")
+    made["run"].add_argument(
+        "--resume", metavar="RUN", default="",
+        help="id of a failed run: notebooks of its flow that succeeded do not run again",
+    )  # fmt: skip
+    made["run"].add_argument(
+        "--due", metavar="TIME", default="",
+        help="date or time that the run is for, in the job's time zone (default: now)",
+    )  # fmt: skip
+    add_backfill_arguments(made["backfill"])
+    made["logs"].add_argument(
+        "run_id", metavar="RUN", nargs="?", help="run id (default: the last one)"
+    )
+    made["logs"].add_argument(
+        "--follow", action="store_true", help="follow the output until the run has ended"
+    )
+    made["report"].add_argument("run_id", metavar="RUN", nargs="?", default="", help="run id")
+    made["report"].add_argument("-o", "--output", metavar="FILE", help="NAME.html or NAME.pdf")
+    take_json(made.values())
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Carry out one verb; 1 when a run that was waited for did not succeed."""
+    from vgd_kernel.features.hub.client import job_target  # brings an HTTP client
+
+    with server() as client:
+        if arguments.verb == "add":
+            fields = read_fields(arguments)
+            refuse_unused(arguments, fields["trigger"]["kind"])
+            target = job_target(client, arguments.target, arguments.space, arguments.bring)
+            if arguments.space and Path(arguments.target).is_file() and not arguments.json:
+                say(f"The job runs {target} in {arguments.space}.", error=True)
+            if fields["trigger"]["kind"] == "job":
+                fields["trigger"]["job"] = client.find_job(fields["trigger"]["job"])["id"]
+
+            def create(values: dict[str, Any]) -> dict[str, Any]:
+                return client.create_job(target, **{**fields, "parameters": values})
+
+            made = send_parameters(client, target, arguments.parameter, create)
+            if made.get("watches") and not arguments.json:
+                say(f"The job watches {made['watches']}", error=True)
+            return _show_jobs(arguments, [made])
+        if arguments.verb == "list":
+            return _show_jobs(arguments, client.jobs())
+        if arguments.verb == "report":
+            return _report(client, arguments)
+        job = client.find_job(arguments.job)
+        match arguments.verb:
+            case "show":
+                facts = [{"field": name, "value": value} for name, value in job.items()]
+                rows = [job] if arguments.json else facts
+                print_rows(rows, ("field", "value"), as_json=arguments.json)
+            case "run":
+
+                def start(values: dict[str, Any]) -> dict[str, Any]:
+                    return client.run_job(
+                        job["id"], values, resume=arguments.resume, due_time=arguments.due
+                    )
+
+                started = send_parameters(client, job["target"], arguments.parameter, start)
+                if not arguments.no_wait:
+                    started = watch_run(client, job["id"], started["id"], timeout_s=float("inf"))
+                _show_runs(arguments, [started])
+                return 0 if arguments.no_wait or started["state"] == "succeeded" else 1
+            case "backfill":
+                return backfill(client, job, arguments)
+            case "runs":
+                _show_runs(arguments, client.runs(job["id"]))
+            case "logs":
+                return _print_log(client, job, arguments)
+            case "cancel":
+                going = [run for run in client.runs(job["id"]) if run["state"] not in ENDED]
+                if any(run.get("backfill") for run in going):
+                    cancel_backfills(client, job)
+                _show_runs(arguments, [client.cancel_run(job["id"], run["id"]) for run in going])
+            case "pause":
+                return _show_jobs(arguments, [client.pause_job(job["id"])])
+            case "resume":
+                return _show_jobs(arguments, [client.resume_job(job["id"])])
+            case "rm":
+                client.remove_job(job["id"])
+                _show_jobs(arguments, [{**job, "next_run": None}])
+    return 0
+
+
+def _report(client: Client, arguments: argparse.Namespace) -> int:
+    shared = client.shared_with_me() if arguments.space else []
+    reports = (s for s in shared if (s["space"], s["kind"]) == (arguments.space, "report"))
+    # who has a report alone does not see its job
+    ids = (s["name"] for s in reports if arguments.job in (s["name"], s["title"]))
+    id = next(ids, None) or client.find_job(arguments.job)["id"]
+    if not arguments.output:
+        url = client.report_url(id, arguments.run_id)
+        print(json.dumps({"url": url}) if arguments.json else url)
+        return 0
+    file = Path(arguments.output)
+    form = file.suffix.lower().removeprefix(".")
+    if form not in ("html", "pdf"):
+        raise FlowError(
+            f"the report cannot be saved as {file.name}; expected NAME.html or NAME.pdf."
+        )
+    save(file, client.report(id, arguments.run_id, form))
+    return 0
+
+
+def _show_jobs(arguments: argparse.Namespace, jobs: list[dict[str, Any]]) -> int:
+    print_rows(jobs if arguments.json else map(_job_row, jobs), _JOB, as_json=arguments.json)
+    for job in jobs:
+        if job.get("problem") and not arguments.json and arguments.verb != "rm":
+            say(f"vgd: warning: job {job['name']}: {job['problem']}", error=True)
+    return 0
+
+
+def _job_row(job: dict[str, Any]) -> dict[str, Any]:
+    last = job["last_run"]
+    return {
+        **job,
+        "target": f"{job['target']} (missing)" if job.get("problem") else job["target"],
+        "when": trigger_text(job["trigger"]),
+        "next": "paused" if job["paused"] else _moment(job["next_run"]),
+        "last": last and f"{last['state']} {_moment(last['scheduled'])}",
+    }
+
+
+def _show_runs(arguments: argparse.Namespace, runs: list[dict[str, Any]]) -> None:
+    print_rows(runs if arguments.json else _run_rows(runs), _RUN, as_json=arguments.json)
+
+
+def _run_rows(runs: list[dict[str, Any]]) -> Iterator[dict[str, Any]]:
+    for run in runs:
+        ended = run["finished"] is not None and run["started"] is not None
+        took = f"{run['finished'] - run['started']:.1f} s" if ended else None
+        due = run.get("due_time", "").replace("T", " ") or _moment(run["scheduled"])
+        yield {**run, "due": due, "took": took, "try": run["attempt"]}
+
+
+def _moment(epoch_s: float | None) -> str | None:
+    """Return a time in the zone of this machine, with the name of that zone."""
+    if epoch_s is None:
+        return None
+    return datetime.fromtimestamp(epoch_s).astimezone().strftime("%Y-%m-%d %H:%M:%S %Z")
+
+
+def _print_log(client: Client, job: dict[str, Any], arguments: argparse.Namespace) -> int:
+    run_id = arguments.run_id or (job["last_run"] or {}).get("id")
+    if run_id is None:
+        raise FlowError(f"the job {job['name']} has no runs yet; expected one. Run it first.")
+    after = 0
+    while True:
+        # looked at before the log: what it prints last is there when it has ended
+        run = client.wait_run(job["id"], run_id, timeout_s=FOLLOW_S if arguments.follow else 0)
+        while (part := client.run_log(job["id"], run_id, after=after))["text"]:
+            if arguments.json:
+                lines = part["text"].splitlines()
+                print_rows(({"text": line} for line in lines), ("text",), as_json=True)
+            else:
+                sys.stdout.write(part["text"])
+            after = part["next"]
+        sys.stdout.flush()
+        if run["state"] in ENDED or not arguments.follow:
+            if run["error"]:
+                say(f"vgd: {run['state']}: {run['error']}", error=True)
+            return 0
+
+
+__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -1,0 +1,275 @@
+"""What ``vgd job add`` takes, and the fields of a job that it makes of it."""
+
+from __future__ import annotations
+
+import argparse
+import re
+from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING, Any, get_args
+
+from vgd_kernel.cli.pairs import read_pairs
+from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.jobs.model import Enclosure, Occasion
+from vgd_kernel.features.jobs.running.parameters import read_text
+from vgd_kernel.model.errors import FlowError, ServerError
+from vgd_kernel.services.local_zone import moment_in
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.client import Client
+
+BAD_REQUEST = 400
+
+_UNITS = {"": 1.0, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0}
+
+_FLAGS = {
+    "cron": "--cron", "interval": "--every", "once": "--at", "file": "--file", "topic": "--topic",
+    "job": "--after",
+}  # fmt: skip
+
+_TRIGGERS_OF = {
+    "timezone": ("cron", "interval", "once"),
+    "catch_up": ("cron", "interval", "once", "file"),
+    "when": ("job",),
+    "into": tuple(_FLAGS),
+    "when_busy": tuple(_FLAGS),
+}
+"""The kinds of triggers with which each option has an effect."""
+
+
+def duration(text: str) -> float:
+    """Return a time in seconds: ``90``, ``90s``, ``15m``, ``1.5h``, ``1d``.
+
+    >>> duration("15m")
+    900.0
+    """
+    found = re.fullmatch(r"(\d+(?:\.\d+)?)\s*([smhd]?)", text.strip())
+    if found is None:
+        raise argparse.ArgumentTypeError(
+            f"{text!r} is not a duration; expected one such as 90s, 15m, 2h, 1d"
+        )
+    return float(found[1]) * _UNITS[found[2]]
+
+
+def _some_of(words: tuple[str, ...]) -> Callable[[str], list[str]]:
+    """Return what reads a list of some words, with commas between them."""
+
+    def read(text: str) -> list[str]:
+        chosen = text.lower().replace(",", " ").split()
+        if not chosen or not set(chosen) <= set(words):
+            raise argparse.ArgumentTypeError(f"saw {text!r}; expected some of {', '.join(words)}")
+        return chosen
+
+    return read
+
+
+def add_fields(parser: argparse.ArgumentParser) -> None:
+    """Declare the fields of a job."""
+    when = parser.add_mutually_exclusive_group()
+    when.add_argument(
+        "--cron", metavar="TEXT",
+        help="minute hour day month weekday, as in '0 6 * * MON-FRI', or a word, as in @daily",
+    )  # fmt: skip
+    when.add_argument("--every", type=duration, metavar="TIME", help="repeatedly: 15m")
+    when.add_argument("--at", metavar="MOMENT", help="once: 2026-12-24T06:00")
+    when.add_argument(
+        "--file", metavar="PATTERN",
+        help="when files change: 'data/*.csv', relative to the server's root folder, not to the "
+        "working directory",
+    )  # fmt: skip
+    when.add_argument("--topic", help="on each message: plant/+/done")
+    when.add_argument("--after", metavar="JOB", help="when that job has ended")
+    parser.add_argument(
+        "--timezone", default="", metavar="ZONE",
+        help="time zone of --cron, --at and due times, such as Europe/Berlin (default: the zone of "
+        "this machine; with --every, that of the server)",
+    )  # fmt: skip
+    parser.add_argument(
+        "--when", choices=("success", "failure", "end"),
+        help="how the job of --after must have ended (default: success)",
+    )  # fmt: skip
+    parser.add_argument(
+        "--into", default="", metavar="PARAMETER",
+        help="parameter that gets the due time (also in the variable VGD_DUE_TIME); with --file, "
+        "--topic or --after it gets the changed files, the message, or the results of that job",
+    )  # fmt: skip
+    parser.add_argument("--name", default="", help="display name (default: the file's name)")
+    add_parameters(parser)
+    parser.add_argument(
+        "--kernel", default="", metavar="NAME",
+        help="kernel that runs the notebook (default: the notebook's own)",
+    )  # fmt: skip
+    parser.add_argument("--paused", action="store_true", help="run it only on demand for now")
+    parser.add_argument(
+        "--retries", type=int, default=0, metavar="N", help="retries after a failure"
+    )
+    parser.add_argument(
+        "--timeout",
+        type=duration,
+        metavar="TIME",
+        help="time limit, such as 10m; a run that is stopped has 10 s to clean up",
+    )
+    parser.add_argument("--at-once", type=int, default=1, metavar="N", help="maximum parallel runs")
+    parser.add_argument(
+        "--when-busy", choices=("wait", "skip"),
+        help="what to do when it is due and that many are running (default: wait)",
+    )  # fmt: skip
+    parser.add_argument(
+        "--catch-up", choices=("skip", "once", "all"),
+        help="runs missed while no server was running: skip them, run once, or run all "
+        "(default: once)",
+    )  # fmt: skip
+    parser.add_argument(
+        "--notify", action="append", default=[], metavar="WHOM",
+        help="log, https://…, mailto:… or flow:DEPLOYMENT/NODE; may be repeated",
+    )  # fmt: skip
+    parser.add_argument(
+        "--notify-on", type=_some_of(get_args(Occasion)), metavar="WHEN",
+        help="some of failure, recovery, success, with commas (default: failure,recovery; with "
+        "--attach: failure,success)",
+    )  # fmt: skip
+    parser.add_argument(
+        "--attach", type=_some_of(get_args(Enclosure)), default=[], metavar="WHAT",
+        help="what mails carry of the report: some of html, pdf, tables, with commas; up to 15 MB",
+    )  # fmt: skip
+    parser.add_argument(
+        "--keep", type=int, default=200, metavar="N",
+        help="number of runs to keep, with their executed copies (default: 200)",
+    )  # fmt: skip
+    parser.add_argument(
+        "--on", action="append", default=[], metavar="KEY=VALUE",
+        help="label of the worker that it runs on; may be repeated (default: the server's machine)",
+    )  # fmt: skip
+
+
+def add_parameters(parser: argparse.ArgumentParser) -> None:
+    """Declare values of parameters."""
+    parser.add_argument(
+        "-p", "--parameter", action="append", default=[], metavar="NAME=VALUE",
+        help="value of a parameter: text, JSON, or True, False, None; may be repeated",
+    )  # fmt: skip
+
+
+def read_parameters(texts: Iterable[str]) -> dict[str, Any]:
+    """Return the values of parameters; see `read_text`.
+
+    Raises:
+        FlowError: There is no ``=``.
+    """
+    values: dict[str, Any] = {}
+    for text in texts:
+        name, equals, value = text.partition("=")
+        if not name or not equals:
+            raise FlowError(f"saw {text!r}; expected NAME=VALUE, as in -p days=7. Correct it.")
+        values[name] = read_text(value)
+    return values
+
+
+def send_parameters(
+    client: Client, target: str, texts: Iterable[str], send: Callable[[dict[str, Any]], Any]
+) -> Any:
+    """Hand over values of parameters, and say what may be a slip.
+
+    Args:
+        client: The server, which knows what the target declares.
+        target: Notebook or flow.
+        texts: ``NAME=VALUE`` each.
+        send: Takes the values and returns the server's answer.
+    """
+    texts = list(texts)
+    values = read_parameters(texts)
+    try:
+        answer = send(values)
+    except ServerError as error:
+        if error.status != BAD_REQUEST or not texts:
+            raise
+        # 10115 is a number, and a text where the notebook has one
+        kinds = {each["name"]: each["kind"] for each in client.job_form(target)["parameters"] or ()}
+        typed = {name: text for name, _, text in (each.partition("=") for each in texts)}
+        plain = {name: text for name, text in typed.items() if kinds.get(name) == "str"}
+        if all(isinstance(values[name], str) for name in plain):
+            raise
+        answer = send({**values, **plain})
+    for warning in answer.get("warnings", ()):
+        say(f"vgd: warning: {warning}", error=True)
+    return answer
+
+
+def _notify(arguments: argparse.Namespace) -> list[dict[str, Any]]:
+    """Return who is told what; of several, the mails get the attachments."""
+    mails = [whom for whom in arguments.notify if whom.startswith("mailto:")]
+    if (arguments.attach and not mails) or (arguments.notify_on and not arguments.notify):
+        raise FlowError(
+            "--attach and --notify-on say what a notice has, and there is none for them; expected "
+            "--notify mailto:ADDRESS. Add it."
+        )
+    on = arguments.notify_on or (["failure", "success"] if arguments.attach else None)
+    attach = {"attach": arguments.attach} if arguments.attach else {}
+    return [
+        {"to": whom, **({"on": on} if on else {}), **(attach if whom in mails else {})}
+        for whom in arguments.notify
+    ]
+
+
+def refuse_unused(
+    arguments: argparse.Namespace, kind: str, options: Iterable[str] = _TRIGGERS_OF
+) -> None:
+    """Refuse options that have no effect with a kind of trigger, even with their default value.
+
+    Raises:
+        FlowError: There is one.
+    """
+    for option in options:
+        kinds = _TRIGGERS_OF[option]
+        if getattr(arguments, option) and kind not in kinds:
+            flags = ", ".join(_FLAGS[each] for each in kinds)
+            raise FlowError(
+                f"--{option.replace('_', '-')} has no effect here; it works only with {flags}. "
+                "Remove it, or change the trigger."
+            )
+
+
+def read_fields(arguments: argparse.Namespace) -> dict[str, Any]:
+    """Return the fields of a job that arguments name."""
+    trigger: dict[str, Any] = {"kind": "none"}
+    if arguments.cron is not None:
+        trigger = {"kind": "cron", "cron": arguments.cron}
+    elif arguments.every is not None:
+        trigger = {"kind": "interval", "every_s": arguments.every}
+    elif arguments.at is not None:
+        trigger = {"kind": "once", "at": moment_in(arguments.at, arguments.timezone)}
+    elif arguments.file is not None:
+        trigger = {"kind": "file", "path": arguments.file}
+    elif arguments.topic is not None:
+        trigger = {"kind": "topic", "topic": arguments.topic}
+    elif arguments.after is not None:
+        trigger = {"kind": "job", "job": arguments.after, "when": arguments.when or "success"}
+    for option, field in (("timezone", "timezone"), ("into", "parameter")):
+        if value := getattr(arguments, option):
+            trigger[field] = value
+    refuse_unused(arguments, trigger["kind"], ("timezone", "into", "when"))
+    return {
+        "trigger": trigger,
+        "name": arguments.name,
+        "parameters": read_parameters(arguments.parameter),
+        "paused": arguments.paused,
+        **({"kernel": arguments.kernel} if arguments.kernel else {}),
+        "retries": {"times": arguments.retries},
+        "timeout_s": arguments.timeout,
+        "at_once": arguments.at_once,
+        "when_busy": arguments.when_busy or "wait",
+        "catch_up": arguments.catch_up or "once",
+        "notify": _notify(arguments),
+        "keep": {"runs": arguments.keep},
+        "placement": {"labels": read_pairs(arguments.on)} if arguments.on else None,
+    }
+
+
+__all__ = (
+    "add_fields",
+    "add_parameters",
+    "duration",
+    "read_fields",
+    "read_parameters",
+    "refuse_unused",
+    "send_parameters",
+)

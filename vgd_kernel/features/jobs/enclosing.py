@@ -1,0 +1,77 @@
+"""The report of a run as attachments of a mail."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection
+from functools import partial
+from pathlib import Path
+
+from vgd_kernel.features.jobs.courier import Attachment
+from vgd_kernel.features.jobs.model import Enclosure
+from vgd_kernel.features.jobs.run_report import RunReport
+from vgd_kernel.model.errors import VgdError
+
+MOST_BYTES = 15_000_000
+"""Of all attachments of a mail. Encoded they are a third more; many servers stop at 25 MB."""
+
+
+def enclose(
+    report: RunReport, name: str, kinds: Collection[Enclosure]
+) -> tuple[list[Attachment], list[str]]:
+    """Return the attachments, and a sentence for each that is left out; it blocks.
+
+    The mail is worth sending without them, so nothing is raised. Where no PDF can be made, the page
+    takes its place.
+
+    Args:
+        report: Of the run.
+        name: Of the job; the page and the PDF are called so.
+        kinds: What is asked for.
+    """
+    attachments: list[Attachment] = []
+    remarks: list[str] = []
+
+    def add(file: str, read: Callable[[], bytes]) -> bool:
+        try:
+            content = read()
+        except (VgdError, OSError) as error:
+            remarks.append(f"{file} is not attached: {error}")
+            return False
+        if len(content) + sum(len(each.content) for each in attachments) > MOST_BYTES:
+            limit = f"{MOST_BYTES / 1e6:g} MB"
+            remarks.append(f"{file} is not attached: the files of a mail may have {limit} in all.")
+        else:
+            attachments.append(Attachment(file, content))
+        return True
+
+    stem = file_stem(name)
+    lacks_pdf = "pdf" in kinds and not add(f"{stem}.pdf", report.pdf)
+    if "html" in kinds or lacks_pdf:
+        add(f"{stem}.html", report.page)
+        for file, path in list(report.pages().items())[1:]:
+            add(file.replace("/", "-"), partial(_beginning, path))
+    if "tables" in kinds:
+        tables = report.tables()
+        remarks += [] if tables else ["No tables are attached: the run wrote none into its folder."]
+        for file, path in tables.items():
+            add(file.replace("/", "-"), partial(_beginning, path))
+    return attachments, remarks
+
+
+def file_stem(name: str) -> str:
+    """Return a job's name as the beginning of a file's.
+
+    >>> file_stem('Woche 3: "Süd"/Nord')
+    'Woche 3 Süd Nord'
+    """
+    return " ".join(re.sub(r"[^\w.()+-]", " ", name).split())[:100] or "report"
+
+
+def _beginning(path: Path) -> bytes:
+    """Return a file; of one that is too large only enough to see that."""
+    with path.open("rb") as file:
+        return file.read(MOST_BYTES + 1)
+
+
+__all__ = ("MOST_BYTES", "enclose", "file_stem")

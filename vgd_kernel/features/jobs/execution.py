@@ -1,0 +1,366 @@
+"""Carries runs out: each leaves the line, goes on, ends or waits for its next try."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import secrets
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
+from typing import Any, Protocol, TypeVar
+
+from vgd_kernel.features.jobs.calling import Calls, reason_of
+from vgd_kernel.features.jobs.decisions import Limits, follows, new_run, next_try_s
+from vgd_kernel.features.jobs.line import Line, Waiting
+from vgd_kernel.features.jobs.model import Job, JobRun, Progress, RunState
+from vgd_kernel.features.jobs.notifier import Notifier
+from vgd_kernel.features.jobs.telling import notices
+from vgd_kernel.model.errors import VgdError
+from vgd_kernel.services.store import Store, UnwritableError
+
+T = TypeVar("T")
+
+STOPPED = "the server stopped while it ran"
+
+MOVED = "The folder of this run was moved or renamed while it ran. Run the job again."
+
+MOST_RESTARTS = 3
+"""So many further tries a run gets when servers stop in the middle of it: it may be why they do."""
+
+WRITE_AGAIN_S = 5.0
+"""Wait before the end of a run is written again, when the disk did not take it."""
+
+logger = logging.getLogger(__name__)
+
+
+class ClosingError(Exception):
+    """The server stops, and something is not written down yet."""
+
+
+class Leadership(Protocol):
+    """Keeps one run from going on at two servers that share their state."""
+
+    async def deposed(self) -> None:
+        """Return when this server has to end its runs, since another may lead."""
+
+    def handover_s(self) -> float:
+        """Return how long runs of the leader before may still go on."""
+
+
+class Execution:
+    """The runs that wait and go on. All calls on one loop."""
+
+    def __init__(
+        self,
+        store: Store,
+        calls: Calls,
+        notifier: Notifier,
+        *,
+        at_once: int,
+        limits: Limits,
+        clock: Callable[[], float],
+        may_run: Callable[[str], str | None],
+        leading: Leadership | None = None,
+    ) -> None:
+        """Prepare; `recover` takes up what was left.
+
+        Args:
+            store: Where jobs and runs are kept.
+            calls: Runs the targets.
+            notifier: Tells who wants to know how runs ended.
+            at_once: Runs that may go on side by side.
+            limits: Bounds of what waits.
+            clock: Wall-clock seconds.
+            may_run: Says why an owner may run no jobs, None when he may.
+            leading: Given where other servers may take over.
+
+        Attributes:
+            line: The runs that wait.
+            changed: Set when the line changed.
+            refusal: Says why a job may not run now, None when it may.
+        """
+        self._store = store
+        self._calls = calls
+        self._notifier = notifier
+        self._limits = limits
+        self._clock = clock
+        self._may_run = may_run
+        self._leading = leading
+        self._at_once = at_once
+        self._explained: list[str] = []
+        self.refusal: Callable[[Job], str | None] = lambda job: None
+        self.line = Line(at_once)
+        self.changed = asyncio.Event()
+        self._tasks: dict[str, asyncio.Task[None]] = {}
+        self._going: dict[str, asyncio.Task[dict[str, Any]]] = {}
+        self._cancelled: dict[str, str] = {}
+        self._ends: dict[str, asyncio.Event] = {}
+        self._closing = asyncio.Event()
+
+    async def recover(self) -> None:
+        """Take up the runs of before: those that wait, and those that a stopped server left."""
+        wait_s = 0.0 if self._leading is None else self._leading.handover_s()
+        jobs = {found.job.id: found.job for found in await asyncio.to_thread(self._store.jobs.all)}
+        for run, ready in await asyncio.to_thread(self._store.runs.unfinished):
+            job = jobs[run.job]
+            again = await self._begin_anew(job, run, wait_s) if run.state == "running" else ready
+            if again is not None:
+                self._wait(job, run, again)
+        self.go_on()
+
+    async def close(self) -> None:
+        """End what goes on; the next server takes it up as it would after a crash."""
+        self._closing.set()
+        for going in self._going.values():
+            going.cancel()
+        await asyncio.gather(*self._tasks.values(), return_exceptions=True)
+
+    # -- the line ------------------------------------------------------------------------------
+
+    def add(self, job: Job, runs: Iterable[JobRun]) -> None:
+        """Let runs that are written down wait for their turn."""
+        for run in runs:
+            if run.state == "queued":
+                self._wait(job, run, run.scheduled)
+        self.go_on()
+
+    def _wait(self, job: Job, run: JobRun, ready: float) -> None:
+        self._ends.setdefault(run.id, asyncio.Event())
+        waiting = Waiting(
+            run.id, job.id, job.at_once, awaited=bool(run.within), name=job.name,
+            is_backfill=bool(run.backfill),
+        )  # fmt: skip
+        self.line.add(waiting, ready=ready, now=self._clock())
+        self.changed.set()
+
+    def limit(self, at_once: int | None, of_jobs: Mapping[str, int]) -> None:
+        """Let fewer runs go on side by side than is set: in all, and of jobs by their ids."""
+        bounds = min(self._at_once, at_once or self._at_once), of_jobs
+        if bounds != (self.line.at_once, self.line.most_of):
+            self.line.at_once, self.line.most_of = bounds
+            self.go_on()
+
+    def explain_waits(self, reason: Callable[[str], str]) -> None:
+        """Give the runs that wait a text as their progress, by the name of their job."""
+        progress = self._calls.progress
+        for run in self._explained:
+            if run in progress and not progress[run].of:
+                del progress[run]
+        texts = {each.run: text for each in self.line.ready() if (text := reason(each.name))}
+        progress.update({run: Progress(done=0, of=0, text=text) for run, text in texts.items()})
+        self._explained = list(texts)
+
+    def expect(self, jobs: Iterable[Job]) -> None:
+        """Get ready for runs of these jobs, which will begin within seconds."""
+        self._calls.expect(jobs)
+
+    def go_on(self) -> None:
+        """Begin the runs whose turn it is."""
+        while not self._closing.is_set() and (waiting := self.line.next(self._clock())):
+            task = asyncio.get_running_loop().create_task(self._take(waiting))
+            self._tasks[waiting.run] = task
+
+    async def wait(self, run_id: str, *, timeout_s: float) -> None:
+        """Wait until a run has ended, at most so long."""
+        end = self._ends.get(run_id)
+        if end is not None:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(timeout_s):
+                    await end.wait()
+
+    async def cancel(self, run_id: str, reason: str) -> None:
+        """End a run for good, whether it waits or goes on; harmless when it has ended."""
+        if self.line.leave(run_id):
+            run = await asyncio.to_thread(self._store.runs.get, run_id)
+            if run is not None:
+                await self._ended(run, "cancelled", error=reason)
+        elif run_id in self._tasks:
+            self._cancelled[run_id] = reason
+            if run_id in self._going:
+                self._going[run_id].cancel()
+            await asyncio.wait({self._tasks[run_id]})
+            await self.cancel(run_id, reason)  # it may just have failed, and wait for a retry
+
+    async def cancel_all(self, runs: Sequence[JobRun], reason: str) -> None:
+        """Cancel many runs at once. Those that were queued start no jobs that follow."""
+        ended = {"state": "cancelled", "finished": self._clock(), "error": reason}
+        queued = [run.model_copy(update=ended) for run in runs if self.line.leave(run.id)]
+        await self.write(partial(self._store.runs.save_all, queued))
+        for run in queued:
+            self._ends.pop(run.id).set()
+        await asyncio.gather(*(self.cancel(run.id, reason) for run in runs))
+
+    # -- one run -------------------------------------------------------------------------------
+
+    async def _take(self, waiting: Waiting) -> None:
+        again: float | None = None
+        job = run = None
+        try:
+            found = await asyncio.to_thread(self._store.jobs.get, waiting.job)
+            run = await asyncio.to_thread(self._store.runs.get, waiting.run)
+            if found is not None and run is not None:  # else it was removed meanwhile
+                job = found.job
+                again = await self._try(job, run)
+        except ClosingError:
+            pass
+        except Exception:  # boundary: the other runs go on
+            logger.exception("the run %s of the job %s broke off", waiting.run, waiting.job)
+        finally:
+            del self._tasks[waiting.run]
+            self._cancelled.pop(waiting.run, None)
+            self.line.ended(waiting.job, is_backfill=waiting.is_backfill)
+            if again is not None and job is not None and run is not None:
+                self._wait(job, run, again)
+            self.go_on()
+            self.changed.set()
+
+    async def _try(self, job: Job, run: JobRun) -> float | None:
+        """Run the target once, and write down what came of it; return when it is tried again."""
+        now = self._clock()
+        refused = self._may_run(job.owner) or self.refusal(job)
+        if refused:
+            await self._ended(run, "failed", error=refused)
+            return None
+        # a further try of a flow goes on where the one before failed
+        resumes = run.id if run.folder else run.resumes
+        folder = run.folder or self._calls.new_folder(job)
+        try:
+            run = await asyncio.to_thread(self._calls.with_due_time, job, run)
+        except VgdError as problem:
+            return await self._failed(job, run, str(problem))
+        run = run.model_copy(
+            update={"state": "running", "started": now, "error": "", "folder": folder}
+        )
+        await self.write(partial(self._store.runs.save, run))
+        going = asyncio.get_running_loop().create_task(self._calls.call(job, run, resumes))
+        self._going[run.id] = going
+        if self._closing.is_set() or run.id in self._cancelled:
+            going.cancel()
+        is_deposed = await self._follow(going)
+        del self._going[run.id]
+        stored = await asyncio.to_thread(self._store.runs.get, run.id)
+        if stored is not None and stored.folder != run.folder:
+            run = stored
+            if not going.cancelled() and going.exception() is not None:
+                return await self._failed(job, run, MOVED)
+        if going.cancelled():
+            if self._closing.is_set() and run.id not in self._cancelled:
+                return None  # the next server finds it as it is
+            if is_deposed and run.id not in self._cancelled:
+                return await self._begin_anew(job, run)  # written only if it leads again
+            reason = self._cancelled.get(run.id, "it was cancelled")
+            left = await asyncio.to_thread(self._calls.left, job, run)
+            await self._ended(run, "cancelled", error=reason, **left)
+        elif (error := going.exception()) is not None:
+            return await self._failed(job, run, reason_of(job, error))
+        else:
+            await self._ended(run, "succeeded", **going.result())
+        return None
+
+    async def _follow(self, going: asyncio.Task[dict[str, Any]]) -> bool:
+        """Wait for the end of a run; tell whether it was ended because another server may lead."""
+        deposed = asyncio.ensure_future(
+            asyncio.Future[None]() if self._leading is None else self._leading.deposed()
+        )
+        try:
+            await asyncio.wait({going, deposed}, return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            deposed.cancel()
+        is_deposed = going.cancel()
+        await asyncio.wait({going})
+        return is_deposed
+
+    async def _failed(self, job: Job, run: JobRun, error: str) -> float | None:
+        """Write down that a run failed; return when it is tried again, None when it has ended."""
+        run = run.model_copy(update=await asyncio.to_thread(self._calls.left, job, run))
+        wait_s = next_try_s(job, run)
+        if wait_s is None:
+            await self._ended(run, "failed", error=error)
+            return None
+        ready = self._clock() + wait_s
+        run = run.model_copy(update={"state": "queued", "attempt": run.attempt + 1, "error": error})
+        await self.write(partial(self._store.runs.save, run, ready=ready))
+        return ready
+
+    async def _begin_anew(self, job: Job, run: JobRun, wait_s: float = 0.0) -> float | None:
+        """Let a run that a stopped server left go again; return when, None: never."""
+        if run.attempt > job.retries.times + MOST_RESTARTS:
+            return await self._failed(job, run, STOPPED)
+        ready = self._clock() + wait_s
+        facts = {"state": "queued", "attempt": run.attempt + 1, "error": STOPPED}
+        await self.write(partial(self._store.runs.save, run.model_copy(update=facts), ready=ready))
+        return ready
+
+    async def _ended(self, run: JobRun, state: RunState, **facts: Any) -> None:
+        run = run.model_copy(update={"state": state, "finished": self._clock(), **facts})
+        found = await asyncio.to_thread(self._store.jobs.get, run.job)
+        if found is not None:
+            job = found.job
+            after = await asyncio.to_thread(self._store.jobs.after, job.id)
+            starting = [each for each in after if follows(each, run.state)]
+            following = self.new_runs(starting, f"after {job.name}", run.results, after=run)
+            before = await asyncio.to_thread(self._store.runs.last_end, job.id)
+            told = notices(job, run, before)
+            end = partial(self._store.runs.end, run, job.keep, [r for _, r in following], told)
+            dropped = await self.write(end)
+            for other, each in following:
+                self.add(other, [each])
+            if told:
+                await self._notifier.look()
+            await asyncio.to_thread(self._calls.remove, dropped)
+        ended = self._ends.pop(run.id, None)
+        if ended is not None:
+            ended.set()
+
+    def new_runs(
+        self, jobs: Iterable[Job], cause: str, value: Any, *, after: JobRun | None = None
+    ) -> list[tuple[Job, JobRun]]:
+        """Return runs for something that happened, each with its job; not written down yet.
+
+        Args:
+            jobs: The jobs that it starts.
+            cause: Why they run, for people.
+            value: What happened, for the parameter that a trigger names.
+            after: The run whose end starts them.
+        """
+        now = self._clock()
+        return [
+            (
+                job,
+                new_run(
+                    job,
+                    now,
+                    id=secrets.token_hex(8),
+                    cause=cause,
+                    value=value,
+                    after=after,
+                    busy=self.line.busy(job.id),
+                    limits=self._limits,
+                ),
+            )
+            for job in jobs
+        ]
+
+    async def write(self, write: Callable[[], T]) -> T:
+        """Write to the store; when the disk does not take it, again and again until it does.
+
+        Raises:
+            ClosingError: The server stops meanwhile.
+        """
+        told = False
+        while True:
+            try:
+                return await asyncio.to_thread(write)
+            except UnwritableError as error:
+                if not told:
+                    logger.error("%s What came of a run is kept as soon as it can be.", error)
+                told = True
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(WRITE_AGAIN_S):
+                    await self._closing.wait()
+            if self._closing.is_set():
+                raise ClosingError
+
+
+__all__ = ("MOST_RESTARTS", "STOPPED", "WRITE_AGAIN_S", "ClosingError", "Execution", "Leadership")

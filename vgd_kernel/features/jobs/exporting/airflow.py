@@ -1,0 +1,210 @@
+"""A workflow as a DAG of Apache Airflow, with a task for each notebook.
+
+Values stand in the bodies of the tasks and never in an operator's fields, which Airflow would
+render as Jinja templates.
+"""
+
+from __future__ import annotations
+
+import keyword
+from collections.abc import Iterator, Mapping
+from datetime import UTC, date
+from importlib.resources import files
+from string import Template
+from typing import Any
+
+from vgd_kernel.features.jobs.exporting.crontab import portable_cron
+from vgd_kernel.features.jobs.exporting.plans import all_notes
+from vgd_kernel.features.jobs.exporting.workflow import (
+    Export,
+    Step,
+    Workflow,
+    comment,
+    identifier,
+    step_names,
+)
+from vgd_kernel.features.jobs.model import CronTrigger, IntervalTrigger, JobPlan, OnceTrigger
+from vgd_kernel.features.jobs.running.results import RESULT_TYPE
+
+_RESERVED = frozenset({
+    *keyword.kwlist, "dag", "get_current_context", "parameters", "params",
+    "results", "run_notebook", "task", "workflow",
+})  # fmt: skip
+"""Names that the code needs for something else."""
+
+_RESULTS = '''
+
+def results(task_ids, /, **names):
+    """Return results of earlier tasks as parameters: parameter="result". The last task wins."""
+    instance = get_current_context()["ti"]
+    recorded = {}
+    for task_id in task_ids:
+        recorded |= instance.xcom_pull(task_ids=task_id) or {}
+    return {parameter: recorded[name] for parameter, name in names.items() if name in recorded}
+'''
+
+_SCHEMA_TYPES = {
+    bool: "boolean", int: "integer", float: "number", str: "string", list: "array", dict: "object",
+}  # fmt: skip
+
+
+def to_airflow(workflow: Workflow, today: date) -> Export:
+    """Return the Python file of a DAG.
+
+    Args:
+        workflow: What is written.
+        today: From when on a DAG that makes up for all missed runs does so.
+
+    Raises:
+        FlowError: The cron text cannot be read, or Airflow would read it otherwise.
+    """
+    plan, names = workflow.plan, step_names(workflow.steps, "_", _RESERVED)
+    notes = all_notes(workflow, _notes(plan))
+    options = dict(_options(workflow, today))
+    sdk_names = ["Param"] * bool(workflow.parameters) + ["dag", "get_current_context", "task"]
+    if "Timetable" in options["schedule"]:
+        sdk_names.insert(0, options["schedule"].partition("(")[0])
+    times = ["UTC", "datetime"] * ("start_date" in options)
+    if "default_args" in options or isinstance(plan.trigger, IntervalTrigger):
+        times.append("timedelta")
+    tasks = [_task(step, names) for step in workflow.steps]
+    code = Template(files(__package__).joinpath("airflow.py.in").read_text("utf-8")).substitute(
+        notes=comment(notes) + "\n" * bool(notes),
+        datetime_import=f"from datetime import {', '.join(times)}\n" if times else "",
+        sdk_names=", ".join(sdk_names),
+        kernel=literal(plan.kernel or None),
+        result_type=RESULT_TYPE,
+        results=_RESULTS if any(step.from_results for step in workflow.steps) else "",
+        options="".join(f"    {name}={value},\n" for name, value in options.items()),
+        tasks="\n".join([*tasks, "".join(_dependencies(workflow, names))]),
+    )
+    return Export(code, notes)
+
+
+def literal(value: Any) -> str:
+    """Return a value of JSON as Python writes it, with the quotes that formatters prefer."""
+    match value:
+        case str() if '"' not in value and "'" not in value:
+            return f'"{repr(value)[1:-1]}"'
+        case list():
+            return f"[{', '.join(map(literal, value))}]"
+        case dict():
+            return f"{{{', '.join(f'{literal(k)}: {literal(v)}' for k, v in value.items())}}}"
+    return repr(value)
+
+
+def _options(workflow: Workflow, today: date) -> Iterator[tuple[str, str]]:
+    plan = workflow.plan
+    dag_id = identifier(plan.name, "_", "workflow")
+    yield "dag_id", literal(dag_id)
+    if plan.name != dag_id:
+        yield "dag_display_name", literal(plan.name)
+    match plan.trigger:
+        case CronTrigger(cron=cron, timezone=timezone):
+            arguments = f"{literal(portable_cron(cron))}, timezone={literal(timezone)}"
+            yield "schedule", f"CronTriggerTimetable({arguments})"
+        case IntervalTrigger(every_s=every_s):
+            yield "schedule", f"DeltaTriggerTimetable({_duration(every_s)})"
+        case OnceTrigger(at=at):
+            parts = ", ".join(map(str, at.astimezone(UTC).timetuple()[:6]))
+            yield "schedule", '"@once"'
+            yield "start_date", f"datetime({parts}, tzinfo=UTC)"
+        case _:
+            yield "schedule", "None"
+    if plan.trigger.kind in ("cron", "interval"):
+        if plan.catch_up == "all":
+            yield "start_date", f"datetime({today.year}, {today.month}, {today.day}, tzinfo=UTC)"
+        yield "catchup", str(plan.catch_up == "all")
+    yield "max_active_runs", str(plan.at_once)
+    if plan.paused:
+        yield "is_paused_upon_creation", "True"
+    if defaults := dict(_task_defaults(plan)):
+        yield "default_args", _mapping(defaults)
+    if workflow.parameters:
+        yield "params", _mapping({k: _param(v) for k, v in workflow.parameters.items()})
+
+
+def _task_defaults(plan: JobPlan) -> Iterator[tuple[str, str]]:
+    retries = plan.retries
+    if retries.times:
+        yield "retries", str(retries.times)
+        yield "retry_delay", _duration(retries.delay_s)
+        yield "retry_exponential_backoff", str(retries.factor)
+        yield "max_retry_delay", _duration(retries.most_s)
+    if plan.timeout_s:
+        yield "execution_timeout", _duration(plan.timeout_s)
+
+
+def _notes(plan: JobPlan) -> Iterator[str]:
+    if plan.when_busy == "skip":
+        yield "A run that is due while others go on waits; Airflow does not skip it."
+    if plan.catch_up == "skip" and plan.trigger.kind in ("cron", "interval"):
+        yield "Airflow may make up for the latest run that it missed."
+
+
+def _param(default: Any) -> str:
+    kind = _SCHEMA_TYPES.get(type(default))
+    return f'Param({literal(default)}, type="{kind}")' if kind else "Param(None)"
+
+
+def _duration(seconds: float) -> str:
+    for unit, size_s in (("days", 86400), ("hours", 3600), ("minutes", 60), ("seconds", 1)):
+        if seconds >= size_s and seconds % size_s == 0:
+            return f"timedelta({unit}={int(seconds // size_s)})"
+    return f"timedelta(seconds={seconds})"
+
+
+def _mapping(items: Mapping[str, str]) -> str:
+    rows = "".join(f"        {literal(key)}: {code},\n" for key, code in items.items())
+    return f"{{\n{rows}    }}"
+
+
+def _task(step: Step, names: Mapping[str, str]) -> str:
+    rows = [*_results(step, names)]
+    rows += [f"{literal(k)}: params[{literal(v)}]" for k, v in step.from_workflow.items()]
+    rows += [f"{literal(k)}: {literal(v)}" for k, v in step.constants.items()]
+    parameters = "".join(f"            {row},\n" for row in rows)
+    name = names[step.id]
+    title = f"(task_display_name={literal(step.title)})" if step.title != name else ""
+    copy = f", copy_to={literal(step.output)}" if step.output else ""
+    return (
+        f"    @task{title}\n"
+        f"    def {name}({'params' if step.from_workflow else ''}):\n"
+        + (f"        parameters = {{\n{parameters}        }}\n" if rows else "")
+        + f"        return run_notebook({literal(step.notebook)}, "
+        f"{'parameters' if rows else '{}'}{copy})\n"
+    )
+
+
+def _results(step: Step, names: Mapping[str, str]) -> Iterator[str]:
+    """Yield the calls that fetch results: those by name first, since a form's choice wins."""
+    calls: dict[tuple[bool, tuple[str, ...]], list[str]] = {}
+    for parameter, results in step.from_results.items():
+        for name in dict.fromkeys(result.name for result in results):
+            task_ids = tuple(names[result.step] for result in results if result.name == name)
+            calls.setdefault((name != parameter, task_ids), []).append(
+                f"{parameter}={literal(name)}"
+            )
+    for (_, task_ids), arguments in sorted(calls.items()):
+        yield f"**results({literal(list(task_ids))}, {', '.join(arguments)})"
+
+
+def _dependencies(workflow: Workflow, names: Mapping[str, str]) -> Iterator[str]:
+    if not any(step.after for step in workflow.steps):
+        yield from (f"    {name}()\n" for name in names.values())
+        return
+    variables: dict[str, str] = {}
+    for id, name in names.items():
+        variable = f"{name}_task"
+        while variable in names.values():
+            variable += "_"
+        variables[id] = variable
+        yield f"    {variable} = {name}()\n"
+    yield "\n"
+    for step in workflow.steps:
+        before = ", ".join(variables[id] for id in step.after)
+        if step.after:
+            yield f"    {f'[{before}]' if step.after[1:] else before} >> {variables[step.id]}\n"
+
+
+__all__ = ("literal", "to_airflow")

@@ -1,0 +1,241 @@
+"""A workflow as a WorkflowTemplate of Argo Workflows, and a CronWorkflow where it has a schedule.
+
+Argo fills in ``{{…}}`` wherever it stands, and Kubernetes ``$(…)`` in a pod's variables. So values
+travel as JSON in which these signs are escaped, by variables and never in the text of the script.
+"""
+
+from __future__ import annotations
+
+import json
+import math
+import re
+from collections.abc import Iterator, Mapping
+from importlib.metadata import version
+from importlib.resources import files
+from string import Template
+from typing import Any
+
+import yaml
+
+from vgd_kernel.features.jobs.exporting.crontab import interval_cron, portable_cron
+from vgd_kernel.features.jobs.exporting.plans import all_notes
+from vgd_kernel.features.jobs.exporting.workflow import (
+    Export,
+    ExportError,
+    Step,
+    Workflow,
+    comment,
+    identifier,
+    step_names,
+)
+from vgd_kernel.features.jobs.model import CronTrigger, IntervalTrigger, JobPlan, OnceTrigger
+from vgd_kernel.features.jobs.running.results import RESULT_TYPE
+
+Json = dict[str, Any]
+
+API_VERSION = "argoproj.io/v1alpha1"
+RESULTS_FILE = "/tmp/results.json"  # noqa: S108 - of the pod
+LATE_START_S = 86_400
+"""How late Argo still starts the last run that it missed; it needs a limit to do so at all."""
+
+_FILLED_IN = re.compile(r"\{\{|\$[($]")
+_INPUTS = {
+    "notebook": None, "values": "{}", "from-workflow": "{}", "earlier": "{}", "from-results": "{}",
+    "copy-to": "",
+}  # fmt: skip
+"""What the template of a notebook takes, with the defaults."""
+
+_HEADER = """\
+# A workflow of notebooks for Argo Workflows 3.7 or later, exported from VisualGridDev.
+# The volume claim holds the notebooks and gets their executed copies; the image needs papermill and
+# the kernels that the notebooks name. Install it by `kubectl apply -f`.
+"""
+
+
+def to_argo(workflow: Workflow, *, image: str = "", claim: str = "") -> Export:
+    """Return the YAML file.
+
+    Args:
+        workflow: What is written.
+        image: The image that runs the notebooks; this version's server image when empty.
+        claim: The PersistentVolumeClaim with the notebooks; named like the workflow when empty.
+
+    Raises:
+        FlowError: Argo has no such schedule, or would not take a name as it is.
+    """
+    plan, names = workflow.plan, step_names(workflow.steps, "-")
+    name = identifier(plan.name, "-", "workflow")
+    image = image or f"visualgriddev-server:{version('visualgriddev')}"
+    if claim and not re.fullmatch(r"[a-z0-9]([-.a-z0-9]*[a-z0-9])?", claim):
+        raise ExportError(f"saw the claim {claim!r}; expected a name such as my-notebooks.")
+    variables = {key: _variable(key, value) for key, value in workflow.parameters.items()}
+    tasks = [_task(step, names, variables) for step in workflow.steps]
+    spec: Json = {"entrypoint": "main"}
+    if workflow.parameters:
+        spec["arguments"] = {"parameters": [_parameter(*i) for i in workflow.parameters.items()]}
+    spec["volumes"] = [{"name": "notebooks", "persistentVolumeClaim": {"claimName": claim or name}}]
+    spec["templates"] = [
+        {"name": "main", "dag": {"failFast": False, "tasks": tasks}},
+        _notebook_template(plan, _verbatim(image, "the image"), variables),
+    ]
+    documents = [_resource("WorkflowTemplate", name, spec)]
+    if schedule := _schedule(plan):
+        schedule["workflowSpec"] = {"workflowTemplateRef": {"name": name}}
+        documents.append(_resource("CronWorkflow", name, schedule))
+    notes = all_notes(workflow, _notes(plan, is_scheduled=bool(schedule)))
+    text = yaml.dump_all(documents, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=1000)
+    return Export(_HEADER + "#\n" * bool(notes) + comment(notes) + text, notes)
+
+
+class _Dumper(yaml.SafeDumper):
+    """Writes as people do: scripts as blocks, and no anchors."""
+
+    def ignore_aliases(self, data: Any) -> bool:
+        return True
+
+    def represent_text(self, text: str) -> yaml.ScalarNode:
+        # PyYAML leaves these bare, and the YAML of Kubernetes takes them for booleans or numbers
+        is_ambiguous = re.fullmatch(r"[yYnN]|[-+.\d][\w.+-]*", text)
+        style = "|" if "\n" in text else "'" if is_ambiguous else None
+        return self.represent_scalar("tag:yaml.org,2002:str", text, style)
+
+
+_Dumper.add_representer(str, _Dumper.represent_text)
+
+
+def _resource(kind: str, name: str, spec: Json) -> Json:
+    return {"apiVersion": API_VERSION, "kind": kind, "metadata": {"name": name}, "spec": spec}
+
+
+def _json(value: Any) -> str:
+    """Return JSON in which nothing is filled in; both signs can stand only in its strings."""
+    return (
+        json.dumps(value, ensure_ascii=False).replace("{{", r"\u007b" * 2).replace("$", r"\u0024")
+    )
+
+
+def _verbatim(text: str, what: str) -> str:
+    if _FILLED_IN.search(text):
+        raise ExportError(
+            f"{what} is {text!r}; expected none of {{{{, $( and $$ in it, which Argo and "
+            "Kubernetes would replace. Rename it."
+        )
+    return text
+
+
+def _is_text(value: Any) -> bool:
+    return isinstance(value, str) and not _FILLED_IN.search(value)
+
+
+def _variable(name: str, default: Any) -> str:
+    """Return the variable of the pod that holds a parameter of the workflow."""
+    if not re.fullmatch(r"[\w-]+", name, re.ASCII):
+        raise ExportError(
+            f"a parameter of the tab is called {name!r}; expected ASCII letters, digits, - and _, "
+            "as Argo takes them. Rename it."
+        )
+    return f"{'TEXT' if _is_text(default) else 'JSON'}_{name}"
+
+
+def _parameter(name: str, default: Any) -> Json:
+    if _is_text(default):
+        return {"name": name, "value": default}
+    return {"name": name, "value": _json(default), "description": "in JSON"}
+
+
+def _task(step: Step, names: Mapping[str, str], variables: Mapping[str, str]) -> Json:
+    sources = {
+        parameter: [f"{names[result.step]}.{result.name}" for result in results]
+        for parameter, results in step.from_results.items()
+    }
+    earlier = dict.fromkeys(names[each.step] for row in step.from_results.values() for each in row)
+    outputs = (f'"{task}": {{{{tasks.{task}.outputs.parameters.results}}}}' for task in earlier)
+    arguments = {
+        "notebook": _verbatim(step.notebook, "the path of a notebook"),
+        "values": _json(step.constants),
+        "from-workflow": _json({k: variables[name] for k, name in step.from_workflow.items()}),
+        "earlier": f"{{ {', '.join(outputs)} }}" if earlier else "{}",
+        "from-results": _json(sources),
+        "copy-to": _verbatim(step.output, "the path of an executed copy"),
+    }
+    task: Json = {"name": names[step.id], "template": "notebook"}
+    if step.after:
+        task["dependencies"] = [names[id] for id in step.after]
+    changed = [{"name": k, "value": value} for k, value in arguments.items() if value != _INPUTS[k]]
+    return task | {"arguments": {"parameters": changed}}
+
+
+def _notebook_template(plan: JobPlan, image: str, variables: Mapping[str, str]) -> Json:
+    inputs = [{"name": k} if v is None else {"name": k, "default": v} for k, v in _INPUTS.items()]
+    template: Json = {"name": "notebook", "inputs": {"parameters": inputs}}
+    if plan.timeout_s:
+        template["activeDeadlineSeconds"] = str(math.ceil(plan.timeout_s))
+    if (retries := plan.retries).times:
+        backoff = {
+            "duration": f"{math.ceil(retries.delay_s)}s",
+            "factor": str(round(retries.factor)),
+            "cap": f"{math.ceil(retries.most_s)}s",
+        }
+        template["retryStrategy"] = {
+            "limit": str(retries.times), "retryPolicy": "Always", "backoff": backoff,
+        }  # fmt: skip
+    environment = {
+        **{name.upper().replace("-", "_"): f"{{{{inputs.parameters.{name}}}}}" for name in _INPUTS},
+        **{variable: f"{{{{workflow.parameters.{k}}}}}" for k, variable in variables.items()},
+        "KERNEL": _verbatim(plan.kernel, "the kernel"),
+        "RUN": "{{workflow.name}}/{{pod.name}}",
+        "RESULTS": RESULTS_FILE,
+    }
+    script = Template(files(__package__).joinpath("argo.py.in").read_text("utf-8"))
+    template["outputs"] = {"parameters": [{"name": "results", "valueFrom": {"path": RESULTS_FILE}}]}
+    template["script"] = {
+        "image": image,
+        "command": ["python"],
+        "workingDir": "/notebooks",
+        "volumeMounts": [{"name": "notebooks", "mountPath": "/notebooks"}],
+        "env": [{"name": name, "value": value} for name, value in environment.items()],
+        "source": script.substitute(result_type=RESULT_TYPE),
+    }
+    return template
+
+
+def _schedule(plan: JobPlan) -> Json:
+    """Return the fields of the CronWorkflow; none when it runs on demand."""
+    match plan.trigger:
+        case CronTrigger(cron=text, timezone=timezone):
+            cron = portable_cron(text)
+        case IntervalTrigger(every_s=every_s):
+            cron, timezone = interval_cron(every_s), "UTC"
+            if not cron:
+                raise ExportError(
+                    f"saw an interval of {every_s:g} s; expected minutes that divide an hour or "
+                    "hours that divide a day, since Argo runs by cron. Name another schedule."
+                )
+        case _:
+            return {}
+    schedule: Json = {
+        "schedules": [cron],
+        "timezone": timezone,
+        "concurrencyPolicy": "Forbid" if plan.at_once == 1 else "Allow",
+    }
+    if plan.catch_up != "skip":
+        schedule["startingDeadlineSeconds"] = LATE_START_S
+    return schedule | ({"suspend": True} if plan.paused else {})
+
+
+def _notes(plan: JobPlan, *, is_scheduled: bool) -> Iterator[str]:
+    if isinstance(plan.trigger, OnceTrigger):
+        yield f"It runs on demand only, not once at {plan.trigger.at.isoformat()}."
+    if isinstance(plan.trigger, IntervalTrigger):
+        yield "The interval is counted from midnight in UTC."
+    if plan.retries.times and plan.retries.factor % 1:
+        yield f"Waits grow by the factor {round(plan.retries.factor)}: Argo takes no fraction."
+    if plan.at_once > 1:
+        yield f"Any number of runs may go on at once, not only {plan.at_once}."
+    elif is_scheduled and plan.when_busy == "wait":
+        yield "Runs that are due while another goes on are not queued."
+    if is_scheduled and plan.catch_up == "all":
+        yield "Of the runs that were missed, Argo makes up for the last one only."
+
+
+__all__ = ("to_argo",)

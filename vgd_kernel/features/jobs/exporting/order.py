@@ -1,0 +1,146 @@
+"""Which notebook of a flow waits for which, and what else stands in the flow. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from graphlib import CycleError, TopologicalSorter
+from typing import Any
+
+from vgd_kernel.features.jobs.exporting.workflow import ExportError
+from vgd_kernel.model import FlowDocument
+from vgd_kernel.model.wiring import is_structural, links_of, wires_of
+
+Node = Mapping[str, Any]
+
+PASSAGES = frozenset({"junction", "link in", "link out"})
+"""Types that hand a message on as it is."""
+
+
+@dataclass(frozen=True, slots=True)
+class Order:
+    """The notebooks of a flow.
+
+    Attributes:
+        sources: Id of each notebook, in an order in which they can run, to what leads to it: one
+            inject node, or notebooks.
+        notes: The nodes that are left behind.
+    """
+
+    sources: Mapping[str, tuple[Node, ...]]
+    notes: tuple[str, ...]
+
+
+def describe(node: Node) -> str:
+    """Return a node for people."""
+    return f'the {node["type"]} node "{node.get("name") or node.get("label") or node["id"]}"'
+
+
+def read_order(document: FlowDocument) -> Order:
+    """Return the order of the notebooks.
+
+    Raises:
+        ExportError: There is no notebook, or whether and how often one runs is decided by
+            something else than wires.
+    """
+    nodes = {node["id"]: node for node in document if _is_enabled(node, document)}
+    links = links_of(document)
+    feeders: dict[str, list[str]] = {id: [] for id in nodes}
+    for id, node in nodes.items():
+        for target in (*(target for _, target in wires_of(node)), *sorted(links.get(id, ()))):
+            feeders.get(target, []).append(id)
+    for node in nodes.values():
+        _check_step(node, nodes)
+    sources = {
+        id: _sources(node, nodes, feeders)
+        for id, node in nodes.items()
+        if node["type"] == "notebook"
+    }
+    if not sources:
+        raise ExportError(
+            "saw no notebook node that is enabled; expected a workflow: an inject node wired to "
+            "notebook nodes. Other flows run here, by `vgd deploy` or `vgd job add`."
+        )
+    graph = {id: [node["id"] for node in before] for id, before in sources.items()}
+    try:
+        ordered = list(TopologicalSorter(graph).static_order())
+    except CycleError as error:
+        raise ExportError(
+            f"{describe(nodes[error.args[1][0]])} leads back to itself; expected no loop, since "
+            "other engines run each notebook once. Remove a wire."
+        ) from None
+    notes = tuple(_left_behind(document, nodes, set(ordered)))
+    return Order({id: sources[id] for id in ordered if id in sources}, notes)
+
+
+def _is_enabled(node: Node, document: FlowDocument) -> bool:
+    tab = str(node.get("z") or "")
+    return not node.get("d") and not (tab in document and document.entry(tab).get("disabled"))
+
+
+def _check_step(node: Node, nodes: Mapping[str, Node]) -> None:
+    if node["type"] == "job":
+        raise ExportError(
+            f"{describe(node)} runs a job of this server; expected notebooks alone, since another "
+            "engine has no such job. Put a notebook node in its place."
+        )
+    home = nodes.get(str(node.get("z") or ""), {})
+    if node["type"] == "notebook" and home.get("type") == "subflow":
+        raise ExportError(
+            f"{describe(node)} stands in a subflow; expected it on a tab. Move it there."
+        )
+
+
+def _sources(
+    step: Node, nodes: Mapping[str, Node], feeders: Mapping[str, list[str]]
+) -> tuple[Node, ...]:
+    """Return the inject and notebook nodes whose messages come to a notebook, by their ids."""
+    waiting, seen = [*feeders[step["id"]]], set[str]()
+    sources: list[Node] = []
+    while waiting:
+        node = nodes[waiting.pop()]
+        if node["id"] in seen:
+            raise ExportError(
+                f"{describe(node)} leads to {describe(step)} on two ways; expected one, since "
+                "other engines run each notebook once. Remove a wire."
+            )
+        seen.add(node["id"])
+        if node["type"] in PASSAGES:
+            waiting += feeders[node["id"]]
+        elif node["type"] == "notebook" or (node["type"] == "inject" and not feeders[node["id"]]):
+            sources.append(node)
+        else:
+            raise ExportError(
+                f"{describe(node)} stands before {describe(step)}; expected only inject, notebook, "
+                "link and junction nodes there, since another engine cannot run it. Move its work "
+                "into a notebook; a notebook with several wires waits for all of them by itself."
+            )
+    if not sources:
+        raise ExportError(
+            f"nothing starts {describe(step)}; expected a wire from an inject node or a notebook. "
+            "Wire it, or disable it."
+        )
+    if len(sources) > 1 and any(node["type"] == "inject" for node in sources):
+        raise ExportError(
+            f"{describe(step)} is started by an inject node and by something else, so it runs "
+            "twice; expected one inject node, or notebooks. Remove a wire."
+        )
+    return tuple(sorted(sources, key=lambda node: str(node["id"])))
+
+
+def _left_behind(
+    document: FlowDocument, enabled: Mapping[str, Node], carried: set[str]
+) -> Iterator[str]:
+    for node in document:
+        kind = node["type"]
+        is_frame = is_structural(kind) and not kind.startswith("subflow:")
+        if is_frame or node["id"] in carried:
+            own = node.get("vgd")
+            for key in own if isinstance(own, Mapping) else ():
+                yield f'The setting "{key}" of {describe(node)} is left out.'
+        elif kind not in (*PASSAGES, "comment"):
+            why = "no notebook depends on it" if node["id"] in enabled else "it is disabled"
+            yield f"T{describe(node)[1:]} is left out: {why}."
+
+
+__all__ = ("PASSAGES", "Node", "Order", "describe", "read_order")

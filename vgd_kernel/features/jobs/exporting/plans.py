@@ -1,0 +1,118 @@
+"""The plan of an exported workflow: when it runs, and what of a job no other engine takes."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from typing import Any
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+
+from pydantic import ValidationError
+
+from vgd_kernel.features.jobs.exporting.crontab import portable_cron
+from vgd_kernel.features.jobs.exporting.workflow import ExportError, Workflow
+from vgd_kernel.features.jobs.model import (
+    CronTrigger,
+    EventTrigger,
+    JobPlan,
+    TimeTrigger,
+    trigger_text,
+)
+from vgd_kernel.model.errors import wanted
+from vgd_kernel.model.fields import has_environment, number
+from vgd_kernel.nodes.common.inject import Inject
+from vgd_kernel.services.local_zone import with_zone
+
+_CARRIED = frozenset({
+    "at_once", "catch_up", "kernel", "name", "parameters", "paused", "retries", "target",
+    "timeout_s", "trigger", "when_busy",
+})  # fmt: skip
+"""Fields of a job that each engine carries over, or has its own note for."""
+
+
+def read_plan(fields: Mapping[str, Any]) -> JobPlan:
+    """Return the plan that fields of a job make; a cron text without a zone gets the local one.
+
+    Raises:
+        FlowError: A field is unknown or wrong.
+    """
+    trigger = with_zone(fields.get("trigger") or {"kind": "none"})
+    try:
+        plan = JobPlan.model_validate({"target": "workflow", **fields, "trigger": trigger})
+    except ValidationError as error:
+        first = error.errors(include_url=False)[0]
+        field = ".".join(map(str, first["loc"]))
+        if first["type"] == "extra_forbidden":
+            raise ExportError(
+                f"saw {field}; expected a field of a job, such as retries or timeout_s."
+            ) from None
+        raise ExportError(
+            f"{field} is {first.get('input')!r}; expected {wanted(first)}. Correct it."
+        ) from None
+    try:
+        parameters = json.loads(json.dumps(plan.parameters, allow_nan=False))
+    except (TypeError, ValueError) as error:
+        raise ExportError(
+            f"a parameter cannot be written down: {error}; expected values that JSON can hold."
+        ) from None
+    if isinstance(plan.trigger, CronTrigger):
+        try:
+            ZoneInfo(plan.trigger.timezone)
+        except (ZoneInfoNotFoundError, ValueError, OSError):
+            raise ExportError(
+                f"saw the time zone {plan.trigger.timezone!r}; expected one such as Europe/Berlin."
+            ) from None
+    return plan.model_copy(update={"parameters": parameters})
+
+
+def with_times_of(injects: Collection[Inject], plan: JobPlan) -> tuple[JobPlan, list[str]]:
+    """Return a plan that has the times of the inject nodes unless it has its own, and notes.
+
+    Raises:
+        ExportError: The nodes have different times, or such as no other engine has.
+    """
+    times = {
+        (inject.repeat, "")
+        if has_environment(inject.repeat) or number(inject.repeat) > 0
+        else ("", inject.crontab)
+        for inject in injects
+    }
+    if times == {("", "")}:
+        return plan, []
+    if plan.trigger.kind != "none":
+        return plan, ["The times of the inject nodes are left out: the export names its own."]
+    (repeat, crontab), *others = times
+    if others or has_environment(repeat + crontab):
+        raise ExportError(
+            "the inject nodes have different times, or take them from the environment; expected "
+            "one schedule for the workflow. Name it for the export, as in --cron '0 6 * * *'."
+        )
+    trigger = (
+        {"kind": "interval", "every_s": number(repeat)}
+        if repeat
+        else {"kind": "cron", "cron": portable_cron(crontab, node_red=True)}
+    )
+    return plan.model_copy(update={"trigger": read_plan({"trigger": trigger}).trigger}), []
+
+
+def all_notes(workflow: Workflow, of_engine: Iterable[str]) -> tuple[str, ...]:
+    """Return the notes on the flow, on its plan, and those of one engine."""
+    return (*workflow.notes, *_plan_notes(workflow), *of_engine)
+
+
+def _plan_notes(workflow: Workflow) -> Iterator[str]:
+    plan = workflow.plan
+    if isinstance(plan.trigger, EventTrigger):
+        yield f"It runs on demand only, not {trigger_text(plan.trigger.model_dump())}."
+    if isinstance(plan.trigger, TimeTrigger) and plan.trigger.parameter:
+        yield f'The parameter "{plan.trigger.parameter}" does not get the due time.'
+    if len(workflow.steps) > 1 and plan.timeout_s:
+        yield "The time limit is for each notebook, not for the whole run."
+    if len(workflow.steps) > 1 and plan.retries.times:
+        yield "Each notebook is retried by itself, not the whole run."
+    for field in plan.model_dump(exclude_defaults=True):
+        if field not in _CARRIED:
+            yield f'The setting "{field}" of the job is left out.'
+
+
+__all__ = ("all_notes", "read_plan", "with_times_of")

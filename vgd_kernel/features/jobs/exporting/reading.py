@@ -1,0 +1,206 @@
+"""The workflow of a flow, with each parameter filled as the notebook node would fill it.
+
+That is: by its form, else by name from the payload, else from the results of earlier notebooks.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from keyword import iskeyword
+from pathlib import Path
+from typing import Any, TypeVar
+
+from pydantic import BaseModel, ValidationError
+
+from vgd_kernel.features.jobs.exporting.order import Node, describe, read_order
+from vgd_kernel.features.jobs.exporting.plans import with_times_of
+from vgd_kernel.features.jobs.exporting.values import Variable, constant, read_variable, variable_in
+from vgd_kernel.features.jobs.exporting.workflow import ExportError, Result, Step, Workflow
+from vgd_kernel.features.jobs.model import JobPlan
+from vgd_kernel.features.jobs.nodes.notebook import Notebook
+from vgd_kernel.features.jobs.running.flow_parameters import flow_parameters
+from vgd_kernel.features.jobs.running.notebook_parameters import (
+    notebook_parameters,
+    read_notebook,
+)
+from vgd_kernel.features.jobs.running.parameters import in_types
+from vgd_kernel.model import FlowDocument
+from vgd_kernel.model.javascript_values import to_text
+from vgd_kernel.model.paths import parse_message_path
+from vgd_kernel.nodes.common.inject import Inject
+
+Config = TypeVar("Config", bound=BaseModel)
+
+
+def read_workflow(document: FlowDocument, folder: Path, plan: JobPlan) -> Workflow:
+    """Return the workflow of a flow.
+
+    Args:
+        document: The flow.
+        folder: What the paths of its notebooks are relative to; they are read for their parameters.
+        plan: Schedule, retries, and values of the flow's parameters.
+
+    Raises:
+        FlowError: A notebook cannot be read, a value is wrong, or another engine would not do the
+            same (`ExportError`).
+    """
+    order = read_order(document)
+    values = in_types(flow_parameters(document.entries()), plan.parameters, of="the flow")
+    reader = _Reader(document, folder, values, plan.kernel)
+    steps = tuple(reader.step(document.entry(id), order.sources[id]) for id in order.sources)
+    plan, timing_notes = with_times_of(reader.injects.values(), plan)
+    unused = [
+        f'The parameter "{name}" is left out: no notebook takes it.'
+        for name in values
+        if name not in (*reader.parameters, "payload")
+    ]
+    notes = dict.fromkeys((*order.notes, *reader.notes, *unused, *timing_notes))
+    return Workflow(plan, reader.parameters, steps, tuple(notes))
+
+
+class _Reader:
+    """Reads steps, each after those that it waits for."""
+
+    def __init__(
+        self, document: FlowDocument, folder: Path, values: Mapping[str, Any], kernel: str
+    ) -> None:
+        self.parameters: dict[str, Any] = {}
+        self.injects: dict[str, Inject] = {}
+        self.notes: list[str] = []
+        self._document, self._folder, self._values, self._kernel = document, folder, values, kernel
+        self._history: dict[str, list[str]] = {}  # the keys of `msg.steps` behind each step
+
+    def step(self, node: Node, sources: tuple[Node, ...]) -> Step:
+        config = _config(Notebook, node)
+        notebook = self._notebook(node, config)
+        declared = notebook_parameters(notebook)
+        after = tuple(source["id"] for source in sources if source["type"] == "notebook")
+        earlier = list(dict.fromkeys(id for source in after for id in self._history[source]))
+        self._history[node["id"]] = [*earlier, node["id"]]
+        payload = None if after else self._payload(sources[0])
+        offered = payload if isinstance(payload, dict) else {}
+        if declared is None and after:
+            self.notes.append(
+                f"{config.notebook} is not in Python: it gets only the results that its form names."
+            )
+
+        by_name = [*(id for id in earlier if id not in after), *after]
+        results = {name: tuple(Result(id, name) for id in by_name) for name in declared or ()}
+        constants = {k: v for k, v in offered.items() if declared is None or k in declared}
+        variables: dict[str, Variable] = {}
+        for row in {row.p: row for row in config.parameters if row.p}.values():
+            where = f'the parameter "{row.p}" of {describe(node)}'
+            if not row.p.isidentifier() or iskeyword(row.p):
+                raise ExportError(f"{where} is no name; expected one such as day_1. Correct it.")
+            name = variable_in(row.v)
+            if row.vt == "env" or (name and row.vt in ("str", "num", "bool")):
+                name = name or to_text(row.v)
+                variable = read_variable(name, node, self._document, self._values, where)
+                value = variable.default
+                value = value if row.vt == "env" else constant(value, row.vt, where)
+                variables[row.p] = Variable(name, value)
+                constants.pop(row.p, None)
+            elif row.vt != "msg":
+                constants[row.p] = constant(row.v, row.vt, where)
+            else:
+                match parse_message_path(to_text(row.v)):
+                    case ("payload", str(key)) if after:
+                        named = [Result(id, key) for id in after]
+                    case ("steps", str(id), str(key)) if id in earlier:
+                        named = [Result(id, key)]
+                    case ("payload", str(key)) if key in offered:
+                        constants[row.p], named = offered[key], []
+                    case _:
+                        raise ExportError(
+                            f"{where} is msg.{row.v}; expected msg.payload.NAME or "
+                            "msg.steps.ID.NAME with a result of an earlier notebook. Correct it."
+                        )
+                others = (each for each in results.get(row.p, ()) if each not in named)
+                results[row.p] = (*others, *named)
+
+        defaults = {name: variable.default for name, variable in variables.items()}
+        typed = in_types(
+            declared or {}, constants | defaults, of=f"the notebook {config.notebook}", more=True
+        )
+        for name, variable in variables.items():
+            self._declare(variable.name, typed[name], node)
+        return Step(
+            node["id"],
+            str(node.get("name") or Path(config.notebook).stem),
+            config.notebook,
+            config.output,
+            after,
+            {name: typed[name] for name in constants},
+            {name: variable.name for name, variable in variables.items()},
+            {name: each for name, each in results.items() if each and name not in typed},
+        )
+
+    def _notebook(self, node: Node, config: Notebook) -> dict[str, Any]:
+        """Return the notebook of a node, and note what works otherwise elsewhere."""
+        if not config.notebook or variable_in(config.notebook) or variable_in(config.output):
+            raise ExportError(
+                f"{describe(node)} gets a path only when it runs; expected the paths of the "
+                "notebook and of its executed copy in its form. Enter them there."
+            )
+        notebook = read_notebook(self._folder / config.notebook)
+        if not (self._kernel or notebook["metadata"].get("kernelspec", {}).get("name")):
+            raise ExportError(
+                f"{config.notebook} does not say which kernel runs it; expected a kernelspec. "
+                "Name a kernel for the export, or choose one in JupyterLab and save the notebook."
+            )
+        if config.reuse == "always":
+            self.notes.append(f"{config.notebook} runs every time: no earlier run is reused.")
+        if Path(config.notebook).is_absolute() or ".." in Path(config.notebook).parts:
+            self.notes.append(f"{config.notebook} lies outside the folder of the workflow.")
+        tags = (cell.get("metadata", {}).get("tags", ()) for cell in notebook["cells"])
+        if any("raises-exception" in each for each in tags):
+            self.notes.append(
+                f"{config.notebook} has a cell tagged raises-exception: its error fails the step."
+            )
+        return notebook
+
+    def _payload(self, node: Node) -> Any:
+        """Return the payload that an inject node sends."""
+        inject = self.injects[node["id"]] = _config(Inject, node)
+        payload = None
+        for prop in inject.props:
+            where = f"msg.{prop.p} of {describe(node)}"
+            match parse_message_path(prop.p):
+                case ("payload",):
+                    is_own = prop.v is None
+                    kind = (inject.payloadType if is_own else prop.vt) or "str"
+                    if kind != "date":  # a time has no names for a notebook to take
+                        payload = constant(inject.payload if is_own else prop.v, kind, where)
+                case ("payload", str(key)) if isinstance(payload, dict | None):
+                    payload = {**(payload or {}), key: constant(prop.v, prop.vt or "str", where)}
+                case ("notebook" | "payload" | "steps", *_):
+                    raise ExportError(
+                        f"{where} changes what a notebook does; expected that in the form of the "
+                        "notebook node. Move it there."
+                    )
+        return payload if self._values.get("payload") is None else self._values["payload"]
+
+    def _declare(self, name: str, default: Any, node: Node) -> None:
+        before = self.parameters.setdefault(name, default)
+        if before != default or isinstance(before, bool) != isinstance(default, bool):
+            raise ExportError(
+                f"the parameter {name!r} is {default!r} for {describe(node)} and {before!r} for an "
+                "earlier one; expected one value of one type. Give each use its own name."
+            )
+        if isinstance(default, int):  # one notebook that needs a whole number decides
+            self.parameters[name] = default
+
+
+def _config(node_type: type[Config], node: Node) -> Config:
+    fields = {name: node[name] for name in node_type.model_fields if name in node}
+    try:
+        return node_type.model_validate(fields)
+    except ValidationError as error:
+        first = error.errors(include_url=False)[0]
+        field = ".".join(map(str, first["loc"])) or "a field"
+        raise ExportError(
+            f"{field} of {describe(node)} is wrong: {first['msg']}. Correct it in its form."
+        ) from None
+
+
+__all__ = ("read_workflow",)

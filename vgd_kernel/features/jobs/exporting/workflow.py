@@ -1,0 +1,128 @@
+"""A workflow of notebooks as no engine has it: what is read from a flow and written as code."""
+
+from __future__ import annotations
+
+import re
+import textwrap
+import unicodedata
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from vgd_kernel.features.jobs.model import JobPlan
+from vgd_kernel.model.errors import FlowError
+
+MOST_NAME_LENGTH = 48
+"""Argo takes 52 characters for a CronWorkflow; the rest is for a number that makes it unique."""
+
+
+class ExportError(FlowError):
+    """A flow or a schedule that another engine would not run in the same way."""
+
+
+@dataclass(frozen=True, slots=True)
+class Result:
+    """What a step has recorded under a name."""
+
+    step: str
+    name: str
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """One notebook.
+
+    Attributes:
+        id: Of its node.
+        title: For people.
+        notebook: Path, as the node has it.
+        output: Where a further executed copy goes; may be empty.
+        after: Ids of the steps that it waits for.
+        constants: Parameter to value.
+        from_workflow: Parameter to the name of a parameter of the workflow.
+        from_results: Parameter to the results that may fill it; the last one recorded counts, and
+            with none the notebook's default.
+    """
+
+    id: str
+    title: str
+    notebook: str
+    output: str
+    after: tuple[str, ...]
+    constants: Mapping[str, Any]
+    from_workflow: Mapping[str, str]
+    from_results: Mapping[str, tuple[Result, ...]]
+
+
+@dataclass(frozen=True, slots=True)
+class Workflow:
+    """Notebooks, their order, and when they run.
+
+    Attributes:
+        plan: Name, trigger, retries and so on.
+        parameters: Name to default, in the type that the notebooks expect.
+        steps: Each after those that it waits for.
+        notes: What of the flow is left behind, a sentence each.
+    """
+
+    plan: JobPlan
+    parameters: Mapping[str, Any]
+    steps: tuple[Step, ...]
+    notes: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Export:
+    """Code for an engine.
+
+    Attributes:
+        code: The whole file.
+        notes: What is not carried over or works otherwise there, a sentence each.
+    """
+
+    code: str
+    notes: tuple[str, ...]
+
+
+def identifier(title: str, separator: str, fallback: str) -> str:
+    """Return a title in small ASCII letters and digits, with a letter first.
+
+    >>> identifier("Größe & Café", "_", "step"), identifier("2nd", "-", "step")
+    ('grosse_cafe', 'step-2nd')
+    """
+    plain = unicodedata.normalize("NFKD", title.casefold()).encode("ascii", "ignore").decode()
+    words = re.findall(r"[a-z0-9]+", plain)
+    if not words or words[0][0].isdigit():
+        words.insert(0, fallback)
+    return separator.join(words)[:MOST_NAME_LENGTH].rstrip(separator)
+
+
+def step_names(
+    steps: Iterable[Step], separator: str, reserved: Collection[str] = ()
+) -> dict[str, str]:
+    """Return a unique identifier for each step, by its id."""
+    names: dict[str, str] = {}
+    taken = set(reserved)
+    for step in steps:
+        name = stem = identifier(step.title, separator, "step")
+        number = 1
+        while name in taken:
+            number += 1
+            name = f"{stem}{separator}{number}"
+        taken.add(name)
+        names[step.id] = name
+    return names
+
+
+def comment(notes: Collection[str]) -> str:
+    """Return notes as a comment of Python or YAML, which no name in them can end."""
+    lines = ["# Not carried over, or different here:"] if notes else []
+    for note in notes:
+        text = "".join(each if each.isprintable() else repr(each)[1:-1] for each in note)
+        lines += textwrap.wrap(text, 100, initial_indent="# - ", subsequent_indent="#   ")
+    return "".join(f"{line}\n" for line in lines)
+
+
+__all__ = (
+    "Export", "ExportError", "Result", "Step", "Workflow", "comment", "identifier", "step_names",
+)  # fmt: skip

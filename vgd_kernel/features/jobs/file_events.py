@@ -1,0 +1,201 @@
+"""Hears from the system where files change, so that nobody looks at folders in which nothing does.
+
+The system's notifications say that something has happened, not what: whoever waits for files looks
+then. They are no use where others change the files (drives of the network, folders that a virtual
+machine shares), and a system watches only so many folders. There `is_quiet` is never true.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import threading
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from fnmatch import fnmatch
+from itertools import takewhile
+from pathlib import Path
+
+import psutil  # type: ignore[import-untyped]
+from watchfiles import Change, watch
+
+from vgd_kernel.features.jobs.running.folder import RUNS
+
+LOCAL = frozenset({
+    "apfs", "bcachefs", "btrfs", "exfat", "ext2", "ext3", "ext4", "f2fs", "fuseblk", "hfs", "jfs",
+    "msdos", "ntfs", "ntfs3", "overlay", "ramfs", "refs", "tmpfs", "ufs", "vfat", "xfs", "zfs",
+})  # fmt: skip
+"""Kinds of file systems that only this machine writes to."""
+
+STEP_MS = 200
+"""Changes within so long are one; the thread that listens wakes up this often."""
+
+ARMED_MS = 500
+"""So long after it began to listen, it says that it does."""
+
+logger = logging.getLogger(__name__)
+logging.getLogger("watchfiles").setLevel(logging.WARNING)  # it tells of each change
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    """Where files appear that somebody waits for; a folder put there later is another place.
+
+    Attributes:
+        pattern: Names the files, as `Path.glob` takes it.
+        folder: What is listened to.
+        deep: Folders in it count, too.
+        identity: Device and number on it.
+    """
+
+    pattern: str
+    folder: Path
+    deep: bool
+    identity: tuple[int, int]
+
+
+def place_of(root: Path, pattern: str) -> Place:
+    """Return where files appear that a pattern names; of a folder that is not there, what is above.
+
+    Args:
+        root: What the pattern is below.
+        pattern: As `Path.glob` takes it.
+
+    Raises:
+        OSError: Not even that is there.
+    """
+    parts = Path(pattern).parts
+    fixed = list(takewhile(lambda part: not set("*?[") & set(part), parts[:-1]))
+    folder, deep = root.joinpath(*fixed), len(parts) - len(fixed) > 1
+    while not folder.is_dir() and folder != root:
+        folder, deep = folder.parent, False
+    facts = folder.stat()
+    return Place(pattern, folder.resolve(), deep, (facts.st_dev, facts.st_ino))
+
+
+class FileEvents:
+    """Listens for those who wait for files, by their ids. All calls on one loop."""
+
+    def __init__(self, on_event: Callable[[], None]) -> None:
+        """Prepare.
+
+        Args:
+            on_event: Called when there is news for somebody, or when listening has begun.
+        """
+        self._on_event = on_event
+        self._listeners: dict[bool, _Listener] = {}
+        self._news: set[str] = set()
+
+    def follow(self, places: Mapping[str, Place]) -> None:
+        """Listen for these and for nobody else; harmless when nothing is new."""
+        for deep in (False, True):  # the library takes folders of one kind
+            chosen = {id: place for id, place in places.items() if place.deep == deep}
+            listener = self._listeners.get(deep)
+            if listener is not None and listener.places != chosen:
+                listener.stop.set()
+                del self._listeners[deep]
+            if chosen and deep not in self._listeners:
+                self._listeners[deep] = _Listener(chosen, self._hear)
+
+    def has_news(self, id: str) -> bool:
+        """Tell whether the system has told of a change since the last look."""
+        return id in self._news
+
+    def is_quiet(self, id: str) -> bool:
+        """Tell whether the system would tell of a change, and has told of none since a look."""
+        heard = any(each.listens and id in each.places for each in self._listeners.values())
+        return heard and id not in self._news
+
+    def look_begins(self, id: str) -> None:
+        """Forget what has happened so far: somebody looks."""
+        self._news.discard(id)
+
+    def _hear(self, ids: Iterable[str]) -> None:
+        self._news.update(ids)
+        self._on_event()
+
+    async def close(self) -> None:
+        """Listen no more."""
+        for listener in self._listeners.values():
+            listener.stop.set()
+        for listener in self._listeners.values():
+            await asyncio.to_thread(listener.thread.join, 1)
+
+
+class _Listener:
+    """A thread that the system tells of changes."""
+
+    def __init__(
+        self, places: Mapping[str, Place], on_news: Callable[[Iterable[str]], None]
+    ) -> None:
+        self.places = places
+        self.stop = threading.Event()
+        self.listens = False
+        self._on_news = on_news
+        self._loop = asyncio.get_running_loop()
+        self.thread = threading.Thread(target=self._run, name="vgd-file-events", daemon=True)
+        self.thread.start()
+
+    def _run(self) -> None:
+        folders = {place.folder for place in self.places.values()}
+        try:
+            remote = _remote(folders)
+            if remote:
+                logger.info("%s: others may change its files; they are looked at.", remote)
+                return
+            changes = watch(
+                *folders,
+                watch_filter=None,
+                step=STEP_MS,
+                rust_timeout=ARMED_MS,
+                yield_on_timeout=True,
+                stop_event=self.stop,
+                raise_interrupt=False,
+                force_polling=False,
+                ignore_permission_denied=False,  # or it says nothing of missing watches, either
+                recursive=any(place.deep for place in self.places.values()),
+            )
+            for change in changes:
+                news = self._concerned(change) if self.listens else set(self.places)
+                self.listens = True
+                if news and not self.stop.is_set():
+                    self._loop.call_soon_threadsafe(self._on_news, news)
+        except (OSError, RuntimeError) as error:  # such as no watches left
+            logger.info("the system tells of no changes: %s. Files are looked at instead.", error)
+        finally:
+            self.listens = False
+
+    def _concerned(self, changes: Iterable[tuple[Change, str]]) -> set[str]:
+        """Return for whom this is news."""
+        seen = [(change, Path(path)) for change, path in changes]
+        return {
+            id
+            for id, place in self.places.items()
+            if any(concerns(place, change, path) for change, path in seen)
+        }
+
+
+def concerns(place: Place, change: Change, path: Path) -> bool:
+    """Tell whether a change may be one of the files that somebody waits for."""
+    if not path.is_relative_to(place.folder):
+        return False
+    pattern = Path(place.pattern)
+    if RUNS not in pattern.parts and RUNS in path.relative_to(place.folder).parts:
+        return False
+    # what came or went may be a folder with such files in it
+    return change is not Change.modified or fnmatch(path.name, pattern.name)
+
+
+def _remote(folders: Iterable[Path]) -> Path | None:
+    """Return a folder whose files others may change without a word of this system, if any."""
+    drives = {Path(drive.mountpoint): drive for drive in psutil.disk_partitions(all=True)}
+    for folder in folders:
+        holds = next((path for path in (folder, *folder.parents) if path in drives), folder)
+        for path in (holds, *(path for path in drives if path.is_relative_to(folder))):
+            drive = drives.get(path)
+            if drive is None or drive.fstype.lower() not in LOCAL or "remote" in drive.opts:
+                return path
+    return None
+
+
+__all__ = ("LOCAL", "FileEvents", "Place", "concerns", "place_of")

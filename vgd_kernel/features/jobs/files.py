@@ -1,0 +1,269 @@
+"""Starts jobs when files appear or change.
+
+Files are looked at, which works on every file system and counts what happened while no server ran:
+when the system tells of a change (`file_events`), and again and again where it does not. A file
+counts as changed when two looks in a row find it the same: whoever writes it has stopped for that
+long.
+
+A job must not start itself by what it writes. What Python wrote in its runs is known. What changed
+while a run had other programs at work may be its doing or somebody else's: that starts the job
+once, and the same file not again when it changes in that run, too.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import math
+import stat
+import time
+from collections import defaultdict, deque
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+
+from vgd_kernel.features.jobs.execution import ClosingError, Execution
+from vgd_kernel.features.jobs.file_events import FileEvents, Place, place_of
+from vgd_kernel.features.jobs.model import FileTrigger, Job
+from vgd_kernel.features.jobs.running.folder import RUNS
+from vgd_kernel.features.jobs.running.written import written_in
+from vgd_kernel.services.store import Marks, Store
+
+LARGEST_SHARE = 0.1
+"""Looks take at most so much of the time: 50,000 files are looked at every few seconds. Only
+the second look at files that have just changed comes sooner."""
+
+NEWS_SHARE = 0.5
+"""The same when the system tells of a change."""
+
+QUIET_SHARE = 0.005
+"""The same where the system tells of no change: a folder may have been swapped for another one."""
+
+QUIET_S = 30.0
+"""Shortest wait between two such looks."""
+
+LAST_RUNS = 20
+"""So many runs are asked whether they wrote a file; it was seen to change seconds ago."""
+
+LATE_S = 0.1
+"""The system's time of a change is this much behind or ahead of the clock, at most."""
+
+logger = logging.getLogger(__name__)
+
+
+def settled(seen: Marks, before: Marks, now: Marks) -> list[str]:
+    """Return the files that have changed and change no more, in order of name.
+
+    Args:
+        seen: What the job knows.
+        before: The last look.
+        now: This look.
+    """
+    return sorted(
+        path for path, mark in now.items() if seen.get(path) != mark and before.get(path) == mark
+    )
+
+
+def look(root: Path, pattern: str) -> Marks:
+    """Return the files below a folder that a pattern names.
+
+    What runs leave in their own folders counts only where the pattern says so: a job must not
+    start itself.
+    """
+    found: dict[str, tuple[int, int]] = {}
+    own = RUNS in Path(pattern).parts
+    cut = len(root.as_posix().rstrip("/")) + 1
+    for path in root.glob(pattern):
+        below = path.as_posix()[cut:]  # a Path for each of many files would cost more
+        if not own and RUNS in below.split("/")[:-1]:
+            continue
+        with contextlib.suppress(OSError):  # it went away meanwhile
+            facts = path.stat()
+            if stat.S_ISREG(facts.st_mode):
+                found[below] = (facts.st_mtime_ns, facts.st_size)
+    return found
+
+
+@dataclass(frozen=True, slots=True)
+class Look:
+    """A look at the files of a job.
+
+    Attributes:
+        ended: When it ended, monotonic seconds.
+        took_s: How long it took.
+        settled: It saw the same as the one before.
+    """
+
+    ended: float
+    took_s: float
+    settled: bool
+
+
+def pause_s(
+    last: Look, all_took_s: float, *, look_s: float, news: bool = False, quiet: bool = False
+) -> float:
+    """Return how long after a look the files of a job are looked at again.
+
+    Args:
+        last: The look.
+        all_took_s: What the last looks at the files of all jobs took together.
+        look_s: Shortest pause.
+        news: The system tells of a change.
+        quiet: The system would tell of changes, and tells of none.
+    """
+    if not last.settled:
+        return max(look_s, all_took_s)
+    if quiet:
+        return max(look_s, QUIET_S, all_took_s / QUIET_SHARE)
+    return max(look_s, all_took_s / (NEWS_SHARE if news else LARGEST_SHARE))
+
+
+class Files:
+    """Looks for the files of all jobs that wait for some."""
+
+    def __init__(self, root: Path, store: Store, execution: Execution, look_s: float) -> None:
+        """Prepare; `start` begins to look.
+
+        Args:
+            root: The server's folder.
+            store: Where jobs are kept, and what they have seen.
+            execution: Takes the runs.
+            look_s: Wait between two looks.
+        """
+        self._root = root
+        self._store = store
+        self._execution = execution
+        self._look_s = look_s
+        self._wake = asyncio.Event()
+        self._jobs_changed = True
+        self._events = FileEvents(self._wake.set)
+        self._before: dict[str, Marks] = {}
+        self._looks: dict[str, Look] = {}
+        self._doubtful = defaultdict[str, deque[tuple[str, set[str]]]](
+            lambda: deque(maxlen=LAST_RUNS)
+        )
+        self._task: asyncio.Task[None] | None = None
+
+    async def start(self) -> None:
+        """Begin to look; jobs that catch nothing up forget what they knew."""
+        for job in await asyncio.to_thread(self._store.jobs.of_kind, "file"):
+            if job.catch_up == "skip" and isinstance(job.trigger, FileTrigger):
+                pattern = job.trigger.path
+                marks = await asyncio.to_thread(look, self._root, pattern)
+                await asyncio.to_thread(self._store.job_files.put, job.id, pattern, marks)
+        self._task = asyncio.get_running_loop().create_task(self._watch())
+
+    def refresh(self) -> None:
+        """Take notice that jobs have changed."""
+        self._jobs_changed = True
+        self._wake.set()
+
+    async def close(self) -> None:
+        """Look no more."""
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.wait({self._task})
+        await self._events.close()
+
+    async def _watch(self) -> None:
+        jobs: Sequence[Job] = ()
+        while True:
+            self._wake.clear()
+            if self._jobs_changed:
+                self._jobs_changed = False
+                known, jobs = jobs, await asyncio.to_thread(self._store.jobs.of_kind, "file")
+                same = {job.id for job in jobs if job in known}
+                self._looks = {id: look for id, look in self._looks.items() if id in same}
+                self._before = {job.id: self._before.get(job.id, {}) for job in jobs}
+            now = time.monotonic()
+            due = [job for job in jobs if self._next_look(job) <= now]
+            if due or not jobs:
+                self._events.follow(await asyncio.to_thread(self._places, jobs))
+            for job in due:
+                began, seen = time.monotonic(), self._before[job.id]
+                self._events.look_begins(job.id)
+                try:
+                    await self._look(job)
+                except ClosingError:
+                    return
+                except Exception:  # boundary: the other jobs go on
+                    logger.exception("the files of the job %s cannot be looked at", job.name)
+                ended = time.monotonic()
+                self._looks[job.id] = Look(ended, ended - began, self._before[job.id] == seen)
+            upcoming = min(map(self._next_look, jobs), default=None)
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(upcoming and upcoming - time.monotonic()):
+                    await self._wake.wait()
+
+    def _next_look(self, job: Job) -> float:
+        """Return when the files of a job are looked at next, monotonic seconds."""
+        last = self._looks.get(job.id)
+        if last is None:
+            return 0.0
+        all_took_s = sum(look.took_s for look in self._looks.values())
+        news, quiet = self._events.has_news(job.id), self._events.is_quiet(job.id)
+        pause = pause_s(last, all_took_s, look_s=self._look_s, news=news, quiet=quiet)
+        return last.ended + pause
+
+    def _places(self, jobs: Iterable[Job]) -> dict[str, Place]:
+        places = dict[str, Place]()
+        for job in jobs:
+            assert isinstance(job.trigger, FileTrigger), "only these are asked for"
+            with contextlib.suppress(OSError):  # then its files are looked at
+                places[job.id] = place_of(self._root, job.trigger.path)
+        return places
+
+    async def _look(self, job: Job) -> None:
+        trigger = job.trigger
+        assert isinstance(trigger, FileTrigger), "only these are asked for"
+        now = await asyncio.to_thread(look, self._root, trigger.path)
+        seen = await asyncio.to_thread(self._store.job_files.get, job.id, trigger.path)
+        before = self._before.get(job.id, {})
+        self._before[job.id] = now
+        put = partial(self._store.job_files.put, job.id, trigger.path)
+        if seen is None:  # what is there when a job is made does not start it
+            await self._execution.write(partial(put, now))
+            return
+        changed = settled(seen, before, now)
+        if not changed and seen.keys() <= now.keys():
+            return
+        known = {path: mark for path, mark in seen.items() if path in now}
+        known |= {path: now[path] for path in changed}
+        marks = {path: now[path] for path in changed}
+        own, doubtful = await asyncio.to_thread(self._own, job, marks)
+        if own:
+            logger.info("the job %s does not start by what it wrote: %s", job.name, sorted(own))
+            changed = [path for path in changed if path not in own]
+        starting = [job] if changed and not job.paused else []
+        cause = f"{changed[0]} changed" if len(changed) == 1 else f"{len(changed)} files changed"
+        paths = [str(self._root / path) for path in changed]
+        runs = self._execution.new_runs(starting, cause, paths)
+        await self._execution.write(partial(put, known, [run for _, run in runs]))
+        for each, run in runs:
+            if doubtful:
+                self._doubtful[each.id].append((run.id, doubtful))
+            self._execution.add(each, [run])
+
+    def _own(self, job: Job, changed: Marks) -> tuple[set[str], set[str]]:
+        """Return the files that runs of the job have written, and those that they may have."""
+        own, doubtful = set[str](), set[str]()
+        started_by = dict(self._doubtful[job.id])
+        last = [run for run in self._store.runs.of(job.id)[:LAST_RUNS] if run.folder]
+        for run in last:
+            written, others = written_in(self._root / run.folder)
+            end = run.finished or math.inf
+            meanwhile = {
+                path
+                for path, (moment_ns, _) in changed.items()
+                if run.scheduled <= moment_ns / 1e9 <= end + LATE_S
+            }
+            own |= {path for path in meanwhile if str(self._root / path) in written}
+            if others:
+                own |= meanwhile & started_by.get(run.id, set())
+                doubtful |= meanwhile
+        return own, doubtful - own
+
+
+__all__ = ("LARGEST_SHARE", "Files", "Look", "look", "pause_s", "settled")

@@ -1,0 +1,66 @@
+"""The job node: has the server run one of its jobs for every message."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from pydantic import Field
+
+from vgd_kernel.features.jobs.nodes._forms import JOB
+from vgd_kernel.features.jobs.nodes._steps import handler
+from vgd_kernel.features.jobs.nodes._values import Values, compile_values
+from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, text_field
+from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.fields import Text
+from vgd_kernel.model.services import JobStarter, NotebookResult
+
+
+class Job(Node):
+    """Runs a job of the server and waits until it ends. The run appears in the job's run history.
+
+    Jobs and notebooks that are wired together are a workflow, see the notebook node.
+
+    **Input**: parameters come from the form, otherwise by name from `payload` and from the results
+    of earlier steps, otherwise from the job. `msg.job` may name another job.
+
+    **Output**: `payload` has the results of the run, `run` its executed copy (`output`) and its
+    `duration` in seconds, `steps` the results of every step so far, by node.
+
+    A job that does not exist, or a run that fails, is an error that can be caught. When the flow
+    stops, the run is cancelled.
+    """
+
+    spec = NodeSpec(
+        type="job",
+        category="notebook",
+        color="#F7C59F",
+        icon="clock",
+        step=True,
+        tags=("schedule", "run", "workflow", "step", "dag"),
+        form=JOB,
+        labels=(Label("{job}"),),
+    )
+
+    job: Text = text_field("", title="Job", description="Name or id of the job.")
+    parameters: Values = Field(default=[], title="Parameters")
+
+    def start(self, ctx: Context) -> Receive:
+        """Ask for the way to the server's jobs."""
+        starter = ctx.service(JobStarter)  # type: ignore[type-abstract]  # asked for by protocol
+        values = compile_values(ctx, self.parameters)
+
+        async def perform(msg: Message, offered: dict[str, Any]) -> NotebookResult:
+            job = str(msg.get("job") or self.job)
+            if not job:
+                raise ExpressionError(
+                    "no job; expected the name or the id of one of the server's jobs. Enter it in "
+                    "the node or set msg.job."
+                )
+            return await starter.run(
+                job,
+                values(msg),
+                offered=offered,
+                progress=lambda text: ctx.status("blue", "dot", text),
+            )
+
+        return handler(ctx, perform)

@@ -1,0 +1,99 @@
+"""The notebook node: runs a Jupyter notebook for every message."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Any, Literal
+
+from pydantic import Field
+
+from vgd_kernel.features.jobs.nodes._forms import NOTEBOOK
+from vgd_kernel.features.jobs.nodes._steps import handler
+from vgd_kernel.features.jobs.nodes._values import Values, compile_values
+from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec, Receive, text_field
+from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.fields import Text
+from vgd_kernel.model.folders import Input, folder_of, inputs_named
+from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, NotebookRunner
+
+
+class Notebook(Node):
+    """Runs a Jupyter notebook with papermill, in its own process.
+
+    Notebooks that are wired together are a workflow: they run in parallel where the wires allow,
+    and a notebook with several incoming wires waits for all of them.
+
+    **Input**: the parameters (the notebook's cell tagged `parameters`) come from the form,
+    otherwise by name from `payload`, otherwise from the results of earlier notebooks.
+    `msg.notebook` may name another notebook.
+
+    **Output**: `payload` has the results that the notebook recorded with
+    `vgd_kernel.result(name, value)`, `run` its executed copy (`output`), its `duration` in seconds
+    and whether it was `cached`, `steps` the results of every notebook so far, by node.
+
+    **Earlier runs** are reused if cells, parameters, input files and the modules that the notebook
+    imports from its folder have not changed. A notebook that does not exist, or a cell that fails,
+    is an error that can be caught.
+    """
+
+    spec = NodeSpec(
+        type="notebook",
+        category="notebook",
+        color="#F7C59F",
+        icon="notebook",
+        modules=("papermill",),
+        step=True,
+        tags=("papermill", "jupyter", "run", "parameters", "workflow", "step", "dag"),
+        form=NOTEBOOK,
+        labels=(Label("{notebook}"),),
+    )
+
+    notebook: Text = text_field("", title="Notebook", description="Path of the .ipynb file.")
+    parameters: Values = Field(default=[], title="Parameters")
+    inputs: list[str] = Field(
+        default=[], title="Input files",
+        description="Files that it reads, relative to its folder; * matches several.",
+    )  # fmt: skip
+    reuse: Literal["resumed", "always", "never"] = Field(
+        default="resumed", title="Reuse an earlier run",
+        description="If cells, local modules, parameters and input files have not changed.",
+    )  # fmt: skip
+    output: Text = text_field(
+        "", title="Executed copy", description="Path; empty: in runs/ next to the notebook."
+    )
+
+    def input_files(self) -> Iterable[Input]:
+        """Return its notebook."""
+        return inputs_named(self.notebook)
+
+    def start(self, ctx: Context) -> Receive:
+        """Ask for the runner of notebooks."""
+        runner = ctx.service(NotebookRunner)  # type: ignore[type-abstract]  # asked for by protocol
+        values = compile_values(ctx, self.parameters)
+        locate = folder_of(ctx.service).locate
+        resumed = ctx.env(RESUMED_SINCE)
+        since = {
+            "always": 0.0,
+            "resumed": None if resumed is UNDEFINED else float(resumed),
+            "never": None,
+        }[self.reuse]
+
+        async def perform(msg: Message, offered: dict[str, Any]) -> NotebookResult:
+            path = msg.get("notebook") or self.notebook
+            if not path:
+                raise ExpressionError(
+                    "no notebook; expected the path of a .ipynb file. Enter it in the node or set "
+                    "msg.notebook."
+                )
+            return await runner.run(
+                Path(locate(str(path))),
+                values(msg),
+                offered=offered,
+                output=Path(locate(self.output, "write")) if self.output else None,
+                inputs=self.inputs,
+                since=since,
+                progress=lambda text: ctx.status("blue", "dot", text),
+            )
+
+        return handler(ctx, perform)

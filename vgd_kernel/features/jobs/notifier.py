@@ -1,0 +1,110 @@
+"""Tells people and flows how runs ended: by log, webhook, mail, or a message to a deployed flow.
+
+What is to be told lies in the store until it was, so it survives a restart.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.features.jobs.courier import WAITS_S, Attachment, Courier, Letter, SendToFlow
+from vgd_kernel.features.jobs.enclosing import enclose
+from vgd_kernel.features.jobs.model import Notice
+from vgd_kernel.features.jobs.run_report import RunReport
+from vgd_kernel.features.jobs.settings import ScheduleSettings
+from vgd_kernel.features.jobs.telling import link, subject, text
+from vgd_kernel.services.store import NoticeTable
+
+logger = logging.getLogger(__name__)
+
+
+class Notifier:
+    """Works through what is to be told. All calls on one loop."""
+
+    def __init__(
+        self,
+        table: NoticeTable,
+        settings: ScheduleSettings,
+        send: SendToFlow,
+        root: Path = Path(),
+        *,
+        waits_s: Sequence[float] = WAITS_S,
+    ) -> None:
+        """Prepare.
+
+        Args:
+            table: What is to be told.
+            settings: Name the mail server, and where notices come from.
+            send: Hands a message to a deployed flow.
+            root: The server's folder, below which runs have their reports.
+            waits_s: See `WAITS_S`.
+        """
+        self._table = table
+        self._settings = settings
+        self._root = root
+        self._courier = Courier(settings, send, waits_s=waits_s)
+        self._telling: dict[int, asyncio.Task[None]] = {}
+
+    async def look(self) -> None:
+        """Begin to tell what is new in the table."""
+        for number, notice in (await asyncio.to_thread(self._table.all)).items():
+            if number not in self._telling:
+                task = asyncio.get_running_loop().create_task(self._tell(number, notice))
+                self._telling[number] = task
+
+    async def close(self) -> None:
+        """Stop; what was not told is told by the next server."""
+        tasks = [*self._telling.values()]
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+
+    async def _tell(self, number: int, notice: Notice) -> None:
+        try:
+            attachments, remarks = await self._enclose(notice)
+            letter = Letter(
+                to=notice.to,
+                subject=subject(notice, self._settings),
+                text="\n\n".join([text(notice, self._settings), *remarks]),
+                topic=f"jobs/{notice.name}/{notice.on}",
+                body=as_json(notice, self._settings),
+                level=logging.ERROR if notice.on == "failure" else logging.INFO,
+                attachments=attachments,
+            )
+            await self._courier.deliver(letter)
+            await asyncio.to_thread(self._table.remove, number)
+        finally:
+            del self._telling[number]
+
+    async def _enclose(self, notice: Notice) -> tuple[list[Attachment], list[str]]:
+        if not notice.attach or notice.on == "failure":
+            return [], []
+        report = RunReport(self._root, notice.name, notice.run)
+        try:
+            return await asyncio.to_thread(enclose, report, notice.name, notice.attach)
+        except Exception:  # boundary: a notebook may hold anything, and the mail goes all the same
+            logger.exception("the report of the job %s could not be made", notice.name)
+            return [], ["The report is not attached; the log of the server says why."]
+
+
+def as_json(notice: Notice, settings: ScheduleSettings | None = None) -> dict[str, Any]:
+    """Return what web servers and flows get: the occasion, texts for people, and the run."""
+    settings = settings or ScheduleSettings()
+    return {
+        "on": notice.on,
+        "job": notice.name,
+        "subject": subject(notice, settings),
+        "text": text(notice, settings),
+        "owner": notice.owner,
+        "space": settings.space_name,
+        "hub": settings.public_url,
+        "link": link(notice, settings),
+        "run": notice.run.model_dump(mode="json"),
+    }
+
+
+__all__ = ("Notifier", "SendToFlow", "as_json")

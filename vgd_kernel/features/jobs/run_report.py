@@ -1,0 +1,129 @@
+"""The report of a run: what its readers get, as a page, as PDF and as files. All of it blocks."""
+
+from __future__ import annotations
+
+import contextlib
+import threading
+from collections.abc import Callable
+from pathlib import Path
+from urllib.parse import quote
+
+from vgd_kernel.features.jobs.model import JobRun
+from vgd_kernel.features.jobs.run_page import notebook_page, results_page
+from vgd_kernel.features.jobs.settings import ScheduleSettings
+from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.services.private_files import write_private
+
+TABLES = (".csv", ".tsv", ".xlsx", ".ods", ".parquet")
+"""Endings of the files of a run that count as tables."""
+
+READABLE = (*TABLES, ".html", ".pdf", ".png", ".jpg", ".jpeg", ".svg", ".docx", ".pptx")
+"""Endings of the files that belong to a report; notebooks and logs show code, and do not."""
+
+_CACHED = ".page-2"
+"""Name of the cached page. Earlier releases wrote ``.page``, with outputs that tags now remove."""
+
+_making = threading.RLock()
+"""One page or PDF is made at a time: ten readers of a new report would start ten browsers."""
+
+
+class RunReport:
+    """The report of a run that has ended.
+
+    Its page is what a *report* node wrote, else the executed notebook without its code, else the
+    results that the run recorded.
+    """
+
+    def __init__(self, root: Path, name: str, run: JobRun) -> None:
+        """Take the server's folder, the name of the job and the run."""
+        self._root = root.resolve()
+        self._folder = self._root / run.folder
+        self._name = name
+        self._run = run
+
+    def files(self) -> dict[str, Path]:
+        """Return what the run wrote for people, by path below its folder; links lead nowhere."""
+        paths = (self._root / file for file in self._run.files if file.lower().endswith(READABLE))
+        return {
+            path.relative_to(self._folder).as_posix(): path
+            for path in paths
+            if path.is_relative_to(self._folder)
+            and path.resolve().is_relative_to(self._folder.resolve())
+            and path.is_file()
+        }
+
+    def tables(self) -> dict[str, Path]:
+        """Return those of `files` that are tables."""
+        return {name: path for name, path in self.files().items() if name.lower().endswith(TABLES)}
+
+    def pages(self) -> dict[str, Path]:
+        """Return those of `files` that report nodes wrote; the first is the `page`."""
+        return {name: path for name, path in self.files().items() if name.endswith(PAGE_SUFFIX)}
+
+    def page(self) -> bytes:
+        """Return the report as self-contained HTML, in UTF-8.
+
+        Raises:
+            FlowError: Its files are gone, or are no notebook any more.
+        """
+        if written := next(iter(self.pages().values()), None):
+            return self._read(written)
+        if not self._run.output:
+            return results_page(self._name, self._run.results).encode()
+        copy = self._root / self._run.output
+        return self._once(f"{_CACHED}.html", lambda: notebook_page(self._name, self._read(copy)))
+
+    def pdf(self) -> bytes:
+        """Return the page as PDF.
+
+        Raises:
+            VgdError: As `page`, or this machine has no browser to print it.
+        """
+        from vgd_kernel.features.tables.pdf import to_pdf
+
+        written = next(iter(self.pages()), "").removesuffix(PAGE_SUFFIX)
+        if printed := self.files().get(written + PDF_SUFFIX):
+            return self._read(printed)
+        return self._once(f"{_CACHED}.pdf", lambda: to_pdf(self.page().decode("utf-8", "replace")))
+
+    def _read(self, file: Path) -> bytes:
+        try:
+            return file.read_bytes()
+        except OSError as error:
+            raise FlowError(
+                f"{file.name} of the run {self._run.id} cannot be read: {error.strerror}; expected "
+                "it in the run's folder. Run the job again."
+            ) from None
+
+    def _once(self, name: str, make: Callable[[], bytes]) -> bytes:
+        """Return what is made of the run; it is kept in its folder, and goes with that."""
+        if not self._run.folder:
+            return make()
+        file = self._folder / name
+        with contextlib.suppress(OSError):
+            return file.read_bytes()
+        with _making:
+            if file.is_file():
+                return self._read(file)
+            made = make()
+            with contextlib.suppress(OSError):  # then it is made again
+                write_private(file, made)
+            return made
+
+
+def report_url(settings: ScheduleSettings, job: str, run: str = "") -> str:
+    """Return the address of the newest report of a job, or of that of one run.
+
+    It is a path alone where nobody has said how people reach the server.
+
+    >>> report_url(ScheduleSettings(public_url="https://hub.example", space_name="@plant"), "a1")
+    'https://hub.example/services/vgd/reports/@plant/a1'
+    """
+    path = f"vgd/api/jobs/{job}/report"
+    if settings.space_name:
+        path = f"services/vgd/reports/{quote(settings.space_name, safe='@')}/{job}"
+    return f"{settings.public_url.rstrip('/')}/{path}{run and f'?run={run}'}"
+
+
+__all__ = ("READABLE", "TABLES", "RunReport", "report_url")

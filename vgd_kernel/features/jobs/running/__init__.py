@@ -1,0 +1,84 @@
+"""What a run of a job does: notebooks by papermill, flows by the engine.
+
+Every run has a process and a folder of its own (`folder`). The process gets its task as a line of
+JSON and tells its progress and its results in lines of JSON (`reports`); what it prints goes to
+the run's log. When its standard input closes, because the run is stopped or the process that
+started it is gone, it interrupts the user's code and then ends itself with all that it started.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
+
+if TYPE_CHECKING:  # notebooks that record a result import this package
+    from vgd_kernel.features.jobs.model import Progress
+    from vgd_kernel.model.placement import Placement
+
+Tell = Callable[["Progress"], None]
+"""Takes how far a run has come."""
+
+
+@dataclass(frozen=True, slots=True)
+class Outcome:
+    """What came of a run that succeeded.
+
+    Attributes:
+        output: The executed copy of a notebook; None for a flow.
+        results: What was recorded by ``vgd_kernel.result(name, value)``.
+        files: What else it left in its folder.
+    """
+
+    output: Path | None = None
+    results: dict[str, Any] = field(default_factory=dict)
+    files: list[Path] = field(default_factory=list)
+
+
+@runtime_checkable
+class JobRunner(Protocol):
+    """Runs notebooks and flows."""
+
+    async def run(
+        self,
+        target: Path,
+        parameters: Mapping[str, Any],
+        *,
+        run: str,
+        folder: Path,
+        progress: Tell,
+        placement: Placement | None = None,
+        resume: str | None = None,
+        kernel: str = "",
+        traceparent: str = "",
+        variables: Mapping[str, str] | None = None,
+    ) -> Outcome:
+        """Run once; cancelled, it is interrupted, and killed after a grace period.
+
+        Args:
+            target: A ``.ipynb`` or a ``.flow.json``.
+            parameters: Values for its parameters; see `targets`.
+            run: Id of the run.
+            folder: The run's own folder, made when it is not there. It gets the executed copy,
+                the log (`folder.LOG`), the record and the files of the run.
+            progress: Called on the loop.
+            placement: Labels and resources of the worker that runs it; None: it runs here.
+            resume: Id of an earlier run, whose folder lies beside ``folder``: notebooks of the flow
+                that succeeded since it began are not run again, if nothing of theirs has changed.
+            kernel: Name of the kernel that runs a notebook; empty: the one that it names.
+            traceparent: The trace that the run belongs to; it gets it as ``TRACEPARENT``.
+            variables: Further environment variables of the run; see `model.run_variables`.
+
+        Raises:
+            VgdError: It cannot run, or failed; the text says where and why.
+        """
+
+    def expect(self, targets: Sequence[Path]) -> None:
+        """Get ready for runs of these targets, which will begin within seconds."""
+
+    async def close(self) -> None:
+        """End what is ready for runs that have not begun."""
+
+
+__all__ = ("JobRunner", "Outcome", "Tell")

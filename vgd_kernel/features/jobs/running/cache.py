@@ -1,0 +1,157 @@
+"""Runs of notebooks by what went into them: code, canvas changes, kernel, parameters, files.
+
+What was printed into a notebook, its texts and the time of its file do not count. The list lies in
+``runs/cache`` beside the notebook, a small file per run; without its executed copy a run is none.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.features.jobs.running.folder import RUNS
+from vgd_kernel.features.jobs.running.local_code import local_code
+from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
+from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.model.run_variables import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
+
+_FLOW_MIME = "application/vnd.visualgriddev.flow+json"
+
+MOST_KEPT = 1000
+"""Runs that are remembered for the notebooks of a folder, the newest."""
+
+_DATING_NODES = re.compile(r"""write table|WriteTable|\breport\\?["']|\bReport\(""")
+"""The node types that fill in `DATE_PLACEHOLDER`; without one, that text is part of an f-string."""
+
+
+@dataclass(frozen=True, slots=True)
+class Found:
+    """A run that succeeded.
+
+    Attributes:
+        output: Its executed copy.
+        results: What it recorded.
+        begun: When, in seconds since the epoch.
+        duration_s: How long it took.
+    """
+
+    output: Path
+    results: dict[str, Any]
+    begun: float
+    duration_s: float
+
+
+class Cache:
+    """The runs of the notebooks of one folder."""
+
+    def __init__(self, folder: Path) -> None:
+        """Point at it; nothing is read yet."""
+        self._folder = folder / RUNS / "cache"
+
+    def find(self, key: str, since: float) -> Found | None:
+        """Return the newest run with a key that was begun since a moment, None when none was."""
+        try:
+            kept = json.loads((self._folder / f"{key}.json").read_text(encoding="utf-8"))
+            found = Found(Path(kept["output"]), kept["results"], kept["begun"], kept["duration_s"])
+        except (OSError, ValueError, KeyError, TypeError):
+            return None
+        return found if found.begun >= since and found.output.is_file() else None
+
+    def keep(self, key: str, run: Found) -> None:
+        """Remember a run under its key."""
+        self._folder.mkdir(parents=True, exist_ok=True)
+        kept = {"output": str(run.output), "results": run.results, "begun": run.begun,
+                "duration_s": run.duration_s}  # fmt: skip
+        (self._folder / f"{key}.json").write_text(json.dumps(kept) + "\n", encoding="utf-8")
+        files = sorted(self._folder.glob("*.json"), key=lambda file: file.stat().st_mtime)
+        for old in files[:-MOST_KEPT]:
+            old.unlink(missing_ok=True)
+
+
+def key_of(
+    notebook: Path, values: Mapping[str, Any], inputs: Sequence[str], due_time: str = ""
+) -> str:
+    """Return the digest of all that a run depends on, 64 hex digits.
+
+    Args:
+        notebook: The notebook.
+        values: Its parameters.
+        inputs: Files that it reads, relative to its folder; ``*`` and ``**`` stand for several.
+        due_time: Of the job's run. It counts if the notebook `reads_due_time`.
+
+    Raises:
+        TargetError: There is no such input file.
+    """
+    data = read_notebook(notebook)
+    cells = code_of(data)
+    kernel = data["metadata"].get("kernelspec", {}).get("name", "")
+    whole = hashlib.sha256(
+        json.dumps([cells, kernel, dict(values)], sort_keys=True, default=repr).encode()
+    )
+    if due_time and reads_due_time(notebook):
+        whole.update(due_time.encode())
+    if changes := _canvas_changes(notebook, data):
+        whole.update(json.dumps(changes, sort_keys=True).encode())
+    if code := local_code(notebook, _sources(notebook, data)):
+        whole.update(json.dumps(code, sort_keys=True).encode())
+    for pattern in inputs:
+        files = sorted(path for path in notebook.parent.glob(pattern) if path.is_file())
+        if not files:
+            raise TargetError(
+                f"the notebook {notebook.name} is said to read {pattern!r}, and there is no such "
+                f"file in {notebook.parent}; expected one. Correct the node's input files."
+            )
+        for file in files:
+            with file.open("rb") as content:
+                digest = hashlib.file_digest(content, "sha256").hexdigest()
+            whole.update(f"{file.relative_to(notebook.parent)}\0{digest}\0".encode())
+    return whole.hexdigest()
+
+
+def reads_due_time(notebook: Path) -> bool:
+    """Tell whether a notebook or its `local_code` names the due time's variable or dates a file."""
+    text = _all_code(notebook)
+    return DUE_TIME_VARIABLE in text or _dates_files(text)
+
+
+def dates_files(target: Path) -> bool:
+    """Tell whether a notebook or flow seems to have a node that puts the date in a file's name."""
+    is_notebook = target.suffix == ".ipynb"
+    return _dates_files(_all_code(target) if is_notebook else target.read_text(encoding="utf-8"))
+
+
+def _dates_files(code: str) -> bool:
+    return DATE_PLACEHOLDER in code and _DATING_NODES.search(code) is not None
+
+
+def _all_code(notebook: Path) -> str:
+    data = read_notebook(notebook)
+    sources = _sources(notebook, data)
+    return "\n".join([*sources, *local_code(notebook, sources).values()])
+
+
+def _sources(notebook: Path, data: Mapping[str, Any]) -> list[str]:
+    """Return the cells of a notebook, and its canvas changes, which may hold code too."""
+    changes = json.dumps(_canvas_changes(notebook, data), indent=0, ensure_ascii=False)
+    return [*code_of(data), changes]
+
+
+def _canvas_changes(notebook: Path, data: Mapping[str, Any]) -> list[Any]:
+    """Return all that may say what was drawn on a notebook's canvases."""
+    outputs = [output for cell in data["cells"] for output in cell.get("outputs", ())]
+    flows = [output.get("data", {}).get(_FLOW_MIME, {}) for output in outputs]
+    changes = list(data["metadata"].get("vgd", {}).get("canvases", {}).values())
+    changes += [flow.get("changes", flow) for flow in flows if "kept" in flow or "unclear" in flow]
+    # version 0.2.0 stored them in files that belong to a notebook by its name
+    files = [
+        file.read_text("utf-8", "replace") for file in sorted(notebook.parent.glob("*.canvas.json"))
+    ]
+    return [*changes, notebook.name, *files] if files else changes
+
+
+__all__ = ("Cache", "Found", "dates_files", "key_of", "reads_due_time")

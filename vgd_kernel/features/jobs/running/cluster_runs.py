@@ -1,0 +1,138 @@
+"""Has workers of the Dask cluster carry runs out, chosen by labels and resources."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.features.jobs.model import Progress
+from vgd_kernel.features.jobs.running import Tell, old_workers
+from vgd_kernel.features.jobs.running.on_worker import CAPABILITY, Delivery, Order, topic_of
+from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.features.jobs.running.process import EXIT_S, despite_cancellation
+from vgd_kernel.model.placement import Placement
+from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
+from vgd_kernel.services.interrupts import STOP_GRACE_S
+
+logger = logging.getLogger(__name__)
+
+
+class ClusterRuns:
+    """The near end of such runs."""
+
+    def __init__(
+        self,
+        scheduler: Callable[[], Awaitable[str]],
+        identity: Path,
+        deliver: Callable[[Order], Delivery],
+        environment: Mapping[str, str] | None = None,
+    ) -> None:
+        """Prepare; nothing is asked of the cluster before the first run.
+
+        Args:
+            scheduler: Starts the cluster when it is not there, and returns its address.
+            identity: Folder of the identity for clusters with TLS.
+            deliver: What the worker calls; it must be importable there.
+            environment: Variables that runs get there: where the server is.
+        """
+        self._scheduler = scheduler
+        self._address = ""
+        self._tasks = ClusterTasks(lambda: self._address, identity, own=True)
+        self._deliver = deliver
+        self._environment = dict(environment or {})
+
+    async def carry_out(self, order: Order, placement: Placement, progress: Tell) -> dict[str, Any]:
+        """Have an order carried out, and return the results; what it left lies in its folder.
+
+        Raises:
+            TargetError: What the run failed of.
+            PlatformError: No worker has the labels, or the cluster lost the run.
+        """
+        import cloudpickle  # type: ignore[import-untyped]  # it has no types
+
+        self._address = await self._scheduler()
+        self._tasks.open()
+        try:
+            client = await self._tasks.client()
+            workers = await asyncio.to_thread(_choose_workers, client, order, placement)
+            async with _until_ended(client, topic_of(order)):
+                delivery: Delivery = await self._tasks.perform(
+                    cloudpickle.dumps(self._deliver),
+                    placement.resources,
+                    Path(order.target).name.partition(".")[0],
+                    lambda text: progress(Progress(done=0, of=1, text=text)),
+                    replace(order, environment={**self._environment, **order.environment}),
+                    workers=workers,
+                    labels=placement.labels,
+                    hear=lambda told: progress(Progress(done=told[0], of=told[1], text=told[2])),
+                )
+        finally:
+            await self._tasks.release()
+        await asyncio.to_thread(_unpack, Path(order.folder), delivery.files)
+        if delivery.error:
+            raise TargetError(delivery.error)
+        if not hasattr(delivery, "is_current"):  # it may have joined after the choice
+            await asyncio.to_thread(old_workers.refuse_unsupported, order)
+            await asyncio.to_thread(old_workers.check_finished, order)
+        return delivery.results
+
+
+def _choose_workers(client: Any, order: Order, placement: Placement) -> list[str]:
+    """Return the current workers for a run when older ones would also do; else none: any.
+
+    Raises:
+        TargetError: There are only older ones, and they cannot run it correctly.
+    """
+    from vgd_kernel.services.cluster.directory import read_cards
+
+    cards = [
+        card
+        for card in read_cards(client.sync(client.scheduler.identity))
+        if card.matches(placement.labels)
+        and all(card.resources.get(key, 0) >= need for key, need in placement.resources.items())
+    ]
+    current = [card.name for card in cards if card.can(CAPABILITY)]
+    if cards and not current:
+        old_workers.refuse_unsupported(order)
+    return current if len(current) < len(cards) else []
+
+
+@contextlib.asynccontextmanager
+async def _until_ended(client: Any, topic: str) -> AsyncIterator[None]:
+    """Hold back a cancellation until the worker has stopped the run, so no retry overlaps it."""
+    loop, is_idle = asyncio.get_running_loop(), asyncio.Event()
+    is_idle.set()
+
+    def hear(event: tuple[float, str]) -> None:
+        loop.call_soon_threadsafe(is_idle.clear if event[1] == "started" else is_idle.set)
+
+    async def wait() -> None:
+        with contextlib.suppress(TimeoutError):  # the worker may be gone
+            await asyncio.wait_for(is_idle.wait(), STOP_GRACE_S + 2 * EXIT_S)
+
+    client.loop.add_callback(client.subscribe_topic, topic, hear)
+    try:
+        yield
+    except asyncio.CancelledError:
+        await despite_cancellation(wait())
+        raise
+    finally:
+        client.loop.add_callback(client.unsubscribe_topic, topic)
+
+
+def _unpack(folder: Path, files: dict[str, bytes]) -> None:
+    for name, content in files.items():
+        path = folder / name
+        if not path.resolve().is_relative_to(folder.resolve()):
+            logger.warning("a worker sent the file %r, which does not belong to its run", name)
+            continue
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(content)
+
+
+__all__ = ("ClusterRuns",)

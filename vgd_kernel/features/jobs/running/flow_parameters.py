@@ -1,0 +1,99 @@
+"""Parameters of a flow: the environment values of its tabs, and how it is started.
+
+What a tab declares in its environment (Node-RED's own place for it, with types and defaults) is a
+parameter; nodes read it as ``${NAME}`` or ``env.get("NAME")``. Besides these there are:
+
+- ``payload``: what the inject nodes send in place of their own payload;
+- ``run_for_s``: the seconds that the flow runs; 0: until nothing goes on any more.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.features.jobs.running.parameters import Parameter, TargetError
+from vgd_kernel.model.errors import FlowSyntaxError
+from vgd_kernel.model.flow import Entry, FlowDocument
+
+STARTING = {
+    "payload": Parameter("payload", None, "", "what inject nodes send; empty: their own payload"),
+    "run_for_s": Parameter("run_for_s", 0.0, "float", "seconds; 0: until nothing goes on any more"),
+}
+"""Parameters that every flow has."""
+
+_KINDS = {"str": "str", "num": "float", "bool": "bool"}
+
+
+def read_flow(path: Path) -> FlowDocument:
+    """Return the flow of a file.
+
+    Raises:
+        TargetError: No such file, or not flow JSON.
+    """
+    try:
+        return FlowDocument.from_json(path.read_text(encoding="utf-8"))
+    except (OSError, UnicodeDecodeError) as error:
+        raise TargetError(
+            f"the flow {path} cannot be read: {error}; expected a .flow.json file. Check the path."
+        ) from None
+    except FlowSyntaxError as error:
+        raise TargetError(f"{path}: {error}") from None
+
+
+def flow_parameters(entries: Iterable[Entry]) -> dict[str, Parameter]:
+    """Return the parameters of a flow by name."""
+    found = {
+        str(pair["name"]): _parameter(pair)
+        for entry in entries
+        if entry["type"] == "tab"
+        for pair in _pairs(entry)
+    }
+    return found | STARTING
+
+
+def with_values(entries: Iterable[Entry], values: Mapping[str, Any]) -> list[Entry]:
+    """Return the entries of a flow whose tabs have given values in their environment."""
+    given = {name: value for name, value in values.items() if name not in STARTING}
+    return [
+        {**entry, "env": [_given(pair, given) for pair in _pairs(entry)]}
+        if given and entry["type"] == "tab" and _pairs(entry)
+        else entry
+        for entry in entries
+    ]
+
+
+def _pairs(entry: Entry) -> list[Mapping[str, Any]]:
+    env = entry.get("env")
+    pairs = env if isinstance(env, list) else ()
+    return [pair for pair in pairs if isinstance(pair, dict) and pair.get("name")]
+
+
+def _parameter(pair: Mapping[str, Any]) -> Parameter:
+    name, kind, value = str(pair["name"]), str(pair.get("type", "str")), pair.get("value")
+    if kind not in (*_KINDS, "json"):  # an expression, a secret: anything may stand in its place
+        return Parameter(name, None, "")
+    if kind == "str":
+        return Parameter(name, "" if value is None else str(value), "str")
+    try:
+        default = json.loads(str(value).lower() if kind == "bool" else str(value))
+    except ValueError:
+        default = None
+    if isinstance(default, int) and kind == "num":
+        return Parameter(name, default, "float")
+    return Parameter(name, default, _KINDS.get(kind, ""))
+
+
+def _given(pair: Mapping[str, Any], values: Mapping[str, Any]) -> Mapping[str, Any]:
+    name = pair["name"]
+    if name not in values:
+        return pair
+    value = values[name]
+    if isinstance(value, str):
+        return {"name": name, "type": "str", "value": value}
+    return {"name": name, "type": "json", "value": json.dumps(value)}
+
+
+__all__ = ("STARTING", "flow_parameters", "read_flow", "with_values")

@@ -1,0 +1,94 @@
+"""The folder of a run: its executed copy, log, record, results and files."""
+
+from __future__ import annotations
+
+import itertools
+import json
+import secrets
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.features.jobs.running.results import RESULTS
+from vgd_kernel.features.jobs.running.written import WRITTEN
+
+RUNS = "runs"
+"""Name of the folder, beside a target, that holds the folders of its runs."""
+
+LOG = "log.txt"
+"""What the run printed: cells, nodes and the process itself."""
+
+RECORD = "run.json"
+"""What ran, with which parameters, and what came of it."""
+
+FOLDER_VARIABLE = "VGD_RUN_FOLDER"
+"""Environment variable that tells the processes of a run its folder."""
+
+NOTEBOOK_VARIABLE = "VGD_NOTEBOOK"
+"""Environment variable that tells a kernel the absolute path of the notebook that it executes."""
+
+
+KERNEL_START_VARIABLE = "VGD_KERNEL_START_S"
+"""Environment variable that tells the processes of runs how long a kernel may take to start."""
+
+
+def new_folder(target: Path) -> Path:
+    """Return a fresh folder for a run: ``runs/NAME-DATE-TIME-XXXX`` beside its target."""
+    moment = datetime.now().astimezone().strftime("%Y%m%d-%H%M%S")
+    name = target.stem.removesuffix(".flow")
+    return target.parent / RUNS / f"{name}-{moment}-{secrets.token_hex(2)}"
+
+
+def step_folder(job: Path, target: Path) -> Path:
+    """Make a fresh folder for a notebook that a flow runs, in the folder of the flow's run."""
+    for number in itertools.count(1):
+        folder = job / (target.stem if number == 1 else f"{target.stem}-{number}")
+        try:
+            folder.mkdir()
+        except FileExistsError:
+            continue
+        return folder
+    raise AssertionError("numbers do not end")
+
+
+def files_of(folder: Path) -> list[Path]:
+    """Return what a run left in its folder besides its log and record, in order of name."""
+    own = {LOG, RECORD, RESULTS, WRITTEN}
+    return sorted(path for path in folder.rglob("*") if path.is_file() and path.name not in own)
+
+
+def write_record(folder: Path, record: dict[str, Any]) -> None:
+    """Write the record of a run."""
+    text = json.dumps(record, indent=1, ensure_ascii=False, default=repr)
+    (folder / RECORD).write_text(text + "\n", encoding="utf-8")
+
+
+def read_record(folder: Path) -> dict[str, Any]:
+    """Return the record of a run, empty when there is none."""
+    try:
+        record = json.loads((folder / RECORD).read_text(encoding="utf-8"))
+    except (OSError, ValueError):
+        return {}
+    return record if isinstance(record, dict) else {}
+
+
+def last_line(folder: Path) -> str:
+    """Return the last line of a run's log, empty when there is none."""
+    lines = (folder / LOG).read_text(encoding="utf-8", errors="replace").strip().splitlines()
+    return lines[-1] if lines else ""
+
+
+__all__ = (
+    "FOLDER_VARIABLE",
+    "KERNEL_START_VARIABLE",
+    "LOG",
+    "NOTEBOOK_VARIABLE",
+    "RECORD",
+    "RUNS",
+    "files_of",
+    "last_line",
+    "new_folder",
+    "read_record",
+    "step_folder",
+    "write_record",
+)

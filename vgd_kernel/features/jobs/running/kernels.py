@@ -1,0 +1,62 @@
+"""Whether the kernel that a notebook asks for is there."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook
+from vgd_kernel.features.jobs.running.parameters import TargetError
+
+
+def kernel_of(notebook: Path, chosen: str = "") -> str:
+    """Return the name of the kernel that runs a notebook.
+
+    Args:
+        notebook: The notebook.
+        chosen: The one that the job names; empty: the notebook does.
+
+    Raises:
+        TargetError: Neither says.
+    """
+    name = chosen or read_notebook(notebook)["metadata"].get("kernelspec", {}).get("name")
+    if name:
+        return str(name)
+    raise TargetError(
+        f"{notebook.name} does not say which kernel runs it (no kernelspec); installed: "
+        f"{installed_kernels()}. Name one with the job, or open the notebook in JupyterLab, "
+        "choose a kernel and save it."
+    )
+
+
+def check_kernel(notebook: Path, chosen: str = "") -> None:
+    """Refuse a notebook whose kernel this machine does not have.
+
+    Raises:
+        TargetError: It does not, or the notebook names none.
+    """
+    from jupyter_client.kernelspec import KernelSpecManager, NoSuchKernel
+
+    name = kernel_of(notebook, chosen)
+    try:
+        KernelSpecManager().get_kernel_spec(name)
+    except NoSuchKernel:
+        raise TargetError(missing_kernel(notebook, name, chosen)) from None
+
+
+def missing_kernel(notebook: Path, name: str, chosen: str = "") -> str:
+    """Return what is wrong with a notebook whose kernel is not there, for people."""
+    who = f"the job of {notebook.name}" if chosen else notebook.name
+    return (
+        f"{who} asks for the kernel {name!r}, which is not installed; installed: "
+        f"{installed_kernels()}. Install it, or name another kernel with the job."
+    )
+
+
+def installed_kernels() -> str:
+    """Return the names of the kernels of this machine, for people."""
+    from jupyter_client.kernelspec import KernelSpecManager
+
+    return ", ".join(sorted(KernelSpecManager().find_kernel_specs())) or "none"
+
+
+__all__ = ("check_kernel", "installed_kernels", "kernel_of", "missing_kernel")

@@ -1,0 +1,38 @@
+"""Keeps a worker that lacks a package from running a job's flow with built-in types instead."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from vgd_kernel.features.jobs.running.flow_parameters import read_flow
+from vgd_kernel.features.jobs.running.targets import kind_of
+from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.model.registry import installed
+from vgd_kernel.model.type_names import BUILTIN_PREFIX
+
+
+def text_for_worker(target: Path) -> bytes:
+    """Return a target's content, with qualified names for types that override built-in ones."""
+    entries = read_flow(target).entries() if kind_of(target) == "flow" else []
+    pinned = installed().pinned(entries)
+    return target.read_bytes() if pinned == entries else FlowDocument(pinned).to_json().encode()
+
+
+def missing_package(target: Path, text: bytes) -> str:
+    """Return the error for a package that `text_for_worker` names and this worker lacks, if any.
+
+    A worker that sees the original file runs that, in which the names are not qualified.
+    """
+    registry = installed()
+    for entry in FlowDocument.from_json(text.decode()) if kind_of(target) == "flow" else ():
+        package, _, plain = entry["type"].partition(":")
+        is_namesake = package != "vgd" and plain and registry.get(BUILTIN_PREFIX + plain)
+        if is_namesake and registry.get(entry["type"]) is None:
+            return (
+                f'This worker lacks the package {package}, which has the node type "{plain}" of '
+                f"{target.name}. Install it there, or run the job on another worker."
+            )
+    return ""
+
+
+__all__ = ("missing_package", "text_for_worker")

@@ -1,0 +1,118 @@
+"""Papermill's client for a job: it limits outputs, and interrupts the cell when the run stops."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from typing import Any
+
+from papermill.clientwrap import PapermillNotebookClient
+from papermill.engines import Engine
+from papermill.log import logger
+
+from vgd_kernel.features.jobs.running.output_limits import (
+    KERNEL_GUARD,
+    MOST_PRINTED,
+    OutputBudget,
+)
+from vgd_kernel.features.jobs.running.reports import Reports
+from vgd_kernel.services.interrupts import STOP_GRACE_S
+
+MERGED_CHARACTERS = 64_000
+"""Consecutive prints are merged into outputs of this size; each output costs a dict."""
+
+
+class JobEngine(Engine):  # type: ignore[misc]  # papermill has no types
+    """Executes a notebook with a `JobClient`."""
+
+    @classmethod
+    def execute_managed_notebook(
+        cls, nb_man: Any, kernel_name: str, *, reports: Reports, **options: Any
+    ) -> Any:
+        """Execute the notebook; the options are those of the client."""
+        client = JobClient(nb_man, kernel_name=kernel_name, log=logger, timeout=None, **options)
+        client.reports = reports
+        reports.on_stop = client.interrupt
+        return client.execute()
+
+
+class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has no types
+    """Executes the cells.
+
+    Attributes:
+        reports: Knows whether the run is being stopped.
+    """
+
+    reports: Reports
+
+    def __init__(self, nb_man: Any, **options: Any) -> None:
+        """Take papermill's arguments."""
+        super().__init__(nb_man, **options)
+        self._budget = OutputBudget()
+        self._is_in_cell = False
+        self._cell_began = threading.Event()
+
+    def interrupt(self) -> bool:
+        """Interrupt the running cell, from another thread; False when no cell is running."""
+        # a kernel ignores an interrupt until it has begun the cell
+        if not self._is_in_cell or not self._cell_began.wait(STOP_GRACE_S):
+            return False
+        asyncio.run(self.km.interrupt_kernel())
+        return True
+
+    def papermill_execute_cells(self) -> None:
+        """Install the limit on printing in an IPython kernel, then run the cells."""
+        if self.wait_for_reply(self.kc.kernel_info())["content"].get("implementation") == "ipython":
+            code = f"exec({KERNEL_GUARD!r}, {{'limit': {MOST_PRINTED}}})"
+            self.wait_for_reply(self.kc.execute(code, silent=True, stop_on_error=False))
+        super().papermill_execute_cells()
+
+    def execute_cell(self, cell: Any, cell_index: int) -> Any:
+        """Run a cell; when the run was stopped meanwhile, save the notebook and exit."""
+        self._budget.next_cell()
+        self._cell_began.clear()
+        self._is_in_cell = True
+        try:
+            if not self.reports.is_stopping:
+                return super().execute_cell(cell, cell_index)
+        finally:
+            if self.reports.is_stopping:
+                self.nb_man.cell_exception(cell, cell_index=cell_index)
+                self.nb_man.cell_complete(cell, cell_index=cell_index)
+                self.reports.exit()
+            self._is_in_cell = False
+        return cell
+
+    def process_message(self, msg: dict[str, Any], cell: Any, cell_index: int) -> Any:
+        """Add an output to the cell, as far as the limits allow."""
+        kind = msg["msg_type"]
+        if kind == "execute_input":
+            self._cell_began.set()
+        elif kind == "clear_output" and not self._is_captured(msg):
+            self._budget.clear_cell()
+        content, notice = self._budget.admit(kind, msg["content"])
+        output = None
+        if content is not None:
+            output = super().process_message({**msg, "content": content}, cell, cell_index)
+            if kind == "stream":
+                _merge_last(cell.outputs)
+        if notice:
+            stream = {"msg_type": "stream", "content": {"name": "stdout", "text": notice}}
+            header = {**msg["header"], "msg_type": "stream"}
+            super().process_message({**msg, **stream, "header": header}, cell, cell_index)
+        return output
+
+    def _is_captured(self, msg: dict[str, Any]) -> bool:
+        """Tell whether a message is for an Output widget instead of the cell."""
+        return bool(self.output_hook_stack[msg["parent_header"].get("msg_id")])
+
+
+def _merge_last(outputs: list[Any]) -> None:
+    match outputs[-2:]:
+        case [{"name": name, "text": text}, last] if last.get("name") == name:
+            if len(text) < MERGED_CHARACTERS:
+                outputs.pop()
+                outputs[-1]["text"] = text + last["text"]
+
+
+__all__ = ("JobClient", "JobEngine")

@@ -1,0 +1,201 @@
+"""Parameters of a notebook, read from its first cell tagged ``parameters``."""
+
+from __future__ import annotations
+
+import ast
+import io
+import json
+import re
+import tokenize
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.features.jobs.running.parameters import TYPES, Parameter, TargetError
+
+TAG = "parameters"
+"""Tag of the cell that papermill takes for the parameters."""
+
+_TYPE_COMMENT = re.compile(r"type:\s*(\S+)\s*")
+"""How papermill's users say a type without an annotation: ``n = None  # type: int  how many``."""
+
+_TIME_TYPES = ("date", "datetime", "Timestamp")
+
+_TIME_METHODS = frozenset({
+    "astimezone", "combine", "floor", "fromisoformat", "fromtimestamp", "normalize", "now",
+    "replace", "strptime", "today", "tz_convert", "tz_localize", "utcnow",
+})  # fmt: skip
+"""Methods of these types that return the same type."""
+
+_MAGIC = re.compile(r"^[%!].*$", re.MULTILINE)
+"""Lines for IPython alone."""
+
+
+def read_notebook(path: Path) -> dict[str, Any]:
+    """Return a notebook as JSON, with a list of ``cells``.
+
+    Raises:
+        TargetError: No such file, or not a notebook.
+    """
+    try:
+        data: dict[str, Any] = json.loads(path.read_text(encoding="utf-8"))
+        data["cells"] = list(data["cells"])
+        data.setdefault("metadata", {}).get("kernelspec")
+    except OSError as error:
+        raise TargetError(
+            f"the notebook {path} cannot be read: {error.strerror or error}; "
+            "expected an .ipynb file. Check the path."
+        ) from None
+    except (ValueError, KeyError, TypeError, AttributeError):
+        raise TargetError(
+            f"{path} is not a notebook: no JSON with cells; expected an .ipynb file "
+            "of format 4. Open and save it in JupyterLab."
+        ) from None
+    return data
+
+
+def code_of(notebook: Mapping[str, Any]) -> list[str]:
+    """Return the source of each code cell."""
+    return ["".join(cell["source"]) for cell in notebook["cells"] if cell["cell_type"] == "code"]
+
+
+def notebook_parameters(notebook: Mapping[str, Any]) -> dict[str, Parameter] | None:
+    """Return the parameters of a notebook by name, None when its language is not Python."""
+    if notebook["metadata"].get("language_info", {}).get("name", "python") != "python":
+        return None
+    tagged = (cell for cell in notebook["cells"] if TAG in cell.get("metadata", {}).get("tags", ()))
+    first = next(tagged, None)  # papermill's rule: values stand behind it, so others would win
+    return {} if first is None else _parse("".join(first.get("source", "")))
+
+
+def _parse(source: str) -> dict[str, Parameter]:
+    source = _MAGIC.sub("", source)
+    try:
+        tree = ast.parse(source)
+    except SyntaxError:
+        return {}
+    found: dict[str, Parameter] = {}
+    comments = _comments(source)
+    targets: list[ast.expr]
+    for statement in tree.body:
+        if isinstance(statement, ast.AnnAssign):
+            targets = [statement.target]
+        elif isinstance(statement, ast.Assign):
+            targets = statement.targets
+        else:
+            continue
+        default = _literal(statement.value)
+        about = comments.get(statement.end_lineno or 0, "")
+        type_comment = _TYPE_COMMENT.match(about)
+        if isinstance(statement, ast.AnnAssign):
+            kind, optional = _kind(statement.annotation)
+        elif type_comment:
+            kind, optional = _kind_of_text(type_comment[1])
+            about = about[type_comment.end() :]
+        else:
+            kind, optional = type(default).__name__, True
+        time_type = kind if kind in _TIME_TYPES else ""
+        if not time_type and kind not in TYPES:
+            time_type = _time_type(statement.value)
+        kind = kind if kind in TYPES else ""
+        for target in targets:
+            if isinstance(target, ast.Name):
+                found[target.id] = Parameter(
+                    target.id,
+                    default,
+                    kind,
+                    about,
+                    optional or default is None,
+                    time_type,
+                    _time_format(statement.value),
+                )
+    return found
+
+
+def _time_type(value: ast.expr | None) -> str:
+    """Return the type of a default such as ``date.today() - timedelta(1)``; empty for others."""
+    match value:
+        case ast.BinOp(left=left, op=ast.Add() | ast.Sub()):
+            return _time_type(left)
+        case ast.Call(func=ast.Attribute(value=owner, attr=method)) if method in _TIME_METHODS:
+            return _last_name(owner) if _last_name(owner) in _TIME_TYPES else _time_type(owner)
+        case ast.Call(func=ast.Attribute(value=owner, attr="date"), args=[]) if _time_type(owner):
+            return "date"
+        case ast.Call(func=function):
+            name = _last_name(function).replace("to_datetime", "Timestamp")
+            return name if name in _TIME_TYPES else ""
+    return ""
+
+
+def _time_format(value: ast.expr | None) -> str:
+    """Return the format of a default such as ``date.today().isoformat()``; empty for others."""
+    match value:
+        case ast.Call(func=ast.Attribute(attr="strftime"), args=[ast.Constant(value=str(pattern))]):
+            return pattern
+        case (
+            ast.Call(func=ast.Attribute(value=day, attr="isoformat"))
+            | ast.Call(func=ast.Name(id="str"), args=[day])
+        ) if _time_type(day) == "date":
+            return "%Y-%m-%d"
+    return ""
+
+
+def _kind(note: ast.expr | None) -> tuple[str, bool]:
+    """Return which type an annotation means, empty for several, and whether it may be None."""
+    match note:
+        case ast.Constant(value=None):
+            return "", True
+        case ast.Constant(value=str(text)):
+            return _kind_of_text(text)
+        case ast.BinOp(op=ast.BitOr()):
+            return _kind_of_union([note.left, note.right])
+        case ast.Subscript(slice=inner):
+            name = _last_name(note.value)
+            if name == "Optional":
+                return _kind(inner)[0], True
+            if name == "Union":
+                return _kind_of_union(inner.elts if isinstance(inner, ast.Tuple) else [inner])
+            return name.lower(), False
+    name = _last_name(note)
+    return name.lower() if name in ("List", "Dict") else name, False
+
+
+def _kind_of_union(parts: list[ast.expr]) -> tuple[str, bool]:
+    read = [_kind(part) for part in parts]
+    kinds = {kind for kind, optional in read if kind or not optional}
+    return kinds.pop() if len(kinds) == 1 else "", any(optional for _, optional in read)
+
+
+def _kind_of_text(text: str) -> tuple[str, bool]:
+    try:
+        return _kind(ast.parse(text, mode="eval").body)
+    except SyntaxError:
+        return "", True
+
+
+def _last_name(note: ast.expr | None) -> str:
+    """Return ``Optional`` of ``typing.Optional``."""
+    match note:
+        case ast.Name(id=name) | ast.Attribute(attr=name):
+            return name
+    return ""
+
+
+def _comments(source: str) -> dict[int, str]:
+    """Return the comments of Python code by their lines."""
+    tokens = tokenize.generate_tokens(io.StringIO(source).readline)
+    return {
+        token.start[0]: token.string.lstrip("# ")
+        for token in tokens
+        if token.type == tokenize.COMMENT
+    }
+
+
+def _literal(value: ast.expr | None) -> Any:
+    try:
+        return ast.literal_eval(value) if value is not None else None
+    except (ValueError, TypeError):
+        return None
+
+
+__all__ = ("TAG", "code_of", "notebook_parameters", "read_notebook")

@@ -1,0 +1,229 @@
+"""The process that executes one notebook by papermill; see `reports.serve`.
+
+It starts as quickly as it can: what papermill loads and no run needs is left out.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.features.jobs.running.due_time import due_source
+from vgd_kernel.features.jobs.running.folder import KERNEL_START_VARIABLE
+from vgd_kernel.features.jobs.running.kernels import missing_kernel
+from vgd_kernel.features.jobs.running.notebook_parameters import (
+    notebook_parameters,
+    read_notebook,
+)
+from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.features.jobs.running.reports import Reports, serve
+from vgd_kernel.features.jobs.running.results import notebook_results
+from vgd_kernel.model.address_grammar import load_addresses_later
+
+_COLOURS = re.compile(r"\x1b\[[\d;]*m")
+_ARROW = re.compile(r"^-+> (\d+) (.*)$", re.MULTILINE)
+"""How IPython marks the line of each frame; that of the cell comes first."""
+_NO_PYTHON = re.compile(r" \(\d+\.py, line (\d+)\)$")
+"""Where a cell is no Python, behind the reason; its file has a number that nobody knows."""
+_DIED = "Kernel died before replying"
+"""What jupyter_client says; it has no type of error for it."""
+_INJECTED = "injected-parameters"
+_EXPECTED = "raises-exception"
+
+
+def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
+    """Execute a notebook and return what it recorded.
+
+    Args:
+        task: ``target`` (the notebook), ``output`` (where the executed copy goes), ``parameters``,
+            ``kernel`` (the name of another one than the notebook's; may be empty),
+            ``due_parameter`` and
+            ``kernel_start_s``.
+        reports: Gets the progress, cell by cell.
+
+    Raises:
+        TargetError: A cell raised, or the kernel is not there, does not start or ended.
+    """
+    load_addresses_later()
+    from jupyter_client.kernelspec import NoSuchKernel
+    from nbclient.exceptions import DeadKernelError
+    from papermill.exceptions import PapermillExecutionError
+
+    notebook, kernel = Path(task["target"]), task.get("kernel", "")
+    at = _Cells(reports)
+    try:
+        executed = _execute_on_free_ports(notebook, task, at)
+    except PapermillExecutionError as error:
+        sys.stderr.write(_COLOURS.sub("", "\n".join(error.traceback)) + "\n")
+        raise TargetError(
+            f"{notebook.name}, cell {at.number}{_line(error)}: {error.ename}: "
+            f"{_NO_PYTHON.sub('', error.evalue)}. Expected the cell to run; the executed copy "
+            f"{Path(task['output']).name} shows the whole error."
+        ) from None
+    except NoSuchKernel as error:
+        raise TargetError(missing_kernel(notebook, error.name, kernel)) from None
+    except DeadKernelError:
+        raise TargetError(
+            f"{notebook.name}, cell {at.number}: the kernel ended in the middle of it; expected "
+            "the cell to run. Usually the machine ran out of memory: work on less data at a time."
+        ) from None
+    except RuntimeError as error:  # jupyter_client's, for a kernel that does not answer
+        if at.number:
+            raise
+        raise TargetError(
+            f"the kernel of {notebook.name} did not start: {error}; expected an answer within "
+            f"{task['kernel_start_s']} s. The log of the run shows what it said; a kernel that "
+            f"needs longer gets it by the setting {KERNEL_START_VARIABLE}."
+        ) from None
+    return notebook_results(executed)
+
+
+def _execute_on_free_ports(notebook: Path, task: Mapping[str, Any], at: _Cells) -> Any:
+    """Execute a notebook; a kernel that dies as it starts gets a second start.
+
+    Jupyter chooses a kernel's ports seconds before the kernel binds them, and the system may give
+    one to another process meanwhile. A Jupyter server, too, starts it again with new ones.
+    """
+    try:
+        return _execute(notebook, task, at)
+    except RuntimeError as error:
+        if at.number or _DIED not in str(error):
+            raise
+    sys.stderr.write("--- the kernel ended as it started, and is started again\n")
+    return _execute(notebook, task, at)
+
+
+def _execute(notebook: Path, task: Mapping[str, Any], at: _Cells) -> Any:
+    """Execute a notebook as papermill does, but for errors that it expects."""
+    import papermill
+    from jupyter_client.kernelspec import KernelSpecManager
+    from papermill.engines import papermill_engines
+    from papermill.iorw import write_ipynb
+    from traitlets.config import Config
+
+    from vgd_kernel.features.jobs.running.notebook_client import JobEngine
+
+    kernel, output = task.get("kernel") or None, task["output"]
+    # papermill fills names of files in as it does texts: braces would be names of parameters
+    source, copy = (str(path).replace("{", "{{").replace("}", "}}") for path in (notebook, output))
+    prepared = papermill.execute_notebook(
+        source, copy, parameters=task["parameters"], language=_language(notebook, kernel),
+        kernel_name=kernel, prepare_only=True,
+    )  # fmt: skip
+    if kernel:  # the copy opens with the kernel that made it
+        spec = KernelSpecManager().get_kernel_spec(kernel)
+        prepared.metadata["kernelspec"] = {
+            "name": kernel, "display_name": spec.display_name, "language": spec.language,
+        }  # fmt: skip
+    _inject_time_object(prepared, task)
+    executed = JobEngine.execute_notebook(
+        prepared,
+        papermill_engines.nb_kernel_name(None, prepared, kernel),
+        output_path=output,
+        progress_bar=False,
+        reports=at.reports,
+        startup_timeout=task["kernel_start_s"],
+        stdout_file=sys.stderr,
+        stderr_file=sys.stderr,
+        # others on this machine could read what goes over its ports
+        config=Config(KernelManager={"transport_encryption": "auto"}),
+        on_notebook_start=at.begin,
+        on_cell_start=at.start,
+    )
+    _raise_for_errors(executed, output)
+    write_ipynb(executed, output)
+    return executed
+
+
+def _inject_time_object(prepared: Any, task: Mapping[str, Any]) -> None:
+    """Turn the due time into the date or datetime that its parameter is; papermill injects text."""
+    name = task["due_parameter"]
+    parameter = (notebook_parameters(prepared) or {}).get(name) if name else None
+    value = task["parameters"].get(name)
+    if parameter is not None and parameter.time_type and value is not None:
+        cell = next(cell for cell in prepared.cells if _count([cell], _INJECTED))
+        cell.source += f"{name} = {due_source(parameter, value)}\n"
+
+
+def _raise_for_errors(executed: Any, output: str) -> None:
+    """Raise papermill's error for the first cell that failed; nbclient's tag marks expected ones.
+
+    Raises:
+        PapermillExecutionError: A cell failed; the executed copy shows which.
+    """
+    from papermill.exceptions import PapermillExecutionError
+    from papermill.execute import raise_for_execution_errors
+    from papermill.iorw import write_ipynb
+
+    expected = [cell for cell in executed.cells if _count([cell], _EXPECTED) and "outputs" in cell]
+    outputs = [cell.outputs for cell in expected]
+    for cell in expected:
+        cell.outputs = []  # papermill looks for errors among them
+    failure = None
+    try:
+        raise_for_execution_errors(executed, output)
+    except PapermillExecutionError as error:
+        failure = error
+    for cell, shown in zip(expected, outputs, strict=True):
+        cell.outputs = shown
+    if failure is not None:
+        write_ipynb(executed, output)
+        raise failure
+
+
+def _line(error: Any) -> str:
+    """Return where in its cell an error came up, for people; without a line for other languages."""
+    if found := _ARROW.search(_COLOURS.sub("", "\n".join(error.traceback))):
+        return f", line {found[1]} ({found[2].strip()[:80]})"
+    lines = (error.source or "").strip().split("\n")
+    if found := _NO_PYTHON.search(error.evalue):
+        return f", line {found[1]} ({lines[int(found[1]) - 1].strip()[:80]})"
+    return f" ({lines[0][:80]})"
+
+
+def _language(notebook: Path, kernel: str | None) -> str | None:
+    """Return the language of a notebook that does not name it, by its kernel; else None."""
+    from jupyter_client.kernelspec import KernelSpecManager
+
+    facts = read_notebook(notebook)["metadata"]
+    spec = facts.get("kernelspec", {})
+    name = kernel or spec.get("name")
+    says = facts.get("language_info", {}).get("name") or spec.get("language")
+    if name is None or (says and not kernel):
+        return None
+    return str(KernelSpecManager().get_kernel_spec(name).language)
+
+
+class _Cells:
+    """Tells which cell is at work, by its number in the notebook before papermill added cells."""
+
+    def __init__(self, reports: Reports) -> None:
+        self.number = 0
+        self.reports = reports
+        self._cells: Sequence[Any] = ()
+
+    def begin(self, notebook: Any) -> None:
+        self._cells = notebook["cells"]
+
+    def start(self, cell: Any, cell_index: int) -> None:
+        self.number = cell_index + 1 - _count(self._cells[: cell_index + 1], _INJECTED)
+        if cell["cell_type"] != "code" or _count([cell], _INJECTED):
+            return
+        line = cell["source"].strip().partition("\n")[0].lstrip("#% ")[:60]
+        text = f"cell {self.number}: {line}"
+        sys.stderr.write(f"--- {text}\n")
+        whole = len(self._cells) - _count(self._cells, _INJECTED)
+        self.reports.progress(self.number - 1, whole, text)
+
+
+def _count(cells: Sequence[Any], tag: str) -> int:
+    return sum(tag in cell.get("metadata", {}).get("tags", ()) for cell in cells)
+
+
+__all__ = ("execute",)
+
+if __name__ == "__main__":
+    serve(execute)

@@ -1,0 +1,141 @@
+"""The service of notebook nodes: so many notebooks at once, and none again without need."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import secrets
+import shutil
+import time
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+from weakref import WeakKeyDictionary
+
+from vgd_kernel.engine.tracer import current_trace
+from vgd_kernel.features.jobs.model import Progress
+from vgd_kernel.features.jobs.running import JobRunner, Outcome
+from vgd_kernel.features.jobs.running.cache import Cache, Found, key_of
+from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
+from vgd_kernel.features.jobs.running.folder import (
+    FOLDER_VARIABLE,
+    new_folder,
+    step_folder,
+)
+from vgd_kernel.features.jobs.running.notebook_parameters import (
+    notebook_parameters,
+    read_notebook,
+)
+from vgd_kernel.features.jobs.running.parameters import in_types
+from vgd_kernel.features.jobs.running.results import add_result
+from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
+from vgd_kernel.model.services import NotebookResult
+
+
+class Notebooks:
+    """The `NotebookRunner` of the platform, for the loops of any thread."""
+
+    def __init__(self, runner: JobRunner, at_once: int, environment: Mapping[str, str]) -> None:
+        """Prepare.
+
+        Args:
+            runner: Runs the notebooks.
+            at_once: Notebooks that run at the same time, for each loop; 0: one per core.
+            environment: Variables of this process, which tell whether it runs the flow of a job:
+                the runs of its notebooks belong to that one then.
+        """
+        self._runner = runner
+        self._at_once = at_once or os.cpu_count() or 1
+        self._job = Path(environment[FOLDER_VARIABLE]) if FOLDER_VARIABLE in environment else None
+        self._due_time = environment.get(DUE_TIME_VARIABLE, "")
+        self._due_parameter = environment.get(DUE_PARAMETER_VARIABLE, "")
+        self._slots: WeakKeyDictionary[asyncio.AbstractEventLoop, asyncio.Semaphore]
+        self._slots = WeakKeyDictionary()
+
+    async def run(
+        self,
+        notebook: Path,
+        parameters: Mapping[str, Any],
+        *,
+        offered: Mapping[str, Any] | None = None,
+        output: Path | None = None,
+        inputs: Sequence[str] = (),
+        since: float | None = None,
+        progress: Callable[[str], None] | None = None,
+    ) -> NotebookResult:
+        """See `NotebookRunner.run`."""
+        notebook = await asyncio.to_thread(notebook.absolute)
+        tell = progress or _nobody
+        values = await asyncio.to_thread(self._values, notebook, parameters, offered or {})
+        cache = Cache(notebook.parent)
+        key = await asyncio.to_thread(key_of, notebook, values, inputs, self._due_time)
+        before = None if since is None else await asyncio.to_thread(cache.find, key, since)
+        found = before or await self._execute(notebook, values, tell)
+        if before is None:
+            await asyncio.to_thread(cache.keep, key, found)
+        if output is not None:
+            await asyncio.to_thread(_copy, found.output, output)
+        if self._job is not None:
+            for name, value in found.results.items():
+                add_result(self._job, name, value)
+        return NotebookResult(
+            output or found.output, found.results, found.duration_s, before is not None
+        )
+
+    def _values(
+        self, notebook: Path, given: Mapping[str, Any], offered: Mapping[str, Any]
+    ) -> dict[str, Any]:
+        """Return the values of a notebook's parameters: given, else offered, else the due time.
+
+        Raises:
+            TargetError: It cannot be read.
+            ParameterError: A value is of another type.
+        """
+        known = notebook_parameters(read_notebook(notebook))
+        if known is None:
+            return {**offered, **given}
+        values = {name: value for name, value in offered.items() if name in known} | dict(given)
+        due = known.get(self._due_parameter)
+        if due is not None and due.kind not in NOT_FOR_TIMES:
+            values.setdefault(due.name, due_value(due, self._due_time))
+        return in_types(known, values, of=f"the notebook {notebook.name}", more=True)
+
+    async def _execute(
+        self, notebook: Path, values: Mapping[str, Any], tell: Callable[[str], None]
+    ) -> Found:
+        slots = self._slots.setdefault(asyncio.get_running_loop(), asyncio.Semaphore(self._at_once))
+        if slots.locked():
+            tell("waits for its turn")
+        async with slots:
+            tell("starts")
+            begun, trace = time.time(), current_trace()
+            traced: dict[str, Any] = (
+                {"traceparent": trace.headers()["traceparent"]} if trace else {}
+            )
+            folder = step_folder(self._job, notebook) if self._job else new_folder(notebook)
+            outcome: Outcome = await self._runner.run(
+                notebook,
+                values,
+                run=secrets.token_hex(8),
+                folder=folder,
+                progress=lambda progress: tell(_shown(progress)),
+                **traced,
+            )
+            assert outcome.output is not None, "a notebook leaves its executed copy"
+            return Found(outcome.output, outcome.results, begun, time.time() - begun)
+
+
+def _nobody(text: str) -> None:
+    """Take what nobody wants to know."""
+
+
+def _shown(progress: Progress) -> str:
+    return f"{progress.text} ({progress.done + 1} of {progress.of})"
+
+
+def _copy(source: Path, target: Path) -> None:
+    target.parent.mkdir(parents=True, exist_ok=True)
+    shutil.copyfile(source, target)
+
+
+__all__ = ("Notebooks",)

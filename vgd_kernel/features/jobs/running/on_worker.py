@@ -1,0 +1,133 @@
+"""The far end of a run that a worker of the Dask cluster carries out.
+
+Where the worker sees the folder of the run (one machine, a shared disk), it runs there, as the
+server would. Elsewhere it works in a folder of its own, and what the run left travels back.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import tempfile
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.features.jobs.model import Progress
+from vgd_kernel.features.jobs.running import JobRunner
+from vgd_kernel.features.jobs.running.folder import read_record
+from vgd_kernel.features.jobs.running.node_types import missing_package
+from vgd_kernel.model.errors import VgdError
+
+CAPABILITY = "job-runs"
+"""Of a worker that has typed due times, the grace period, output limits, and fails on left-out
+nodes."""
+
+LOOK_S = 0.5
+"""A cancelled run is ended after so long: Dask does not interrupt what a task does."""
+
+
+@dataclass(frozen=True, slots=True)
+class Order:
+    """What a worker is to run.
+
+    Attributes:
+        run: Id of the run.
+        target: Path of the notebook or the flow on the server.
+        text: What stands in it.
+        folder: Folder of the run on the server.
+        parameters: Values of its parameters.
+        resume: Id of the run that it goes on with, where the worker sees that one's folder.
+        kernel: Name of the kernel that runs a notebook; empty: the one that it names.
+        environment: Variables of the run that a worker cannot know: the server, the due time.
+        traceparent: The trace that it belongs to, if any.
+    """
+
+    run: str
+    target: str
+    text: bytes
+    folder: str
+    parameters: dict[str, Any]
+    resume: str | None = None
+    kernel: str = ""
+    environment: dict[str, str] = field(default_factory=dict, repr=False)
+    traceparent: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Delivery:
+    """What came of it.
+
+    Attributes:
+        results: What was recorded.
+        error: Why it failed, empty when it did not.
+        files: What it left in its folder, by path in it; empty where the server sees that folder.
+        is_current: True; a worker without `CAPABILITY` sends a delivery that lacks the attribute.
+    """
+
+    results: dict[str, Any] = field(default_factory=dict)
+    error: str = ""
+    files: dict[str, bytes] = field(default_factory=dict)
+    is_current: bool = True
+
+
+def topic_of(order: Order) -> str:
+    """Return the topic of Dask's events on which a worker logs ``started`` and ``ended``."""
+    return f"vgd-run-{order.run}"
+
+
+def deliver(order: Order, runner: JobRunner) -> Delivery:
+    """Carry an order out in the thread of a Dask task."""
+    if read_record(Path(order.folder)).get("run") == order.run:
+        if missing := missing_package(Path(order.target), order.text):
+            return Delivery(error=missing)
+        here = _run(order, runner, Path(order.target), Path(order.folder), order.resume)
+        results, error = asyncio.run(here)
+        return Delivery(results, error)
+    with tempfile.TemporaryDirectory(prefix="vgd-run-") as place:
+        target, folder = Path(place) / Path(order.target).name, Path(place) / "run"
+        target.write_bytes(order.text)
+        results, error = asyncio.run(_run(order, runner, target, folder, None))
+        left = {
+            path.relative_to(folder).as_posix(): path.read_bytes()
+            for path in folder.rglob("*")
+            if path.is_file()
+        }
+        return Delivery(results, error, left)
+
+
+async def _run(
+    order: Order, runner: JobRunner, target: Path, folder: Path, resume: str | None
+) -> tuple[dict[str, Any], str]:
+    from distributed import get_worker
+
+    worker, key = get_worker(), get_worker().get_current_task()
+
+    def tell(progress: Progress) -> None:
+        worker.log_event(key, [progress.done, progress.of, progress.text])
+
+    worker.log_event(topic_of(order), "started")
+    running = asyncio.ensure_future(
+        runner.run(
+            target,
+            order.parameters,
+            run=order.run,
+            folder=folder,
+            progress=tell,
+            resume=resume,
+            kernel=order.kernel,
+            traceparent=order.traceparent,
+        )
+    )
+    while not running.done():
+        await asyncio.wait({running}, timeout=LOOK_S)
+        task = worker.state.tasks.get(key)
+        if task is None or task.state not in ("executing", "long-running"):
+            running.cancel()  # nobody waits for it any more
+    worker.log_event(topic_of(order), "ended")
+    try:
+        return (await running).results, ""
+    except VgdError as error:
+        return {}, str(error)
+
+
+__all__ = ("CAPABILITY", "LOOK_S", "Delivery", "Order", "deliver", "topic_of")

@@ -1,0 +1,126 @@
+"""The far end of a run's process: it takes its task and tells how far it has come."""
+
+from __future__ import annotations
+
+import contextlib
+import io
+import json
+import os
+import sys
+import threading
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, NoReturn
+
+from vgd_kernel.features.jobs.running import written
+from vgd_kernel.features.jobs.running.ending import end_children
+from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.secrecy import redact
+from vgd_kernel.services.discretion import print_no_secrets
+from vgd_kernel.services.interrupts import STOP_GRACE_S
+
+
+class Reports:
+    """Lines of JSON to the process that started this one.
+
+    Attributes:
+        on_stop: Interrupts the user's code when the run is stopped. It is called in another thread
+            and returns whether there is code that needs time to clean up.
+        is_stopping: The run is being stopped.
+    """
+
+    def __init__(self) -> None:
+        """Take the standard output for them; what is printed goes to the log."""
+        sys.stdout.flush()
+        self._lines = os.fdopen(os.dup(1), "w", encoding="utf-8")
+        os.dup2(2, 1)
+        if isinstance(sys.stdout, io.TextIOWrapper):
+            sys.stdout.reconfigure(line_buffering=True)
+        self.on_stop: Callable[[], bool] = lambda: False
+        self.is_stopping = False
+        self._children: list[Any] = []
+
+    def wait_for_stop(self) -> None:
+        """Wait until the standard input closes; then interrupt the run, and exit in time."""
+        sys.stdin.read()
+        import psutil  # type: ignore[import-untyped]  # it has no types
+
+        deadline = time.monotonic() + STOP_GRACE_S
+        try:
+            # an interrupt may orphan some of them
+            self._children = psutil.Process().children(recursive=True)
+            self.is_stopping = True
+            _say(f"the run is being stopped; it has {STOP_GRACE_S:g} s to clean up")
+            if self.on_stop():
+                time.sleep(max(0.0, deadline - time.monotonic()))
+                _say("the run did not stop in time and is killed")
+        finally:
+            self.exit()
+
+    def exit(self) -> NoReturn:
+        """End this process now, with all that it started."""
+        import psutil
+
+        try:
+            end_children(psutil.Process())
+            for child in self._children:
+                with contextlib.suppress(psutil.Error):
+                    end_children(child)
+                    child.kill()
+        finally:
+            os._exit(1)
+
+    def progress(self, done: int, of: int, text: str) -> None:
+        """Tell how far the run has come; see `vgd_kernel.features.jobs.model.Progress`."""
+        self._tell({"done": done, "of": of, "text": redact(text)})
+
+    def end(self, answer: dict[str, Any]) -> None:
+        """Tell what came of the run: ``{"results": …}`` or ``{"error": TEXT}``."""
+        self._tell(answer)
+
+    def _tell(self, line: dict[str, Any]) -> None:
+        with contextlib.suppress(BrokenPipeError):  # the parent is gone, and the run is stopping
+            self._lines.write(json.dumps(line, default=repr) + "\n")
+            self._lines.flush()
+
+
+def serve(carry_out: Callable[[dict[str, Any], Reports], dict[str, Any]]) -> None:
+    """Do the one task of this process.
+
+    Args:
+        carry_out: Gets the task, and where to tell its progress; returns the results by name.
+            What it raises on purpose (`VgdError`) is the error of the run; anything else ends the
+            process, and stands in the log.
+    """
+    print_no_secrets()
+    reports = Reports()
+    line = sys.stdin.readline()
+    if not line:
+        return  # the process was started for a run that did not come
+    task = json.loads(line)
+    os.environ.update(task.pop("environment"))
+    os.environ.update(written.begin(Path(task["folder"])))
+    os.chdir(Path(task["target"]).parent)  # names of files mean what they meant to who tried it
+    threading.Thread(target=reports.wait_for_stop, daemon=True).start()
+    try:
+        answer: dict[str, Any] = {"results": carry_out(task, reports)}
+    except VgdError as error:
+        answer = {"error": redact(str(error))}
+    finally:
+        if reports.is_stopping:
+            reports.exit()
+    reports.end(answer)
+
+
+def _say(text: str) -> None:
+    """Write a line to the log. If its reader is gone, keep prints in cleanup code working."""
+    try:
+        os.write(2, f"--- {text}\n".encode())
+    except BrokenPipeError:
+        nowhere = os.open(os.devnull, os.O_WRONLY)
+        os.dup2(nowhere, 1)
+        os.dup2(nowhere, 2)
+
+
+__all__ = ("Reports", "serve")

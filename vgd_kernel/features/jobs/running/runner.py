@@ -1,0 +1,220 @@
+"""Runs notebooks and flows, each in a process that can be ended with all that it started."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+import time
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.features.jobs.running import Outcome, Tell
+from vgd_kernel.features.jobs.running.cluster_runs import ClusterRuns
+from vgd_kernel.features.jobs.running.empty_flows import refuse_empty
+from vgd_kernel.features.jobs.running.flow_parameters import read_flow
+from vgd_kernel.features.jobs.running.folder import (
+    KERNEL_START_VARIABLE,
+    NOTEBOOK_VARIABLE,
+    files_of,
+    read_record,
+    write_record,
+)
+from vgd_kernel.features.jobs.running.going import Going
+from vgd_kernel.features.jobs.running.kernels import kernel_of
+from vgd_kernel.features.jobs.running.node_types import text_for_worker
+from vgd_kernel.features.jobs.running.on_worker import Order
+from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.features.jobs.running.process import carry_out
+from vgd_kernel.features.jobs.running.processes import Processes
+from vgd_kernel.features.jobs.running.targets import FLOW, kind_of, typed_values
+from vgd_kernel.features.jobs.settings import KERNEL_START_S
+from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE
+from vgd_kernel.model.services import RESUMED_SINCE
+from vgd_kernel.model.tracing import TRACE_VARIABLE
+
+NOTEBOOK_COMMAND = (
+    sys.executable, "-P", "-m", "vgd_kernel.features.jobs.running.notebook_process",
+)  # fmt: skip
+"""Starts the process of a notebook; ``-P`` keeps its working directory from hiding modules."""
+
+
+class Runner:
+    """The `JobRunner` of the platform.
+
+    Attributes:
+        on_going: Is told of each run that begins.
+    """
+
+    def __init__(
+        self,
+        flow_command: Sequence[str],
+        environment: Mapping[str, str],
+        cluster: ClusterRuns | None = None,
+    ) -> None:
+        """Prepare.
+
+        Args:
+            flow_command: Starts the process of a flow, which calls `reports.serve`.
+            environment: All variables of the runs.
+            cluster: Carries out runs that name a place; None: all run here.
+        """
+        self._flow_command = flow_command
+        self._processes = Processes(environment)
+        self._environment = environment
+        self._cluster = cluster
+        self.on_going: Callable[[Going], None] = lambda going: None
+        self._kernel_start_s = int(environment.get(KERNEL_START_VARIABLE) or KERNEL_START_S)
+
+    async def run(
+        self,
+        target: Path,
+        parameters: Mapping[str, Any],
+        *,
+        run: str,
+        folder: Path,
+        progress: Tell,
+        placement: Placement | None = None,
+        resume: str | None = None,
+        kernel: str = "",
+        traceparent: str = "",
+        variables: Mapping[str, str] | None = None,
+    ) -> Outcome:
+        """See `JobRunner.run`."""
+        prepared = await asyncio.to_thread(
+            _prepare, target, parameters, run, folder, resume, kernel
+        )
+        prepared.environment.update(variables or {})
+        if traceparent:
+            prepared.environment[TRACE_VARIABLE] = traceparent
+        outcome, error = Outcome(), "it was cancelled"
+        going = Going(run)
+        self.on_going(going)
+        try:
+            if self._cluster is not None and placement is not None and placement.names_a_worker:
+                order = await asyncio.to_thread(_order, prepared, resume, variables or {})
+                results = await self._cluster.carry_out(order, placement, progress)
+            else:
+                results = await self._here(prepared, progress, going)
+            files = await asyncio.to_thread(files_of, prepared.folder)
+            others = [file for file in files if file != prepared.output]
+            outcome, error = Outcome(prepared.output, results, others), ""
+        except VgdError as failure:
+            error = str(failure)
+            raise
+        finally:
+            going.ended_s = time.monotonic()
+            took_s = round(time.time() - prepared.record["started"], 3)
+            ended = {"duration_s": took_s, "error": error, "results": outcome.results}
+            write_record(prepared.folder, prepared.record | ended)
+        return outcome
+
+    async def _here(self, prepared: _Prepared, progress: Tell, going: Going) -> dict[str, Any]:
+        environment = {**self._environment, **prepared.environment}
+        task = {
+            **prepared.task,
+            "kernel_start_s": self._kernel_start_s,
+            "due_parameter": environment.get(DUE_PARAMETER_VARIABLE, ""),
+        }
+        return await carry_out(
+            self._processes,
+            NOTEBOOK_COMMAND if prepared.output else self._flow_command,
+            task,
+            folder=prepared.folder,
+            environment=prepared.environment,
+            progress=progress,
+            going=going,
+        )
+
+    def expect(self, targets: Sequence[Path]) -> None:
+        """See `JobRunner.expect`."""
+        flows = sum(target.name.endswith(FLOW) for target in targets)
+        self._processes.expect(self._flow_command, flows)
+        self._processes.expect(NOTEBOOK_COMMAND, len(targets) - flows)
+
+    async def close(self) -> None:
+        """See `JobRunner.close`."""
+        await self._processes.close()
+
+
+@dataclass(frozen=True, slots=True)
+class _Prepared:
+    """A run that can begin: its folder is there.
+
+    Attributes:
+        folder: Of the run.
+        output: Where the executed copy of a notebook goes; None for a flow.
+        task: What the process gets.
+        environment: Variables that it gets besides those of all runs.
+        record: What is kept of it.
+    """
+
+    folder: Path
+    output: Path | None
+    task: dict[str, Any]
+    environment: dict[str, str]
+    record: dict[str, Any]
+
+
+def _prepare(
+    target: Path,
+    parameters: Mapping[str, Any],
+    run: str,
+    folder: Path,
+    resume: str | None,
+    kernel: str,
+) -> _Prepared:
+    """Check all that can be checked before a process is started.
+
+    Raises:
+        TargetError: It cannot run.
+        ParameterError: It does not take these values.
+    """
+    target, folder = target.absolute(), folder.absolute()
+    values = typed_values(target, parameters)
+    output, environment = None, dict[str, str]()
+    if kind_of(target) == "notebook":
+        kernel_of(target, kernel)
+        output = folder / target.name
+        environment[NOTEBOOK_VARIABLE] = str(target)
+    else:
+        refuse_empty(read_flow(target), target.name)
+    started = time.time()
+    since = _begun_first(folder, resume) if resume else None
+    if since is not None:
+        environment[RESUMED_SINCE] = str(since)
+    folder.mkdir(parents=True, exist_ok=True)
+    task = {"target": str(target), "folder": str(folder), "parameters": values,
+            "output": str(output or ""), "kernel": kernel}  # fmt: skip
+    record = {"run": run, "target": str(target), "parameters": values, "started": started,
+              "since": since or started}  # fmt: skip
+    write_record(folder, record)
+    return _Prepared(folder, output, task, environment, record)
+
+
+def _order(prepared: _Prepared, resume: str | None, variables: Mapping[str, str]) -> Order:
+    """Return what a worker needs to do the same."""
+    target, record = Path(prepared.task["target"]), prepared.record
+    return Order(
+        record["run"], str(target), text_for_worker(target), str(prepared.folder),
+        record["parameters"], resume, prepared.task["kernel"], dict(variables),
+        traceparent=prepared.environment.get(TRACE_VARIABLE, ""),
+    )  # fmt: skip
+
+
+def _begun_first(folder: Path, resumed: str) -> float:
+    """Return when the run that is resumed was begun, or the first one that it resumed itself."""
+    for other in folder.parent.iterdir():
+        record = read_record(other)
+        if record.get("run") == resumed:
+            return float(record["since"])
+    raise TargetError(
+        f"the run {resumed!r} cannot be resumed: its folder is gone from {folder.parent}; expected "
+        "one that was kept. Run it from the beginning."
+    )
+
+
+__all__ = ("NOTEBOOK_COMMAND", "Runner")

@@ -1,0 +1,93 @@
+"""The service of job nodes: they ask the server that their process belongs to."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.engine.tracer import current_trace
+from vgd_kernel.features.jobs.model import ENDED
+from vgd_kernel.features.jobs.running.folder import FOLDER_VARIABLE, read_record
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.services import NotebookResult
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.client import Client
+
+LOOK_S = 1.0
+"""Longest time between two looks at how far a run has come."""
+
+
+class ServerJobs:
+    """The `JobStarter` of the platform."""
+
+    def __init__(self, connect: Callable[[], Client], environment: Mapping[str, str]) -> None:
+        """Prepare.
+
+        Args:
+            connect: Finds the server; called for each run.
+            environment: Variables of this process, which tell whether it runs a job itself.
+        """
+        self._connect = connect
+        own = environment.get(FOLDER_VARIABLE)
+        self._within = str(read_record(Path(own)).get("run", "")) if own else ""
+
+    async def run(
+        self,
+        job: str,
+        parameters: Mapping[str, Any],
+        *,
+        offered: Mapping[str, Any] | None = None,
+        progress: Callable[[str], None] | None = None,
+    ) -> NotebookResult:
+        """See `JobStarter.run`."""
+        client = await asyncio.to_thread(self._connect)
+        try:
+            return await self._run(client, job, parameters, offered or {}, progress)
+        finally:
+            client.close()
+
+    async def _run(
+        self,
+        client: Client,
+        job: str,
+        parameters: Mapping[str, Any],
+        offered: Mapping[str, Any],
+        progress: Callable[[str], None] | None,
+    ) -> NotebookResult:
+        found = await asyncio.to_thread(client.find_job, job)
+        id, name = found["id"], found["name"]
+        form = await asyncio.to_thread(client.job_form, found["target"])
+        wanted = offered
+        if form["parameters"] is not None:
+            known = {each["name"] for each in form["parameters"]}
+            wanted = {name: value for name, value in offered.items() if name in known}
+        trace = current_trace()
+        traceparent = trace.headers()["traceparent"] if trace else ""
+        run = await asyncio.to_thread(
+            client.run_job,
+            id,
+            {**wanted, **parameters},
+            within=self._within,
+            traceparent=traceparent,
+        )
+        try:
+            while run["state"] not in ENDED:
+                if progress is not None:
+                    far = run["progress"]
+                    progress(far["text"] if far and far["text"] else run["state"])
+                run = await asyncio.to_thread(client.wait_run, id, run["id"], timeout_s=LOOK_S)
+        except asyncio.CancelledError:
+            await asyncio.to_thread(client.cancel_run, id, run["id"])
+            raise
+        if run["state"] != "succeeded":
+            raise FlowError(
+                f'the run {run["id"]} of the job "{name}" has {run["state"]}: {run["error"]}'
+            )
+        took_s = run["finished"] - run["started"]
+        return NotebookResult(Path(run["output"]), run["results"], took_s)
+
+
+__all__ = ("LOOK_S", "ServerJobs")

@@ -1,0 +1,80 @@
+"""What a job can run, by the ending of its file, and the parameters that it takes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any, Literal
+
+from vgd_kernel.features.jobs.running.flow_parameters import flow_parameters, read_flow
+from vgd_kernel.features.jobs.running.notebook_parameters import (
+    notebook_parameters,
+    read_notebook,
+)
+from vgd_kernel.features.jobs.running.parameters import Parameter, TargetError, in_types
+
+FLOW = ".json"
+"""What names of flow files end in: `*.flow.json`, Node-RED's `flows.json`, an export."""
+
+
+def kind_of(target: Path) -> Literal["notebook", "flow"]:
+    """Return what a file is.
+
+    Raises:
+        TargetError: Neither a notebook nor a flow.
+    """
+    if target.suffix == ".ipynb":
+        return "notebook"
+    if target.name.endswith(FLOW):
+        return "flow"
+    raise TargetError(
+        f"{target.name!r} cannot run as a job; expected a notebook (.ipynb) or a flow "
+        "(.flow.json, flows.json). Choose such a file."
+    )
+
+
+def read_parameters(target: Path) -> dict[str, Parameter] | None:
+    """Return the parameters of a notebook or a flow by name; None when any are taken.
+
+    Raises:
+        TargetError: No such file, or neither a notebook nor a flow.
+    """
+    if kind_of(target) == "notebook":
+        return notebook_parameters(read_notebook(target))
+    return flow_parameters(read_flow(target).entries())
+
+
+def typed_values(target: Path, given: Mapping[str, Any]) -> dict[str, Any]:
+    """Return given values in the types that the parameters of a notebook or a flow have.
+
+    A notebook gets values of other names, too, as with papermill: see `undeclared`.
+
+    Raises:
+        TargetError: See `read_parameters`.
+        ParameterError: A flow has no such parameter, or a value is of another type.
+    """
+    known, kind = read_parameters(target), kind_of(target)
+    if known is None:
+        return dict(given)
+    return in_types(known, given, of=f"the {kind} {target.name}", more=kind == "notebook")
+
+
+def undeclared(target: Path, given: Iterable[str]) -> list[str]:
+    """Return a warning for each name that a notebook does not declare: it may be misspelt.
+
+    Raises:
+        TargetError: See `read_parameters`.
+    """
+    known = read_parameters(target)
+    if known is None:
+        return []
+    names = ", ".join(known) or "none"
+    return [
+        f"{target.name} declares no parameter {name!r} in its cell tagged 'parameters' (there: "
+        f"{names}). It gets the value all the same; correct the name if it is misspelt."
+        for name in given
+        if name not in known
+    ]
+
+
+__all__ = ("FLOW", "kind_of", "read_parameters", "typed_values", "undeclared")

@@ -1,0 +1,452 @@
+"""The schedule: jobs, their due times and their runs."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import json
+import secrets
+import time
+from collections.abc import Callable, Iterable, Mapping
+from datetime import datetime, tzinfo
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.features.jobs.backfill import Backfills
+from vgd_kernel.features.jobs.calendar import Calendar
+from vgd_kernel.features.jobs.calling import Calls
+from vgd_kernel.features.jobs.checks import Checks, in_its_zone, read_job
+from vgd_kernel.features.jobs.decisions import Limits
+from vgd_kernel.features.jobs.due_times import DueTimes
+from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
+from vgd_kernel.features.jobs.execution import Execution, Leadership
+from vgd_kernel.features.jobs.files import Files
+from vgd_kernel.features.jobs.model import Job, JobRun, JobTrigger, TimeTrigger
+from vgd_kernel.features.jobs.moved_jobs import move_jobs
+from vgd_kernel.features.jobs.notifier import Notifier, SendToFlow
+from vgd_kernel.features.jobs.preview import Preview, describe, preview
+from vgd_kernel.features.jobs.running import JobRunner
+from vgd_kernel.features.jobs.running.due_time import date_format
+from vgd_kernel.features.jobs.running.targets import kind_of
+from vgd_kernel.features.jobs.settings import ScheduleSettings
+from vgd_kernel.features.jobs.timetable import due_text, next_due, read_time
+from vgd_kernel.features.jobs.topics import Topics
+from vgd_kernel.services.moves import Move
+from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
+from vgd_kernel.services.store import DueJob, Store
+
+GIVEN = frozenset({"id", "owner", "created"})
+"""Fields that the schedule sets; nobody changes them."""
+
+
+def anybody(_: str) -> str | None:
+    """Let every owner run jobs."""
+    return None
+
+
+class Schedule:
+    """Runs notebooks and flows by the clock and by events. All calls on the loop of `start`."""
+
+    def __init__(
+        self,
+        store: Store,
+        runner: JobRunner,
+        root: Path,
+        settings: ScheduleSettings | None = None,
+        *,
+        clock: Callable[[], float] = time.time,
+        may_run: Callable[[str], str | None] = anybody,
+        send: SendToFlow,
+        leading: Leadership | None = None,
+    ) -> None:
+        """Prepare; `start` does the work.
+
+        Args:
+            store: Where jobs and runs are kept.
+            runner: Executes what jobs name.
+            root: Folder that targets are below; nothing outside of it is run.
+            settings: See `ScheduleSettings`.
+            clock: Wall-clock seconds.
+            may_run: Says why an owner may run no jobs, None when he may.
+            send: Hands a message to a node of a deployment.
+            leading: Given where other servers may take over.
+
+        Attributes:
+            backfills: Runs for past ranges.
+            calendar: The runs of all jobs by time.
+            execution: The runs that wait and go on.
+        """
+        settings = settings or ScheduleSettings()
+        self._store = store
+        self._told: tuple[int, dict[str, str], str] | None = None
+        self._checks = Checks(root)
+        self._clock = clock
+        self._limits = Limits(settings.late_limit_s, settings.caught_up_runs, settings.waiting_runs)
+        self._calls = Calls(runner, self._checks)
+        self._notifier = Notifier(store.notices, settings, send, root)
+        self.execution = self._execution = Execution(
+            store,
+            self._calls,
+            self._notifier,
+            at_once=settings.jobs_at_once,
+            limits=self._limits,
+            clock=clock,
+            may_run=may_run,
+            leading=leading,
+        )
+        self.backfills = Backfills(store, self._execution, self._checks, clock)
+        self.calendar = Calendar(store, self._now, clock)
+        self._due = DueTimes(store.jobs, self._execution, self._limits, clock)
+        self._files = Files(self._checks.root, store, self._execution, settings.file_look_s)
+        self._topics = Topics(store, self._execution, OwnMqttConnector(), settings.job_broker)
+
+    async def start(self) -> None:
+        """Take up the runs that a stopped server left behind, and begin to look at the clock."""
+        await self._notifier.look()
+        await self._execution.recover()
+        await self._due.start()
+        await self._files.start()
+        await self._topics.refresh()
+
+    async def close(self) -> None:
+        """End what goes on and stop looking at the clock."""
+        await self._topics.close()
+        await self._files.close()
+        await self._due.close()
+        await self._execution.close()
+        await self._calls.close()
+        await self._notifier.close()
+
+    # -- jobs ----------------------------------------------------------------------------------
+
+    async def create(self, fields: Mapping[str, Any], *, owner: str = "") -> Job:
+        """Add a job.
+
+        Args:
+            fields: As in `vgd_kernel.features.jobs.model.JobPlan`; ``target`` is the only one needed.
+            owner: Who makes it.
+
+        Raises:
+            FieldError: A field cannot be used; nothing was added.
+        """
+        now = self._clock()
+        _refuse_given(fields)
+        job = read_job({**fields, "id": _new_id(), "owner": owner, "created": now})
+        job = await asyncio.to_thread(self._checks.check, job, now)
+        await self._check_order(job)
+        due = None if job.paused else next_due(job, now)
+        await asyncio.to_thread(self._store.jobs.put, job, due=due)
+        await self._jobs_changed()
+        return job
+
+    async def change(self, id: str, fields: Mapping[str, Any]) -> Job:
+        """Change fields of a job; the same errors as `create`."""
+        now = self._clock()
+        before = await self.get(id)
+        _refuse_given(fields)
+        job = read_job({**before.model_dump(), **in_its_zone(fields, before)})
+        other_times = (job.trigger, job.paused) != (before.trigger, before.paused)
+        job = await asyncio.to_thread(self._checks.check, job, now, stored=before)
+        await self._check_order(job)
+        if other_times:
+            due = None if job.paused else next_due(job, now)
+            await asyncio.to_thread(self._store.jobs.put, job, due=due)
+        else:
+            await asyncio.to_thread(self._store.jobs.change, job)
+        await self._jobs_changed()
+        return job
+
+    async def pause(self, id: str, *, paused: bool) -> None:
+        """Run a job only on demand, or by its trigger again; its target need not be there.
+
+        Raises:
+            UnknownJobError: There is none.
+        """
+        job = await self.get(id)
+        if job.paused != paused:
+            job = job.model_copy(update={"paused": paused})
+            due = None if paused else next_due(job, self._clock())
+            await asyncio.to_thread(self._store.jobs.put, job, due=due)
+            await self._jobs_changed()
+
+    async def follow_move(self, move: Move) -> None:
+        """Update the paths that jobs and their runs hold after a file or folder has moved."""
+        await asyncio.to_thread(move_jobs, self._store, move, self._checks.root)
+        await self._jobs_changed()
+
+    async def _jobs_changed(self) -> None:
+        self._execution.changed.set()
+        self._files.refresh()
+        await self._topics.refresh()
+
+    async def _check_order(self, job: Job) -> None:
+        """Refuse a job that would wait for itself, or for one that is not there."""
+        names, trigger = [job.name], job.trigger
+        while isinstance(trigger, JobTrigger):
+            if trigger.job == job.id:
+                text = (
+                    f"the job would start itself: {' after '.join([*names, job.name])}; expected "
+                    "an order with a beginning. Give one of them a schedule."
+                )
+                raise FieldError(("trigger.job", text))
+            found = await asyncio.to_thread(self._store.jobs.get, trigger.job)
+            if found is None:
+                text = (
+                    f"no job {trigger.job!r}; expected the id of the job that this one starts "
+                    "after. List the jobs to see their ids."
+                )
+                raise FieldError(("trigger.job", text))
+            names.append(found.job.name)
+            trigger = found.job.trigger
+
+    async def remove(self, id: str) -> None:
+        """Cancel what runs of a job and forget it; executed copies stay.
+
+        Raises:
+            FieldError: Other jobs start after it.
+        """
+        job = await self.get(id)
+        after = await asyncio.to_thread(self._store.jobs.after, id)
+        if after:
+            names = ", ".join(each.name for each in after)
+            text = (
+                f"the job {job.name} is followed by other jobs: {names}; expected none. Remove "
+                "them first, or give them another trigger."
+            )
+            raise FieldError(("id", text))
+        runs = await asyncio.to_thread(self._store.runs.of, id)
+        unfinished = [run for run in runs if run.finished is None]
+        await self._execution.cancel_all(unfinished, "its job was removed")
+        await asyncio.to_thread(self._store.jobs.remove, id)
+        await self._jobs_changed()
+
+    async def get(self, id: str) -> Job:
+        """Return a job.
+
+        Raises:
+            UnknownJobError: There is none.
+        """
+        return (await self._found(id)).job
+
+    async def _found(self, id: str) -> DueJob:
+        found = await asyncio.to_thread(self._store.jobs.get, id)
+        if found is None:
+            raise UnknownJobError(
+                f"no job {id!r}; expected the id of one of the jobs. List them to see their ids."
+            )
+        return found
+
+    async def describe(self, id: str) -> dict[str, Any]:
+        """Return a job as JSON, with its next due time and its last run."""
+        found = await self._found(id)
+        problem = await asyncio.to_thread(self._checks.problem, found.job.target)
+        return describe(found, await asyncio.to_thread(self._store.runs.last_of, id), problem)
+
+    async def describe_all(self) -> str:
+        """Return all jobs as the text of a JSON array, oldest first.
+
+        Every open panel polls it, so it is cached until the store or a job's problem changes.
+        """
+        return await asyncio.to_thread(self._tell_all)
+
+    def _tell_all(self) -> str:
+        written, check = self._store.written, self._checks.problem
+        if self._told is not None:
+            version, problems, text = self._told
+            if version == written and all(check(path) == was for path, was in problems.items()):
+                return text
+        last = self._store.runs.last()
+        rows = self._store.jobs.all()
+        problems = {target: check(target) for target in {row.job.target for row in rows}}
+        text = json.dumps([describe(r, last.get(r.job.id), problems[r.job.target]) for r in rows])
+        self._told = written, problems, text
+        return text
+
+    async def preview(self, fields: Mapping[str, Any]) -> Preview:
+        """Return what can be told of a job that is being written; nothing is kept."""
+        return await asyncio.to_thread(preview, fields, self._checks, self._clock())
+
+    # -- runs ----------------------------------------------------------------------------------
+
+    async def run_now(
+        self,
+        id: str,
+        parameters: Mapping[str, Any] | None = None,
+        *,
+        cause: str = "asked for",
+        resumes: str = "",
+        within: str = "",
+        traceparent: str = "",
+        due_time: str = "",
+    ) -> JobRun:
+        """Run a job once, at once or when its turn comes; return the run.
+
+        Args:
+            id: Of the job.
+            parameters: Values for this run in place of the job's.
+            cause: Why, for people.
+            resumes: Id of an earlier run of it; notebooks of a flow that succeeded there since
+                and have not changed are not run again.
+            within: Id of a run that waits for this one.
+            traceparent: The trace that it belongs to.
+            due_time: ISO date or time that the run is for. When empty, it is that of the run in
+                ``resumes`` or ``within``, else the value of the due time's parameter, else now.
+
+        Raises:
+            FieldError: A parameter cannot be used, or the run would wait for its own end.
+            UnknownJobError: There is no such job, or no such earlier run of it.
+        """
+        job = await self.get(id)
+        origin = await asyncio.to_thread(self._store.runs.get, within) if within else None
+        if resumes:
+            origin = await self.run(id, resumes)
+            if kind_of(Path(job.target)) == "notebook":
+                text = (
+                    f"the notebook {job.target} has no steps to resume from; expected a flow, "
+                    "whose notebooks are its steps. Run it again from the beginning."
+                )
+                raise FieldError(("resume", text))
+        await self._check_waiting(job, within)
+        given = await asyncio.to_thread(self._checks.values, job, parameters or {})
+        run = JobRun(
+            id=_new_id(),
+            job=id,
+            scheduled=self._clock(),
+            due_time=self._due_time(job, due_time, given, origin),
+            due_parameter=origin.due_parameter if origin else "",
+            cause=cause,
+            resumes=resumes,
+            within=within,
+            traceparent=traceparent,
+            parameters={**job.parameters, **given},
+        )
+        await asyncio.to_thread(self._store.runs.add, run)
+        self._execution.add(job, [run])
+        return run
+
+    def _due_time(
+        self, job: Job, requested: str, values: Mapping[str, Any], origin: JobRun | None
+    ) -> str:
+        """Return the due time of a run on demand; see `run_now`."""
+        if origin is not None and origin.due_time and not requested:
+            return origin.due_time
+        if requested:
+            due = read_time(job, requested, field="due_time")
+            if not isinstance(job.trigger, TimeTrigger) and (offset := _offset_of(requested)):
+                return datetime.fromtimestamp(int(due), offset).isoformat()  # it has no zone
+            return due_text(job, due)
+        value = values.get(job.trigger.parameter) if isinstance(job.trigger, TimeTrigger) else None
+        if value is not None:
+            is_epoch = isinstance(value, int | float) and not date_format(value)
+            with contextlib.suppress(FieldError, ValueError, OverflowError, OSError):  # no time
+                text = str(value).removesuffix(".0")
+                return due_text(job, value if is_epoch else read_time(job, text, field="due_time"))
+        return due_text(job, origin.scheduled if origin else self._clock())
+
+    async def happened(self, topic: str, value: Any) -> list[JobRun]:
+        """Run the jobs that wait for a message on a topic, and return the runs."""
+        return await self._topics.happened(topic, value)
+
+    async def _check_waiting(self, job: Job, within: str) -> None:
+        """Refuse a run that a run of the same job waits for, itself or through other jobs."""
+        while within and (outer := await asyncio.to_thread(self._store.runs.get, within)):
+            if outer.job == job.id:
+                text = (
+                    f"the job {job.name} would start itself and wait for that; expected the name "
+                    "of another job. Correct the job node in its flow."
+                )
+                raise FieldError(("within", text))
+            within = outer.within
+
+    async def runs(self, id: str) -> list[JobRun]:
+        """Return the runs of a job, newest first."""
+        await self.get(id)
+        return [self._now(run) for run in await asyncio.to_thread(self._store.runs.of, id)]
+
+    async def run(self, id: str, run_id: str) -> JobRun:
+        """Return one run of a job.
+
+        Raises:
+            UnknownJobError: There is none.
+        """
+        found = await asyncio.to_thread(self._store.runs.get, run_id)
+        if found is None or found.job != id:
+            raise UnknownJobError(
+                f"no run {run_id!r} of the job {id!r}; expected the id of one of its runs. "
+                "List the runs to see their ids."
+            )
+        return self._now(found)
+
+    def _now(self, run: JobRun) -> JobRun:
+        """Return a run with how far it has come."""
+        progress = self._calls.progress.get(run.id)
+        return run if progress is None else run.model_copy(update={"progress": progress})
+
+    async def log(self, id: str, run_id: str, *, after: int = 0) -> dict[str, Any]:
+        """Return what a run printed: ``text``, and ``next``, the ``after`` of the next call.
+
+        Args:
+            id: Of the job.
+            run_id: Of the run.
+            after: Bytes that are known already.
+
+        Raises:
+            UnknownJobError: There is no such run.
+        """
+        run = await self.run(id, run_id)
+        text, upto = await asyncio.to_thread(self._calls.log, run, after)
+        return {"text": text, "next": upto}
+
+    async def undeclared(self, id: str, names: Iterable[str] | None = None) -> list[str]:
+        """Return a warning for each value that a job's notebook does not declare.
+
+        Args:
+            id: Of the job.
+            names: Of the values; those of the job itself when absent.
+        """
+        job = await self.get(id)
+        chosen = job.parameters if names is None else names
+        return await asyncio.to_thread(self._checks.undeclared, job, chosen)
+
+    async def remarks(self, id: str) -> dict[str, Any]:
+        """Return what to tell the author of a job: ``warnings`` and ``watches``, unless empty."""
+        job = await self.get(id)
+        misplaced = await asyncio.to_thread(self._checks.misplaced_pattern, job)
+        remarks = {
+            "warnings": [*await self.undeclared(id), *misplaced],
+            "watches": self._checks.watched(job),
+        }
+        return {name: value for name, value in remarks.items() if value}
+
+    async def form(self, target: str) -> dict[str, Any]:
+        """Return what a job of a target can be given: its ``kind`` and its ``parameters``.
+
+        Raises:
+            FieldError: The target cannot be used.
+        """
+        return await asyncio.to_thread(self._checks.form, target)
+
+    async def wait(self, run_id: str, *, timeout_s: float) -> None:
+        """Wait until a run has ended, at most so long."""
+        await self._execution.wait(run_id, timeout_s=timeout_s)
+
+    async def cancel(self, run_id: str, *, reason: str = "it was cancelled") -> None:
+        """End a run with all that it started; harmless when it has ended."""
+        await self._execution.cancel(run_id, reason)
+
+
+def _offset_of(text: str) -> tzinfo | None:
+    return datetime.fromisoformat(text.strip()).tzinfo
+
+
+def _new_id() -> str:
+    return secrets.token_hex(8)
+
+
+def _refuse_given(fields: Mapping[str, Any]) -> None:
+    wrong = sorted(GIVEN & fields.keys())
+    if wrong:
+        raise FieldError(*((name, f"the field {name} cannot be set. Remove it.") for name in wrong))
+
+
+__all__ = ("GIVEN", "Schedule", "anybody")

@@ -1,0 +1,43 @@
+"""The files that started jobs, as they were then."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping
+
+from vgd_kernel.features.jobs.model import JobRun
+from vgd_kernel.features.jobs.store.runs import insert_run
+from vgd_kernel.services.store.database import Database
+
+Marks = Mapping[str, tuple[int, int]]
+"""Path of a file to its time of change in nanoseconds and its size in bytes."""
+
+
+class JobFileTable:
+    """Reads and writes what jobs have seen; every method is one transaction."""
+
+    def __init__(self, database: Database) -> None:
+        """Use an open database."""
+        self._database = database
+
+    def get(self, job: str, pattern: str) -> Marks | None:
+        """Return the files that a job has seen; None when it never looked for this pattern."""
+        rows = self._database.read(
+            "SELECT files FROM job_files WHERE job = ? AND pattern = ?", (job, pattern)
+        )
+        if not rows:
+            return None
+        return {path: (changed, size) for path, (changed, size) in json.loads(rows[0][0]).items()}
+
+    def put(self, job: str, pattern: str, files: Marks, runs: Iterable[JobRun] = ()) -> None:
+        """Write what a job has seen, with the runs that come of it."""
+        with self._database.transaction() as connection:
+            connection.execute(
+                "INSERT OR REPLACE INTO job_files SELECT id, ?, ? FROM scheduled_job WHERE id = ?",
+                (pattern, json.dumps(files), job),
+            )
+            for run in runs:
+                insert_run(connection, run)
+
+
+__all__ = ("JobFileTable", "Marks")

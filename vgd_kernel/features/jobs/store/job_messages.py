@@ -1,0 +1,42 @@
+"""The messages of a broker that started jobs, so that one that is sent again starts none."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterable
+
+from vgd_kernel.features.jobs.model import JobRun
+from vgd_kernel.features.jobs.store.runs import insert_run
+from vgd_kernel.model.mqtt import MqttMessage
+from vgd_kernel.services.store.database import Database
+
+
+class JobMessageTable:
+    """Reads and writes them by their number; every method is one transaction.
+
+    A broker gives a number to another message when it knows that the last one has arrived. So a row
+    is right until its number comes anew.
+    """
+
+    def __init__(self, database: Database) -> None:
+        """Use an open database."""
+        self._database = database
+
+    def take(self, message: MqttMessage, runs: Iterable[JobRun]) -> bool:
+        """Write down the runs that a message starts; False when that was done before."""
+        whole = hashlib.sha256(message.topic.encode() + b"\0" + message.payload).hexdigest()
+        with self._database.transaction() as connection:
+            known = connection.execute(
+                "SELECT 1 FROM job_message WHERE number = ? AND digest = ?", (message.number, whole)
+            ).fetchone()
+            if known and message.again:
+                return False
+            connection.execute(
+                "INSERT OR REPLACE INTO job_message VALUES (?, ?)", (message.number, whole)
+            )
+            for run in runs:
+                insert_run(connection, run)
+        return True
+
+
+__all__ = ("JobMessageTable",)

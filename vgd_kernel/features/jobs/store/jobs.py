@@ -1,0 +1,159 @@
+"""Jobs as rows, and when each is due next.
+
+``due`` is the next due time by the clock that is not accounted for, ``had`` the last one that is.
+A due time leaves ``due`` in the transaction that writes its runs down, and only for who finds it
+there still: so a process that dies at any point, or a second one, neither loses nor doubles a run.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+
+from vgd_kernel.features.jobs.model import Job, JobRun
+from vgd_kernel.features.jobs.store.runs import insert_run
+from vgd_kernel.services.store.database import Database
+
+
+@dataclass(frozen=True, slots=True)
+class DueJob:
+    """A job with its place in time.
+
+    Attributes:
+        job: The job.
+        due: Its next due time, seconds since the epoch; None: the clock never starts it.
+        had: Its last due time that was accounted for; None: there was none.
+    """
+
+    job: Job
+    due: float | None
+    had: float | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Turn:
+    """What becomes of a due time.
+
+    Attributes:
+        found: The job as it was when that was decided.
+        runs: Its new runs.
+        due: Its next due time; None: there is none.
+        had: The last due time that is accounted for with this.
+    """
+
+    found: DueJob
+    runs: Sequence[JobRun]
+    due: float | None
+    had: float | None
+
+
+class JobTable:
+    """Reads and writes jobs; every method is one transaction."""
+
+    def __init__(self, database: Database) -> None:
+        """Use an open database."""
+        self._database = database
+
+    def all(self) -> list[DueJob]:
+        """Return all jobs, oldest first."""
+        rows = self._database.read(
+            "SELECT body, due, had FROM scheduled_job ORDER BY created, rowid"
+        )
+        return [_read(*row) for row in rows]
+
+    def get(self, id: str) -> DueJob | None:
+        """Return one job, None when there is none."""
+        rows = self._database.read("SELECT body, due, had FROM scheduled_job WHERE id = ?", (id,))
+        return _read(*rows[0]) if rows else None
+
+    def after(self, id: str) -> list[Job]:
+        """Return the jobs that the end of a job starts, oldest first."""
+        rows = self._database.read(
+            "SELECT body, due, had FROM scheduled_job "
+            "WHERE json_extract(body, '$.trigger.job') = ? ORDER BY created, rowid",
+            (id,),
+        )
+        return [_read(*row).job for row in rows]
+
+    def of_kind(self, kind: str) -> list[Job]:
+        """Return the jobs with a kind of trigger, oldest first."""
+        rows = self._database.read(
+            "SELECT body, due, had FROM scheduled_job "
+            "WHERE json_extract(body, '$.trigger.kind') = ? ORDER BY created, rowid",
+            (kind,),
+        )
+        return [_read(*row).job for row in rows]
+
+    def change(self, job: Job) -> None:
+        """Replace the job with the same id; when it is due stays as it is by then."""
+        with self._database.transaction() as connection:
+            connection.execute(
+                "UPDATE scheduled_job SET body = ? WHERE id = ?", (job.model_dump_json(), job.id)
+            )
+
+    def put(self, job: Job, *, due: float | None) -> None:
+        """Add a job, or replace the one with its id, and say when it is due next."""
+        with self._database.transaction() as connection:
+            connection.execute(
+                "INSERT INTO scheduled_job (id, created, due, body) VALUES (?, ?, ?, ?) "
+                "ON CONFLICT (id) DO UPDATE SET due = excluded.due, body = excluded.body",
+                (job.id, job.created, due, job.model_dump_json()),
+            )
+
+    def remove(self, id: str) -> None:
+        """Forget a job and its runs; executed copies stay."""
+        with self._database.transaction() as connection:
+            connection.execute("DELETE FROM scheduled_job WHERE id = ?", (id,))
+
+    def due(self, now: float, *, most: int) -> list[DueJob]:
+        """Return jobs whose due time has come, the earliest first."""
+        return self.due_between(0, now, most=most)
+
+    def due_between(self, begin: float, end: float, *, most: int) -> list[DueJob]:
+        """Return jobs that are due after a moment and until another one, the earliest first."""
+        rows = self._database.read(
+            "SELECT body, due, had FROM scheduled_job WHERE due > ? AND due <= ? "
+            "ORDER BY due LIMIT ?",
+            (begin, end, most),
+        )
+        return [_read(*row) for row in rows]
+
+    def next_due(self, after: float = 0.0) -> float | None:
+        """Return the earliest due time of all after a moment, None when there is none."""
+        rows = self._database.read("SELECT min(due) FROM scheduled_job WHERE due > ?", (after,))
+        due: float | None = rows[0][0]
+        return due
+
+    def waits(self) -> bool:
+        """Tell whether a job waits for a time, a file or a message."""
+        rows = self._database.read(
+            "SELECT EXISTS (SELECT 1 FROM scheduled_job WHERE due IS NOT NULL) OR EXISTS ("
+            "SELECT 1 FROM scheduled_job WHERE json_extract(body, '$.trigger.kind') "
+            "IN ('file', 'topic') AND NOT json_extract(body, '$.paused'))"
+        )
+        return bool(rows[0][0])
+
+    def take(self, turns: Iterable[Turn]) -> list[JobRun]:
+        """Write down what becomes of due times; return the runs that are new with this.
+
+        A job that was changed, removed or taken by somebody else since it was read is left alone.
+        """
+        taken: list[JobRun] = []
+        with self._database.transaction() as connection:
+            for turn in turns:
+                moved = connection.execute(
+                    "UPDATE scheduled_job SET due = ?, had = ? WHERE id = ? AND due IS ?",
+                    (turn.due, turn.had, turn.found.job.id, turn.found.due),
+                ).rowcount
+                if moved:
+                    for run in turn.runs:
+                        insert_run(connection, run)
+                    taken += turn.runs
+        return taken
+
+
+def _read(body: str, due: float | None, had: float | None) -> DueJob:
+    return DueJob(Job.model_validate_json(body), due, had)
+
+
+__all__ = ("DueJob", "JobTable", "Turn")

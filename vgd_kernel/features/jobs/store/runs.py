@@ -1,0 +1,198 @@
+"""Runs of jobs as rows."""
+
+from __future__ import annotations
+
+import json
+import sqlite3
+from collections.abc import Callable, Iterable
+
+from vgd_kernel.features.jobs.model import JobRun, Keep, Notice
+from vgd_kernel.features.jobs.store.notices import insert_notice
+from vgd_kernel.services.store.database import Database
+
+DAY_S = 86400.0
+
+_BACKFILL = "ifnull(json_extract(body, '$.backfill'), '')"
+
+_EXPIRED = f"""
+    WITH run AS MATERIALIZED (
+        SELECT rowid AS number, id, scheduled, {_BACKFILL} AS backfill,
+            state IN ('queued', 'running') OR id = ?2 AS is_needed
+        FROM scheduled_run WHERE job = ?1
+    ), ranked AS (
+        SELECT *, is_needed OR scheduled >= ifnull(?3, scheduled) AND ?4 >= row_number() OVER (
+            PARTITION BY backfill = '' ORDER BY scheduled DESC, number DESC
+        ) AS stays FROM run
+    )
+    SELECT rowid, body FROM scheduled_run WHERE rowid IN (
+        SELECT number FROM ranked WHERE NOT stays AND backfill NOT IN
+            (SELECT backfill FROM ranked WHERE stays AND backfill != '')
+    )
+"""  # noqa: S608 - constant texts
+"""The runs that a job no longer keeps. Backfills are counted separately, so that they do not push
+out the regular history, and each stays whole as long as one of its runs stays."""
+
+
+def insert_run(connection: sqlite3.Connection, run: JobRun) -> bool:
+    """Add a run within a transaction; False when its job is gone."""
+    row = (run.id, run.job, run.state, run.scheduled, run.scheduled, run.model_dump_json())
+    added = connection.execute(
+        "INSERT INTO scheduled_run SELECT ?, ?, ?, ?, ?, ? "
+        "WHERE EXISTS (SELECT 1 FROM scheduled_job WHERE id = ?)",
+        (*row, run.job),
+    )
+    return added.rowcount == 1
+
+
+class RunTable:
+    """Reads and writes runs of jobs; every method is one transaction."""
+
+    def __init__(self, database: Database) -> None:
+        """Use an open database."""
+        self._database = database
+
+    def get(self, id: str) -> JobRun | None:
+        """Return one run, None when there is none."""
+        rows = self._database.read("SELECT body FROM scheduled_run WHERE id = ?", (id,))
+        return JobRun.model_validate_json(rows[0][0]) if rows else None
+
+    def of(self, job: str) -> list[JobRun]:
+        """Return the runs of a job, newest first."""
+        return self._read("WHERE job = ? ORDER BY scheduled DESC, rowid DESC", job)
+
+    def of_backfills(self, job: str) -> list[JobRun]:
+        """Return the runs of a job that belong to backfills, newest first."""
+        return self._read(f"WHERE job = ? AND {_BACKFILL} != '' ORDER BY rowid DESC", job)
+
+    def between(self, begin: float, end: float, *, most: int) -> list[JobRun]:
+        """Return the runs of all jobs that were due in a span of time, newest first."""
+        where = "WHERE scheduled >= ? AND scheduled < ? ORDER BY scheduled DESC LIMIT ?"
+        return self._read(where, begin, end, most)
+
+    def count(self, begin: float, end: float) -> dict[str, int]:
+        """Return how many runs of all jobs were due in a span of time, by their states."""
+        rows = self._database.read(
+            "SELECT state, COUNT(*) FROM scheduled_run WHERE scheduled >= ? AND scheduled < ? "
+            "GROUP BY state ORDER BY state",
+            (begin, end),
+        )
+        return dict(rows)
+
+    def last(self) -> dict[str, JobRun]:
+        """Return the newest run of each job, by the job's id."""
+        newest = (
+            "WHERE rowid IN (SELECT (SELECT r.rowid FROM scheduled_run r WHERE r.job = j.id "
+            "ORDER BY r.scheduled DESC, r.rowid DESC LIMIT 1) FROM scheduled_job j)"
+        )
+        return {run.job: run for run in self._read(newest)}
+
+    def last_of(self, job: str) -> JobRun | None:
+        """Return the newest run of a job, None when there is none."""
+        found = self._read("WHERE job = ? ORDER BY scheduled DESC, rowid DESC LIMIT 1", job)
+        return found[0] if found else None
+
+    def last_end(self, job: str) -> JobRun | None:
+        """Return the newest run of a job that succeeded or failed, None when none has."""
+        found = self._read(
+            "WHERE job = ? AND state IN ('succeeded', 'failed') "
+            "ORDER BY scheduled DESC, rowid DESC LIMIT 1",
+            job,
+        )
+        return found[0] if found else None
+
+    def unfinished(self) -> list[tuple[JobRun, float]]:
+        """Return the runs that have not ended, each with the moment from which it may start."""
+        rows = self._database.read(
+            "SELECT body, ready FROM scheduled_run WHERE state IN ('queued', 'running') "
+            "ORDER BY ready, rowid"
+        )
+        return [(JobRun.model_validate_json(body), ready) for body, ready in rows]
+
+    def add(self, run: JobRun) -> bool:
+        """Add a run; False when its job is gone."""
+        with self._database.transaction() as connection:
+            return insert_run(connection, run)
+
+    def add_all(self, runs: Iterable[JobRun]) -> None:
+        """Add runs, all or none; those whose job is gone are left out."""
+        with self._database.transaction() as connection:
+            for run in runs:
+                insert_run(connection, run)
+
+    def save(self, run: JobRun, *, ready: float | None = None) -> None:
+        """Write how far a run has come.
+
+        Args:
+            run: The run.
+            ready: Moment of its next try; None: as before.
+        """
+        with self._database.transaction() as connection:
+            connection.execute(
+                "UPDATE scheduled_run SET state = ?, ready = ifnull(?, ready), body = ? "
+                "WHERE id = ?",
+                (run.state, ready, run.model_dump_json(), run.id),
+            )
+
+    def save_all(self, runs: Iterable[JobRun]) -> None:
+        """Write the states of several runs, all or none."""
+        with self._database.transaction() as connection:
+            connection.executemany(
+                "UPDATE scheduled_run SET state = ?, body = ? WHERE id = ?",
+                [(run.state, run.model_dump_json(), run.id) for run in runs],
+            )
+
+    def rewrite(self, text: str, change: Callable[[JobRun], JobRun]) -> None:
+        """Replace each run that mentions a text with what a function makes of it."""
+        quoted = json.dumps(text, ensure_ascii=False)[1:-1]
+        with self._database.transaction() as connection:
+            rows = connection.execute(
+                "SELECT body FROM scheduled_run WHERE instr(body, ?)", (quoted,)
+            ).fetchall()
+            for run in (JobRun.model_validate_json(body) for (body,) in rows):
+                if (changed := change(run)) != run:
+                    connection.execute(
+                        "UPDATE scheduled_run SET body = ? WHERE id = ?",
+                        (changed.model_dump_json(), run.id),
+                    )
+
+    def end(
+        self,
+        run: JobRun,
+        keep: Keep,
+        following: Iterable[JobRun] = (),
+        notices: Iterable[Notice] = (),
+    ) -> list[JobRun]:
+        """Write how a run ended, what follows from it and who is told; drop what is too old.
+
+        Args:
+            run: The run, ended.
+            keep: Which runs of its job stay.
+            following: New runs of other jobs.
+            notices: What is to be told of it.
+
+        Returns:
+            The dropped runs.
+        """
+        assert run.finished is not None, "a run that ends has a time of its end"
+        oldest = run.finished - keep.days * DAY_S if keep.days is not None else None
+        with self._database.transaction() as connection:
+            connection.execute(
+                "UPDATE scheduled_run SET state = ?, body = ? WHERE id = ?",
+                (run.state, run.model_dump_json(), run.id),
+            )
+            for each in following:
+                insert_run(connection, each)
+            for notice in notices:
+                insert_notice(connection, notice)
+            rows = connection.execute(_EXPIRED, (run.job, run.id, oldest, keep.runs)).fetchall()
+            connection.executemany(
+                "DELETE FROM scheduled_run WHERE rowid = ?", [(row,) for row, _ in rows]
+            )
+        return [JobRun.model_validate_json(body) for _, body in rows]
+
+    def _read(self, rest: str, *parameters: str | float) -> list[JobRun]:
+        rows = self._database.read(f"SELECT body FROM scheduled_run {rest}", parameters)  # noqa: S608 - constant texts
+        return [JobRun.model_validate_json(body) for (body,) in rows]
+
+
+__all__ = ("DAY_S", "RunTable", "insert_run")

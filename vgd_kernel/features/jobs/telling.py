@@ -1,0 +1,96 @@
+"""Who is told what when a run has ended. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import datetime
+from textwrap import shorten
+
+from vgd_kernel.features.jobs.model import Job, JobRun, Notice, Occasion, utc_text
+from vgd_kernel.features.jobs.run_page import result_text
+from vgd_kernel.features.jobs.run_report import report_url
+from vgd_kernel.features.jobs.settings import ScheduleSettings
+
+QUIET_S = 3600.0
+"""A job that goes on failing is told once, unless its runs are further apart than this: a job of
+every minute sends one mail in a night, a daily one each day."""
+
+MOST_RESULTS = 20
+"""Results that the text of a notice names."""
+
+_HAPPENED = {"failure": "failed", "recovery": "succeeds again", "success": "succeeded"}
+
+
+def occasion(run: JobRun, before: JobRun | None) -> Occasion | None:
+    """Return whether a run is a failure to tell of, or a recovery; None when it is neither.
+
+    Args:
+        run: The run, ended.
+        before: The last run of the job before it that succeeded or failed.
+    """
+    failed_before = before is not None and before.state == "failed"
+    if run.state == "succeeded":
+        return "recovery" if failed_before else None
+    if run.state != "failed":
+        return None
+    if (
+        failed_before
+        and before is not None
+        and (run.finished or 0) - (before.finished or 0) < QUIET_S
+    ):
+        return None
+    return "failure"
+
+
+def notices(job: Job, run: JobRun, before: JobRun | None) -> Iterable[Notice]:
+    """Return what is to be told of the end of a run; arguments as in `occasion`."""
+    succeeded: Occasion | None = "success" if run.state == "succeeded" else None
+    occasions = [occasion(run, before), succeeded]
+    return [
+        Notice(to=each.to, on=on, name=job.name, run=run, owner=job.owner, attach=each.attach)
+        for each in job.notify
+        for on in [one for one in occasions if one is not None and one in each.on][:1]
+    ]
+
+
+def subject(notice: Notice, settings: ScheduleSettings | None = None) -> str:
+    """Return a notice as one line; in a hub, where names of jobs repeat, it says whose it is."""
+    whose = f" of {notice.owner}" if notice.owner and settings and settings.space_name else ""
+    return f"The job {notice.name}{whose} {_HAPPENED[notice.on]}"
+
+
+def link(notice: Notice, settings: ScheduleSettings) -> str:
+    """Return the address of the run's report; empty when nobody knows the server's."""
+    return report_url(settings, notice.run.job, notice.run.id) if settings.public_url else ""
+
+
+def text(notice: Notice, settings: ScheduleSettings | None = None) -> str:
+    """Return a notice for people; the settings say where it comes from."""
+    settings = settings or ScheduleSettings()
+    run = notice.run
+    due = utc_text(
+        datetime.fromisoformat(run.due_time).timestamp() if run.due_time else run.scheduled
+    )
+    lines = [
+        f"{subject(notice, settings)}.",
+        "",
+        f"Due: {due}",
+        f"Run: {run.id}, try {run.attempt}",
+    ]
+    facts = {
+        "Owner": notice.owner,
+        "Space": settings.space_name,
+        "Hub" if settings.space_name else "Server": settings.public_url,
+        "Executed copy": run.output,
+        "Report": link(notice, settings),
+    }
+    lines += [f"{name}: {value}" for name, value in facts.items() if value]
+    if notice.on != "failure" and run.results:
+        results = list(run.results.items())[:MOST_RESULTS]
+        lines += ["", *(f"{name}: {shorten(result_text(value), 200)}" for name, value in results)]
+    if run.error:
+        lines += ["", run.error]
+    return "\n".join(lines)
+
+
+__all__ = ("QUIET_S", "link", "notices", "occasion", "subject", "text")

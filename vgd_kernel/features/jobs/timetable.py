@@ -1,0 +1,186 @@
+"""When a job is due by the clock: cron texts with time zones, intervals, single moments. Pure."""
+
+from __future__ import annotations
+
+import math
+from datetime import datetime, tzinfo
+from functools import cache
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+
+from vgd_kernel.features.jobs.errors import FieldError
+from vgd_kernel.features.jobs.model import (
+    CronTrigger,
+    IntervalTrigger,
+    Job,
+    OnceTrigger,
+    TimeTrigger,
+)
+from vgd_kernel.model.cron import read_cron
+from vgd_kernel.model.cron_times import next_time
+from vgd_kernel.model.errors import ExpressionError, FlowError
+
+_YEAR_9999 = 253_370_764_800
+
+
+class CronError(FlowError):
+    """A cron text or a time zone that cannot be read."""
+
+
+def next_due(job: Job, after: float) -> float | None:
+    """Return the next due time of a job after a moment; None when the clock never starts it again.
+
+    Args:
+        job: The job; whether it is paused does not matter.
+        after: Seconds since the epoch; the due time is later.
+
+    Raises:
+        CronError: The text or the zone cannot be read.
+    """
+    match job.trigger:
+        case CronTrigger(cron=cron, timezone=timezone):
+            return next_cron(cron, timezone, after)
+        case IntervalTrigger(every_s=every_s):
+            turns = max(0, math.floor((after - job.created) / every_s))
+            due = job.created + (turns + 1) * every_s
+            return due if due > after else due + every_s  # the division may have rounded
+        case OnceTrigger(at=at) if at.timestamp() > after:
+            return at.timestamp()
+    return None
+
+
+def due_between(job: Job, first: float, last: float, *, most: int) -> list[float]:
+    """Return the earliest due times in a range with both ends, also before the job was created.
+
+    Args:
+        job: The job.
+        first: Seconds since the epoch.
+        last: Likewise. Due times are compared in whole seconds, as they are shown.
+        most: So many at most.
+    """
+    if isinstance(job.trigger, IntervalTrigger):
+        every_s = job.trigger.every_s
+        turn = math.ceil((first - job.created) / every_s)
+        dues = (job.created + (turn + step) * every_s for step in range(most))
+        return [due for due in dues if int(due) <= last]
+    times: list[float] = []
+    due = next_due(job, first - 0.001)
+    while due is not None and int(due) <= last and len(times) < most:
+        times.append(due)
+        due = next_due(job, due)
+    return times
+
+
+def due_text(job: Job, due: float) -> str:
+    """Return a time as ISO 8601 in the job's zone, in whole seconds."""
+    return datetime.fromtimestamp(int(due)).astimezone(_zone_of(job)).isoformat()
+
+
+def read_time(job: Job, text: str, *, field: str, is_end: bool = False) -> float:
+    """Return an ISO date or time in seconds since the epoch; without an offset, in the job's zone.
+
+    Args:
+        job: The job.
+        text: Such as ``2026-03-01`` or ``2026-03-01T06:00``.
+        field: Its name, for the error.
+        is_end: It ends a range: a date means its last second, a repeated hour its second pass.
+
+    Raises:
+        FieldError: It is not a date or time.
+    """
+    try:
+        moment = datetime.fromisoformat(text.strip())
+        if is_end and len(text.strip()) <= len("2026-03-01"):
+            moment = moment.replace(hour=23, minute=59, second=59)
+        if moment.tzinfo is not None:
+            seconds = moment.timestamp()
+        else:
+            local = moment.replace(tzinfo=_zone_of(job))
+            passes = [local.replace(fold=fold).timestamp() for fold in (0, 1)]
+            seconds = max(passes) if is_end else min(passes)
+        if 0 <= seconds < _YEAR_9999:
+            return seconds
+    except (ValueError, OverflowError):
+        pass
+    problem = f"{text!r} is not a date or time since 1970. Write 2026-03-01 or 2026-03-01T06:00."
+    raise FieldError((field, problem))
+
+
+def _zone_of(job: Job) -> tzinfo | None:
+    """Return the zone of a job's due times; None stands for the server's."""
+    trigger = job.trigger
+    if isinstance(trigger, TimeTrigger) and trigger.timezone:
+        return zone(trigger.timezone)
+    return trigger.at.tzinfo if isinstance(trigger, OnceTrigger) else None
+
+
+def count_due(job: Job, begin: float, end: float) -> int:
+    """Return how often a job is due in a span of time; as `next_due`, but without a step for each.
+
+    Args:
+        job: The job.
+        begin: Seconds since the epoch.
+        end: Seconds since the epoch; not included.
+    """
+    if isinstance(job.trigger, IntervalTrigger):
+        first, last = (
+            max(1, math.ceil((moment - job.created) / job.trigger.every_s))
+            for moment in (begin, end)
+        )
+        return last - first
+    if isinstance(job.trigger, CronTrigger):
+        here, there = (
+            datetime.fromtimestamp(moment, zone(job.trigger.timezone)) for moment in (begin, end)
+        )
+        if here.utcoffset() == there.utcoffset():
+            cron = read_cron(job.trigger.cron)
+            return cron.count(here.replace(tzinfo=None), there.replace(tzinfo=None))
+    count, due = 0, next_due(job, begin - 0.001)
+    while due is not None and due < end:
+        count, due = count + 1, next_due(job, due)
+    return count
+
+
+def next_cron(cron: str, timezone: str, after: float) -> float | None:
+    """Return the next moment of a cron text; None when there is none within 50 years.
+
+    Args:
+        cron: See `vgd_kernel.model.cron`.
+        timezone: IANA name, as ``Europe/Berlin``.
+        after: Seconds since the epoch; the moment is later.
+
+    Raises:
+        CronError: The text or the zone cannot be read.
+    """
+    place = zone(timezone)
+    try:
+        return next_time(read_cron(cron), after, place)
+    except ExpressionError as error:
+        raise CronError(str(error)) from None
+
+
+@cache
+def zone(name: str) -> ZoneInfo:
+    """Return a time zone.
+
+    Raises:
+        CronError: There is none of this name.
+    """
+    try:
+        return ZoneInfo(name)
+    except (ZoneInfoNotFoundError, ValueError, OSError):
+        raise CronError(
+            f"no time zone {name!r}; expected an IANA name, as 'Europe/Berlin' or 'UTC'. "
+            "Correct the name."
+        ) from None
+
+
+__all__ = (
+    "CronError",
+    "count_due",
+    "due_between",
+    "due_text",
+    "next_cron",
+    "next_due",
+    "read_time",
+    "zone",
+)

@@ -1,0 +1,188 @@
+"""Starts jobs when messages come on topics: by the REST API, or from an MQTT broker.
+
+A broker keeps what comes while no server runs, and is told that a message has arrived when the runs
+that it starts are written down. When the server ends between the two, the message comes again, and
+the store knows it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import json
+import logging
+import ssl
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import Any
+from urllib.parse import unquote, urlsplit
+
+from pydantic import SecretStr
+
+from vgd_kernel.features.jobs.execution import ClosingError, Execution
+from vgd_kernel.features.jobs.model import JobRun, TopicTrigger
+from vgd_kernel.model.mqtt import (
+    MqttClient,
+    MqttConnector,
+    MqttMessage,
+    MqttOptions,
+    MqttSubscription,
+)
+from vgd_kernel.model.mqtt_topics import matcher
+from vgd_kernel.model.tls import as_usual
+from vgd_kernel.services.store import Store
+
+logger = logging.getLogger(__name__)
+
+
+class Topics:
+    """Hears messages for all jobs that wait for some."""
+
+    def __init__(
+        self, store: Store, execution: Execution, connector: MqttConnector, broker: SecretStr | None
+    ) -> None:
+        """Prepare; `refresh` connects.
+
+        Args:
+            store: Where jobs are kept.
+            execution: Takes the runs.
+            connector: Makes the client of the broker.
+            broker: Its address, ``mqtt://USER:PASSWORD@HOST:1883``; None: there is none.
+        """
+        self._store = store
+        self._execution = execution
+        self._connector = connector.acknowledging(self._handle)
+        self._broker = broker
+        self._client: MqttClient | None = None
+        self._wanted: frozenset[str] = frozenset()
+        self._working: set[asyncio.Task[list[JobRun]]] = set()
+        self._came: asyncio.Task[list[JobRun]] | None = None
+
+    async def refresh(self) -> None:
+        """Subscribe to what the jobs wait for now; connect when one does."""
+        if self._broker is None:
+            return
+        jobs = await asyncio.to_thread(self._store.jobs.of_kind, "topic")
+        wanted = frozenset(
+            job.trigger.topic for job in jobs if isinstance(job.trigger, TopicTrigger)
+        )
+        before, self._wanted = self._wanted, wanted
+        if self._client is None:
+            if wanted:
+                self._client = self._connector.connect(self._options(self._broker), self)
+            return
+        for topic in before - wanted:
+            self._client.unsubscribe(topic)
+        for topic in wanted - before:
+            self._client.subscribe(MqttSubscription(topic, qos=1))
+
+    async def close(self) -> None:
+        """Disconnect; the broker keeps what comes now."""
+        if self._client is not None:
+            await self._client.close()
+        await asyncio.gather(*self._working, return_exceptions=True)
+
+    async def happened(
+        self, topic: str, value: Any, message: MqttMessage | None = None
+    ) -> list[JobRun]:
+        """Run the jobs that wait for a message on a topic, and return the runs.
+
+        Args:
+            topic: Without wildcards.
+            value: What the message says.
+            message: It, when a broker sent it; one that came before starts nothing.
+        """
+        jobs = await asyncio.to_thread(self._store.jobs.of_kind, "topic")
+        starting = [
+            job
+            for job in jobs
+            if isinstance(job.trigger, TopicTrigger)
+            and not job.paused
+            and matcher(job.trigger.topic)(topic)
+        ]
+        runs = self._execution.new_runs(starting, f"message on {topic}", value)
+        if runs:
+            new = [run for _, run in runs]
+            if message is None:
+                await self._execution.write(partial(self._store.runs.add_all, new))
+            elif not await self._execution.write(
+                partial(self._store.job_messages.take, message, new)
+            ):
+                return []
+        for job, run in runs:
+            self._execution.add(job, [run])
+        return [run for _, run in runs]
+
+    def _options(self, broker: SecretStr) -> MqttOptions:
+        url = urlsplit(broker.get_secret_value())
+        secure = url.scheme == "mqtts"
+        # the broker knows us by it again, so it must be the same after a restart
+        name = hashlib.sha256(str(self._store.folder).encode()).hexdigest()[:12]
+        return MqttOptions(
+            host=url.hostname or "localhost",
+            port=url.port or (8883 if secure else 1883),
+            client_id=f"vgd-jobs-{name}",
+            user=unquote(url.username or ""),
+            password=unquote(url.password or ""),
+            clean=False,
+            tls=as_usual(ssl.create_default_context()) if secure else None,
+        )
+
+    # -- what the client tells -----------------------------------------------------------------
+
+    def _handle(self, take: Callable[[], None], acknowledge: Callable[[], None]) -> None:
+        self._came = None
+        take()
+        if self._came is None:
+            acknowledge()
+        else:
+            self._came.add_done_callback(lambda task: task.exception() or acknowledge())
+
+    def received(self, message: MqttMessage) -> None:
+        """Begin to write down the runs that a message starts."""
+        if message.retain:
+            return  # the broker had kept it, and sends it at each connection
+        task = asyncio.get_running_loop().create_task(
+            self.happened(message.topic, read_payload(message.payload), message)
+        )
+        self._came = task
+        self._working.add(task)
+        task.add_done_callback(self._done)
+
+    def _done(self, task: asyncio.Task[list[JobRun]]) -> None:
+        self._working.discard(task)
+        error = task.exception()
+        if error is not None and not isinstance(error, ClosingError):
+            logger.error("a message started no jobs", exc_info=error)
+
+    def connecting(self) -> None:
+        """Connect again; `disconnected` or `failed` said why."""
+
+    def connected(self, properties: Mapping[str, Any]) -> None:
+        """Subscribe to all that is wanted."""
+        assert self._client is not None, "a client that tells is there"
+        for topic in self._wanted:
+            self._client.subscribe(MqttSubscription(topic, qos=1))
+
+    def disconnected(self, reason: str) -> None:
+        """Say that no messages come."""
+        logger.warning("the MQTT broker of the jobs is away: %s; it is tried again", reason)
+
+    def failed(self, reason: str) -> None:
+        """Say that the broker cannot be reached."""
+        logger.warning(
+            "the MQTT broker of the jobs cannot be reached: %s; expected it to run. Start it, or "
+            "correct VGD_JOB_BROKER; it is tried again",
+            reason,
+        )
+
+
+def read_payload(payload: bytes) -> Any:
+    """Return what a message says: JSON, else text."""
+    try:
+        return json.loads(payload)
+    except ValueError:
+        return payload.decode(errors="replace")
+
+
+__all__ = ("Topics", "read_payload")
