@@ -10,13 +10,13 @@ import importlib
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.notebook.deployment import Deployment, deployments
     from vgd_kernel.features.documents.notebook import VectorStore
     from vgd_kernel.features.hub.notebook.sharing import shared_with_me, shares
     from vgd_kernel.features.hub.notebook.usage import usage
     from vgd_kernel.features.jobs.notebook.job import Job, jobs, schedule
     from vgd_kernel.features.mesh.notebook import mesh
     from vgd_kernel.features.serving.notebook import ModelRegistry
-    from vgd_kernel.notebook.deployment import Deployment, deployments
     from vgd_kernel.notebook.flow import Flow
     from vgd_kernel.notebook.live_run import LiveRun
     from vgd_kernel.notebook.node_types import node

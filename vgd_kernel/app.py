@@ -37,9 +37,9 @@ from vgd_kernel.settings import (
 )
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.control.cluster import Cluster
+    from vgd_kernel.features.deployments.trust import Trust
     from vgd_kernel.features.jobs.running.on_worker import Delivery, Order
-    from vgd_kernel.services.cluster.cluster import Cluster
-    from vgd_kernel.services.cluster.trust import Trust
     from vgd_kernel.services.moves import Move
     from vgd_kernel.services.store.recording import Sequencer
 
@@ -147,7 +147,7 @@ def open_trust(settings: Settings) -> Trust | None:
     folder = identity_folder(settings)
     if not folder.exists():
         return None
-    from vgd_kernel.services.cluster.trust import Trust
+    from vgd_kernel.features.deployments.trust import Trust
 
     return Trust.open(folder, security_folder(settings) / "authority")
 
@@ -201,6 +201,11 @@ class Platform:
             PlatformError: Another process holds the state folder, or it cannot be read.
         """
         # a process that only runs flows starts without these
+        from vgd_kernel.features.deployments.cluster_samples import ClusterSamples
+        from vgd_kernel.features.deployments.control.cluster import DaskCluster
+        from vgd_kernel.features.deployments.control.deployments import Deployments
+        from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
+        from vgd_kernel.features.deployments.gateway.ports import Ports
         from vgd_kernel.features.healing.service import Healing
         from vgd_kernel.features.hub.usage.meter import Meter
         from vgd_kernel.features.hub.usage.service import Usage
@@ -216,15 +221,10 @@ class Platform:
         from vgd_kernel.features.monitoring.series.recorder import Recorder
         from vgd_kernel.features.serving.registry import Registry as TrainedModels
         from vgd_kernel.services.cluster.addresses import is_local
-        from vgd_kernel.services.cluster.cluster import DaskCluster
-        from vgd_kernel.services.cluster.deployments import Deployments
-        from vgd_kernel.services.cluster.embedded import EmbeddedCluster
-        from vgd_kernel.services.gateway.ports import Ports
         from vgd_kernel.services.network.port_holders import PortHolders
         from vgd_kernel.services.rights.standing import Standing
         from vgd_kernel.services.states.moving import settle
         from vgd_kernel.services.store import Store
-        from vgd_kernel.services.telemetry.cluster_samples import ClusterSamples
 
         self.root = root.resolve()
         folder = state_folder(settings, root)

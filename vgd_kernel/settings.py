@@ -16,6 +16,7 @@ from typing import Any
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from vgd_kernel.features.community.palette.config import PaletteSettings
+from vgd_kernel.features.deployments.settings import ClusterSettings
 from vgd_kernel.features.healing.settings import HealingSettings
 from vgd_kernel.features.hub.settings import HubSettings
 from vgd_kernel.features.hub.spaces.config import SpaceSettings
@@ -25,7 +26,6 @@ from vgd_kernel.features.monitoring.series.config import SeriesSettings
 from vgd_kernel.features.monitoring.settings import TelemetrySettings
 from vgd_kernel.features.nodered.runtime.config import ServeSettings
 from vgd_kernel.model.errors import PlatformError, wanted
-from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.confinement.config import SandboxSettings
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.flows.config import FlowSettings

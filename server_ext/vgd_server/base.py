@@ -11,6 +11,11 @@ from pydantic import BaseModel, ConfigDict, ValidationError
 from tornado import web
 
 from vgd_kernel.app import Platform
+from vgd_kernel.features.deployments.errors import (
+    DeploymentStateError,
+    UnknownDeploymentError,
+    UnknownWorkerError,
+)
 from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
 from vgd_kernel.features.monitoring.alerting.alert import UnknownAlertError
 from vgd_kernel.model.errors import (
@@ -24,11 +29,6 @@ from vgd_kernel.model.errors import (
 )
 from vgd_kernel.model.rights import PERMISSIONS
 from vgd_kernel.model.well_formed import well_formed
-from vgd_kernel.services.cluster.errors import (
-    DeploymentStateError,
-    UnknownDeploymentError,
-    UnknownWorkerError,
-)
 from vgd_kernel.services.revisions import UnknownRevisionError
 from vgd_kernel.services.rights.group_files import UnknownFileError
 from vgd_server.auditing import note

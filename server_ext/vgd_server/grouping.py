@@ -9,13 +9,13 @@ import sqlite3
 import time
 
 from vgd_kernel.app import Platform
+from vgd_kernel.features.deployments.lease import boot_clock
 from vgd_kernel.features.servers import leaving
 from vgd_kernel.features.servers.errors import GroupError
 from vgd_kernel.features.servers.member import Member
 from vgd_kernel.features.servers.replica import NOTHING
 from vgd_kernel.features.servers.seat import Address
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.cluster.lease import boot_clock
 from vgd_server.leading import GroupKeeper
 
 FOUNDING_LIMIT_S = 25.0

@@ -52,7 +52,7 @@ class Cluster:
 
 
 def test_the_list_of_workers_says_who_is_missing_and_why(monkeypatch, capsys):
-    monkeypatch.setattr("vgd_kernel.cli.ps.server", Cluster)
+    monkeypatch.setattr("vgd_kernel.features.deployments.cli.ps.server", Cluster)
     assert main(["ps", "--workers"]) == 0
     told = capsys.readouterr()
     assert told.out.startswith("NAME")
@@ -69,7 +69,7 @@ def test_a_deployment_in_parts_is_listed_with_them(monkeypatch, capsys):
     parts = [part("main", 0, "running", "a"), part("vision", 1, "waiting", None)]
     split = {"name": "two", "revision": 2, "state": "waiting", "worker": "a", "partitions": parts}
     monkeypatch.setattr(Cluster, "deployments", lambda self: [alone, split], raising=False)
-    monkeypatch.setattr("vgd_kernel.cli.ps.server", Cluster)
+    monkeypatch.setattr("vgd_kernel.features.deployments.cli.ps.server", Cluster)
     assert main(["ps"]) == 0
     lines = [line.split() for line in capsys.readouterr().out.splitlines()][1:]
     assert lines == [

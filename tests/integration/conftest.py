@@ -13,7 +13,7 @@ from processes import Processes, a_free_port, until
 from steady import PATIENCE_S, STEADY, steady_settings, wait_until
 
 from vgd_kernel.app import Platform
-from vgd_kernel.services.cluster.deployments import Deployments
+from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.settings import identity_folder, security_folder
 

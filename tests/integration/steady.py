@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 import psutil
 
 from vgd_kernel.app import Platform
-from vgd_kernel.services.cluster.deployments import Deployments
+from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.settings import Settings
 
 PATIENCE_S = 120

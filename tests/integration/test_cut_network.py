@@ -5,8 +5,8 @@ from faults.islands import Islands, may_be_made
 from processes import VGD
 from steady import whole_lines
 
+from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, LEASE_S
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.services.cluster.lease import LEASE_CHECK_S, LEASE_S
 
 pytestmark = [
     pytest.mark.integration,

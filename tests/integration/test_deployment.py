@@ -7,12 +7,12 @@ import signal
 import pytest
 from steady import PATIENCE_S, host_pid, platform, signal_host
 
+from vgd_kernel.features.deployments.control import scaling
+from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.services.cluster import scaling
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.services.cluster.directory import read_cards
-from vgd_kernel.services.cluster.errors import DeploymentStateError
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 

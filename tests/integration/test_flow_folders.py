@@ -13,11 +13,11 @@ from steady import PATIENCE_S
 
 from vgd_kernel import Flow
 from vgd_kernel.engine.folder import ANY_ACCESS
+from vgd_kernel.features.deployments.folders import folder_on_worker, problems_of_old_worker
+from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.model.errors import PlatformError, ServerError
-from vgd_kernel.model.origin import Origin
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.cluster.card import WorkerCard
-from vgd_kernel.services.cluster.folders import folder_on_worker, problems_of_old_worker
 
 CODE = """
 import pandas as pd, own_code

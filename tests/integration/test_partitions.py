@@ -7,8 +7,9 @@ import pytest
 from steady import steady_settings, whole_lines
 
 from vgd_kernel.app import Platform
-from vgd_kernel.services.cluster import controller, link
-from vgd_kernel.services.cluster.lease import LEASE_CHECK_S, LEASE_S
+from vgd_kernel.features.deployments import link
+from vgd_kernel.features.deployments.control import controller
+from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, LEASE_S
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 

@@ -12,6 +12,8 @@ import vgd_kernel as vgd
 from vgd_kernel.app import check_flow, start_run
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine.compile import compile_flow
+from vgd_kernel.features.deployments.modules import installed_modules, needed_modules
+from vgd_kernel.features.deployments.type_names import OVERRIDES, named_for
 from vgd_kernel.features.jobs.running.node_types import missing_package, text_for_worker
 from vgd_kernel.features.jobs.running.old_workers import refuse_unsupported
 from vgd_kernel.features.jobs.running.on_worker import Order
@@ -26,8 +28,6 @@ from vgd_kernel.model.palette import palette
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.notebook.portable import portable
 from vgd_kernel.services.cluster.card import CAPABILITIES, WorkerCard
-from vgd_kernel.services.cluster.modules import installed_modules, needed_modules
-from vgd_kernel.services.cluster.type_names import OVERRIDES, named_for
 from vgd_kernel.services.confinement.entries import asked_by, confined
 from vgd_kernel.services.starters import starters
 

@@ -8,9 +8,9 @@ from processes import until
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.cli.remote import talking_to
+from vgd_kernel.features.deployments.notebook.deployment import Deployment
 from vgd_kernel.features.healing import notebook as notebook_healing
 from vgd_kernel.model.errors import ServerError
-from vgd_kernel.notebook.deployment import Deployment
 from vgd_kernel.services.client import Client
 
 LIST = "/deployments/{name}/set-aside"

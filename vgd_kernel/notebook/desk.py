@@ -9,6 +9,7 @@ from uuid import uuid4
 
 from vgd_kernel.app import runtime_services, secret_store
 from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.features.deployments.notebook.hosting_questions import Hosting
 from vgd_kernel.features.tables.inspection.previews import TablePreviews
 from vgd_kernel.features.tables.inspection.upstream import LastMessages
 from vgd_kernel.model import FlowDocument
@@ -20,7 +21,6 @@ from vgd_kernel.model.parts import nodes_of, starts_of
 from vgd_kernel.model.preview import preview
 from vgd_kernel.notebook.drawn.questions import edit_questions
 from vgd_kernel.notebook.flow_pins import output_of_run, pinned_bytes
-from vgd_kernel.notebook.hosting_questions import Hosting
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.packages import package_questions
 from vgd_kernel.notebook.pinning import why_pins_are_ignored

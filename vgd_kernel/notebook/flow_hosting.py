@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.app import secret_store
 from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.features.deployments.rollouts.model import Rollout
 from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.replicated import REPLICATED, is_declared
-from vgd_kernel.model.rollouts import Rollout
 from vgd_kernel.model.secretless import secrets_of
 from vgd_kernel.notebook.drawn import Drawable
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, this_notebook
@@ -25,10 +25,10 @@ from vgd_kernel.notebook.whole_files import write_whole
 from vgd_kernel.services.finding import path_on_server
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.notebook.deployment import Deployment
     from vgd_kernel.features.hub.notebook.sharing import Shares
     from vgd_kernel.features.hub.sharing import Level
     from vgd_kernel.features.jobs.notebook.job import Job
-    from vgd_kernel.notebook.deployment import Deployment
     from vgd_kernel.notebook.desk import Desk
     from vgd_kernel.services.client import Client
 
@@ -118,7 +118,7 @@ class FlowHosting(Drawable):
             rollout: How it takes the place of the revision that runs: ``at-once``; ``judged``, in
                 place, and rolled back when it is worse; ``canary``, with a growing share of the
                 messages; ``ab``, side by side until one is better. Or the fields of a
-                `vgd_kernel.model.rollouts.RolloutPlan`: ``{"strategy": "canary", "key": "topic",
+                `vgd_kernel.features.deployments.rollouts.model.RolloutPlan`: ``{"strategy": "canary", "key": "topic",
                 "duration_s": 60}``. It goes on in the server; `Deployment.follow` shows it.
             space: In a JupyterHub, the ``@GROUP`` in whose space it runs; one's own when empty.
 
@@ -126,7 +126,7 @@ class FlowHosting(Drawable):
             FlowInvalidError: The flow has errors; nothing was deployed.
             ServerError: No server, or it refused.
         """
-        from vgd_kernel.notebook.deployment import Deployment
+        from vgd_kernel.features.deployments.notebook.deployment import Deployment
         from vgd_kernel.notebook.server import connect
 
         asked = {"labels": on, "resources": resources, "replicas": replicas,
@@ -217,7 +217,7 @@ class FlowHosting(Drawable):
         Raises:
             ServerError: It was not deployed (status 404), or the stage lacks a value or a secret.
         """
-        from vgd_kernel.notebook.deployment import Deployment
+        from vgd_kernel.features.deployments.notebook.deployment import Deployment
 
         return Deployment(name or self.name, space).promote(
             to, on=on, replicas=replicas, environment=environment, rollout=rollout

@@ -9,7 +9,7 @@ from typing import Any
 
 from vgd_kernel.equipment import own_palette
 from vgd_kernel.features.community.palette.questions import CHANGING, READING
-from vgd_kernel.notebook.hosting_questions import connect
+from vgd_kernel.features.deployments.notebook.hosting_questions import connect
 from vgd_kernel.services.inspection import Ask
 from vgd_kernel.settings import whole_environment
 

@@ -16,6 +16,8 @@ import httpx
 
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.features.community.palette.questions import CHANGING
+from vgd_kernel.features.deployments.client import RolloutCalls
+from vgd_kernel.features.deployments.rollouts.model import Rollout
 from vgd_kernel.features.healing.client import HealingCalls
 from vgd_kernel.features.hub.client import SharingCalls
 from vgd_kernel.features.monitoring.client import AlertCalls
@@ -23,13 +25,11 @@ from vgd_kernel.model.errors import ServerError
 from vgd_kernel.model.faults import SOURCES_S, shown
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.rollouts import Rollout
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.services.client_administration import AdministrationCalls
 from vgd_kernel.services.client_kept import POLL_S, Json, KeptThings
 from vgd_kernel.services.client_operations import OperationCalls
 from vgd_kernel.services.client_refusals import refusal
-from vgd_kernel.services.client_rollouts import RolloutCalls
 from vgd_kernel.services.finding import (
     LocalServer,
     ServerPlace,
@@ -254,7 +254,7 @@ class Client(
             environment: Environment values of its nodes; as before when None.
             strict: Start nothing when anything is wrong; then what runs goes on.
             kind: What may be restarted of what runs.
-            rollout: How it takes the place of what runs; see `vgd_kernel.model.rollouts`.
+            rollout: How it takes the place of what runs; see `vgd_kernel.features.deployments.rollouts.model`.
             source: Its flow file or notebook: absolute, or relative to the server's root folder.
             folder: Where its relative paths start; the folder of the source when None. When both
                 are None, they stay as before.

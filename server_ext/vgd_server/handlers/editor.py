@@ -9,10 +9,10 @@ from tornado import web
 
 from vgd_kernel.app import deployment_services, secret_store
 from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.features.deployments.folders import folder_on_worker
+from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.model.folders import FlowFolder
-from vgd_kernel.model.origin import Origin
 from vgd_kernel.model.registry import installed
-from vgd_kernel.services.cluster.folders import folder_on_worker
 from vgd_kernel.services.inspection import Questions, choice_questions, editor_questions
 from vgd_kernel.services.secrets import SecretStore
 from vgd_server.access import allowed, has_permission, refusal

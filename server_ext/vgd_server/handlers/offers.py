@@ -18,13 +18,13 @@ from yarl import URL
 
 from vgd_kernel.app import Platform
 from vgd_kernel.features.agents.offers import address_of_entry
+from vgd_kernel.features.deployments.errors import UnknownDeploymentError
 from vgd_kernel.model.errors import (
     PeerError,
     UnknownNodeError,
     VgdError,
 )
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.services.cluster.errors import UnknownDeploymentError
 from vgd_server.access import allowed
 from vgd_server.base import VGDHandler
 from vgd_server.forwarding import API, ElsewhereError, Forwarder, target, who_asks

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from pydantic import Field
 
+from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
+from vgd_kernel.features.deployments.rollouts.outcomes import MOST_DAYS
+from vgd_kernel.features.deployments.rollouts.stages import Promotion, prepare, promote
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.model.rollouts import RolloutPlan
-from vgd_kernel.services.rollouts.outcomes import MOST_DAYS
-from vgd_kernel.services.rollouts.stages import Promotion, prepare, promote
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 from vgd_server.handlers.deployments import guard_stage

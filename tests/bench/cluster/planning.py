@@ -7,11 +7,17 @@ from time import process_time
 
 from goals import Row, middle_of
 
+from vgd_kernel.features.deployments.control.machine import PlacementMachine
+from vgd_kernel.features.deployments.control.machine_events import (
+    Joined,
+    Load,
+    Lost,
+    Settled,
+    StartOn,
+)
+from vgd_kernel.features.deployments.copies import Part
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.cluster.card import WorkerCard
-from vgd_kernel.services.cluster.copies import Part
-from vgd_kernel.services.cluster.machine import PlacementMachine
-from vgd_kernel.services.cluster.machine_events import Joined, Load, Lost, Settled, StartOn
 
 SITES = 20
 """Places that workers stand at; each partition asks for one of them."""

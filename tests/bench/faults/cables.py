@@ -10,7 +10,7 @@ from contextlib import contextmanager, suppress
 from typing import Any
 from unittest.mock import patch
 
-from vgd_kernel.services.cluster import wirer
+from vgd_kernel.features.deployments.control import wirer
 
 CHUNK_BYTES = 65_536
 

@@ -23,12 +23,12 @@ from goals import Row, middle_of, single
 from processes import VGD, Processes, a_free_port, until
 
 from vgd_kernel.app import Platform
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.lease import LEASE_S
+from vgd_kernel.features.deployments.worker.self_report import read_reports
 from vgd_kernel.features.edge.table_model import Schema
 from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.services.cluster.deployments import Deployments
-from vgd_kernel.services.cluster.lease import LEASE_S
-from vgd_kernel.services.cluster.self_report import read_reports
 from vgd_kernel.services.contexts.value_file import ValueFile
 from vgd_kernel.services.security.authority import LIFETIME_S, Authority
 from vgd_kernel.services.security.identity import Identity

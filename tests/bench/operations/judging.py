@@ -5,11 +5,11 @@ from __future__ import annotations
 import math
 import random
 
-from vgd_kernel.model.rollouts import RolloutPlan, Strategy
-from vgd_kernel.services.rollouts.course import Course, Look
-from vgd_kernel.services.rollouts.goals import Goal
-from vgd_kernel.services.rollouts.judge import Trial
-from vgd_kernel.services.rollouts.readings import PAST_S
+from vgd_kernel.features.deployments.rollouts.course import Course, Look
+from vgd_kernel.features.deployments.rollouts.goals import Goal
+from vgd_kernel.features.deployments.rollouts.judge import Trial
+from vgd_kernel.features.deployments.rollouts.model import RolloutPlan, Strategy
+from vgd_kernel.features.deployments.rollouts.readings import PAST_S
 
 BASE_RATE = 0.005
 """Share of the messages at which the old revision errs."""

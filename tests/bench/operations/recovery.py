@@ -13,8 +13,8 @@ from cluster.recovering import TICKS
 from goals import Measure, Row, middle_of
 from processes import until
 
-from vgd_kernel.services.cluster.deployments import Deployments
-from vgd_kernel.services.cluster.machine import LOSSES_ALLOWED
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.control.machine import LOSSES_ALLOWED
 
 KILLS = 20
 HOUR_S = 3600

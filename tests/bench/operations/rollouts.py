@@ -19,8 +19,8 @@ from processes import until
 
 from operations.judging import BASE_RATE, simulate
 from operations.numbered import Account, account, numbered_flow
-from vgd_kernel.model.rollouts import RolloutPlan, Strategy
-from vgd_kernel.services.cluster.deployments import Deployments
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.rollouts.model import RolloutPlan, Strategy
 
 RATE = 5000
 """Messages a second."""

@@ -6,8 +6,8 @@ from contextlib import AsyncExitStack
 import pytest_asyncio
 
 from vgd_kernel.app import Platform
+from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows, settled
 from vgd_kernel.model.registry import installed
-from vgd_kernel.services.cluster.worker import WorkerOptions, host_flows, settled
 from vgd_kernel.settings import read_settings
 
 

@@ -11,6 +11,9 @@ from serving.graphs import network
 import vgd_kernel as vgd
 from vgd_kernel.app import runtime_services
 from vgd_kernel.engine import RunOptions
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.settings import ClusterSettings
+from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
 from vgd_kernel.features.serving.model import Predictions
 from vgd_kernel.features.serving.nodes.predict import Predict
 from vgd_kernel.features.serving.registry import Registry
@@ -18,9 +21,6 @@ from vgd_kernel.features.serving.service import RegisteredModels
 from vgd_kernel.model import installed
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.services.cluster.config import ClusterSettings
-from vgd_kernel.services.cluster.deployments import Deployments
-from vgd_kernel.services.cluster.worker import WorkerOptions, host_flows
 from vgd_kernel.services.store import Store
 from vgd_kernel.testing import run_node
 

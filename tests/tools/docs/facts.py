@@ -10,9 +10,9 @@ from docs.tables import anchor, code, table
 
 from vgd_kernel.engine.accounting import FlowAccount
 from vgd_kernel.engine.metrics import NodeMetrics, PortMetrics
+from vgd_kernel.features.deployments.vitals import Vitals
 from vgd_kernel.features.monitoring.metrics import METRICS as SERIES
 from vgd_kernel.model.rights import PERMISSIONS, ROLES
-from vgd_kernel.services.cluster.vitals import Vitals
 from vgd_kernel.settings import PROCESS_VARIABLES, Settings
 
 METRICS = {

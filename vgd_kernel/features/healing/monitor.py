@@ -10,6 +10,8 @@ import logging
 from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.deployments.control.machine import LOSSES_ALLOWED
+from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.healing.analysis import FULL
 from vgd_kernel.features.healing.incidents import Json
 from vgd_kernel.features.healing.readings import (
@@ -23,12 +25,10 @@ from vgd_kernel.features.healing.readings import (
 )
 from vgd_kernel.features.monitoring.snapshot import Snapshot, quantile
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.services.cluster.errors import DeploymentStateError
-from vgd_kernel.services.cluster.machine import LOSSES_ALLOWED
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.cluster.copies import Copy, Item
-    from vgd_kernel.services.cluster.deployments import Deployments
+    from vgd_kernel.features.deployments.control.deployments import Deployments
+    from vgd_kernel.features.deployments.copies import Copy, Item
 
 ANSWER_LIMIT_S = 3.0
 

@@ -6,14 +6,14 @@ import asyncio
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
+from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
 from vgd_kernel.features.healing.incidents import Json
 from vgd_kernel.features.healing.monitor import ask_copy
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, VgdError
-from vgd_kernel.services.cluster.errors import DeploymentStateError, UnknownDeploymentError
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.control.deployments import Deployments
     from vgd_kernel.features.healing.store import HealingTables
-    from vgd_kernel.services.cluster.deployments import Deployments
 
 MOST_MESSAGES = 100
 """Of one deployment; as many again may follow that have ended workers."""

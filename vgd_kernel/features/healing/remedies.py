@@ -6,16 +6,16 @@ import asyncio
 from collections.abc import Callable
 from typing import TYPE_CHECKING, assert_never
 
+from vgd_kernel.features.deployments.control.machine_events import Drain, Restart
+from vgd_kernel.features.deployments.copies import deployment_of
+from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.healing.incidents import Action, Json
 from vgd_kernel.features.healing.monitor import ask_copy
-from vgd_kernel.services.cluster.copies import deployment_of
-from vgd_kernel.services.cluster.errors import DeploymentStateError
-from vgd_kernel.services.cluster.machine_events import Drain, Restart
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.control.deployments import Deployments
     from vgd_kernel.features.healing.quarantine import Quarantine
     from vgd_kernel.services.cluster.card import WorkerCard
-    from vgd_kernel.services.cluster.deployments import Deployments
 
 WAIT_S = 25.0
 """For a worker to start, or copies to move; a person's request is answered within 30 s."""

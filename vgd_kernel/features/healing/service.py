@@ -15,6 +15,7 @@ import time
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
+from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
 from vgd_kernel.features.healing import machine
 from vgd_kernel.features.healing.analysis import Analysis
 from vgd_kernel.features.healing.by_hand import choose
@@ -29,14 +30,13 @@ from vgd_kernel.features.healing.settings import HealingSettings
 from vgd_kernel.features.healing.telling import Alerts, Teller
 from vgd_kernel.features.monitoring.snapshot import Snapshot
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.services.cluster.errors import DeploymentStateError, UnknownDeploymentError
 from vgd_kernel.services.cluster.tasks import TaskSet
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.control.deployments import Deployments
     from vgd_kernel.features.healing.store import HealingTables
     from vgd_kernel.features.monitoring.collector import Collector
     from vgd_kernel.features.monitoring.series.store import SeriesStore
-    from vgd_kernel.services.cluster.deployments import Deployments
 
 LOOK_AHEAD_EVERY_S = 60.0
 

@@ -5,6 +5,8 @@ Each function returns None where its remedy does not apply.
 
 from __future__ import annotations
 
+from vgd_kernel.features.deployments.control.scaling import AT_EASE
+from vgd_kernel.features.deployments.copies import partition_of
 from vgd_kernel.features.healing.incidents import Step
 from vgd_kernel.features.healing.readings import (
     CircuitReading,
@@ -14,8 +16,6 @@ from vgd_kernel.features.healing.readings import (
     WorkerReading,
 )
 from vgd_kernel.model.placement import MOST_REPLICAS
-from vgd_kernel.services.cluster.copies import partition_of
-from vgd_kernel.services.cluster.scaling import AT_EASE
 
 PAUSE_S = 120
 """Sources go on by themselves after this time, so a server that ends leaves none paused."""

@@ -8,12 +8,12 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Literal, Protocol
 
+from vgd_kernel.features.deployments.errors import UnknownDeploymentError
 from vgd_kernel.features.healing.incidents import Incident, Json
-from vgd_kernel.services.cluster.errors import UnknownDeploymentError
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.control.deployments import Deployments
     from vgd_kernel.features.healing.quarantine import Quarantine
-    from vgd_kernel.services.cluster.deployments import Deployments
 
 RECENT_S = 3600.0
 """So long the description of a deployment still says what was done to it."""

@@ -17,17 +17,17 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 from msgspec.structs import replace
 
+from vgd_kernel.features.deployments.copies import deployment_of
 from vgd_kernel.features.mesh.drawing import Drawing, Report
 from vgd_kernel.features.mesh.history import History
 from vgd_kernel.features.mesh.picture import Connection, Machine, Picture, PlacedPart, changes
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
-from vgd_kernel.services.cluster.copies import deployment_of
 from vgd_kernel.services.cluster.tasks import TaskSet
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.control.deployments import Deployments
+    from vgd_kernel.features.deployments.link import Link
     from vgd_kernel.features.mesh.node import Mesh
-    from vgd_kernel.services.cluster.deployments import Deployments
-    from vgd_kernel.services.cluster.link import Link
 
 FILE = "mesh.sqlite"
 

@@ -13,13 +13,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.deployments.copies import deployment_of
 from vgd_kernel.features.monitoring.metrics import LATENCY_BOUNDS_S
 from vgd_kernel.features.monitoring.snapshot import Sample
-from vgd_kernel.services.cluster.copies import deployment_of
 
 if TYPE_CHECKING:
     from vgd_kernel.engine import Run
-    from vgd_kernel.services.cluster.host import FlowHost
+    from vgd_kernel.features.deployments.worker.host import FlowHost
 
 Json = dict[str, Any]
 

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from dataclasses import asdict
 from typing import NamedTuple
 
+from vgd_kernel.features.deployments.lease import boot_clock
 from vgd_kernel.features.servers import etcd as steps
 from vgd_kernel.features.servers.election import Beat, Election
 from vgd_kernel.features.servers.etcd import Etcd, Outcome
@@ -18,7 +19,6 @@ from vgd_kernel.features.servers.roster import Roster, Status
 from vgd_kernel.features.servers.seat import Address, Seat
 from vgd_kernel.features.servers.sharing import SHARED
 from vgd_kernel.features.servers.term import Term
-from vgd_kernel.services.cluster.lease import boot_clock
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.store.database import UnwritableError
 

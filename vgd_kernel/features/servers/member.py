@@ -20,6 +20,7 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.features.deployments.lease import boot_clock
 from vgd_kernel.features.servers import etcd as steps
 from vgd_kernel.features.servers import upkeep
 from vgd_kernel.features.servers.campaign import GROUP, Campaign, is_seated, server_key
@@ -38,7 +39,6 @@ from vgd_kernel.features.servers.seat import Address, Seat, own_folder
 from vgd_kernel.features.servers.sharing import Sharing
 from vgd_kernel.features.servers.term import Term
 from vgd_kernel.model.errors import PlatformError, VgdError
-from vgd_kernel.services.cluster.lease import boot_clock
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.store import StoreSettings, UnwritableError
 from vgd_kernel.services.store.migrations import MIGRATIONS

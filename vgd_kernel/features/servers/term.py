@@ -13,10 +13,10 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Sequence
 
+from vgd_kernel.features.deployments.lease import boot_clock
 from vgd_kernel.features.servers import log
 from vgd_kernel.features.servers.errors import EtcdRefusedError, NoMajorityError, NotLeaderError
 from vgd_kernel.features.servers.etcd import Etcd
-from vgd_kernel.services.cluster.lease import boot_clock
 from vgd_kernel.services.store.recording import Statement
 
 PATIENCE = 3

@@ -8,6 +8,11 @@ import secrets
 import sqlite3
 from pathlib import Path
 
+from vgd_kernel.features.deployments.store.copies import CopyTable
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+from vgd_kernel.features.deployments.store.journal import JournalTable
+from vgd_kernel.features.deployments.store.outcomes import OutcomeTable
+from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.healing.store import HealingTables
 from vgd_kernel.features.jobs.store.job_files import JobFileTable
 from vgd_kernel.features.jobs.store.job_messages import JobMessageTable
@@ -17,14 +22,9 @@ from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.store.alerts import AlertTable
 from vgd_kernel.services.store.config import StoreSettings
-from vgd_kernel.services.store.copies import CopyTable
 from vgd_kernel.services.store.database import Database
-from vgd_kernel.services.store.deployments import DeploymentTable
-from vgd_kernel.services.store.journal import JournalTable
 from vgd_kernel.services.store.lock import lock
-from vgd_kernel.services.store.outcomes import OutcomeTable
 from vgd_kernel.services.store.recording import Sequencer, is_replica
-from vgd_kernel.services.store.state import StateTable
 
 
 class StateInUseError(PlatformError):

@@ -3,10 +3,10 @@
 import pytest
 
 from vgd_kernel import Flow
+from vgd_kernel.features.deployments.control.catalogue import check_placing
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.partitions import cut
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.services.cluster.catalogue import check_placing
 
 
 def chat(**placements):

@@ -16,7 +16,7 @@ from vgd_kernel.notebook.server import connect
 if TYPE_CHECKING:
     from langchain_core.tools import BaseTool
 
-    from vgd_kernel.notebook.deployment import Deployment
+    from vgd_kernel.features.deployments.notebook.deployment import Deployment
     from vgd_kernel.notebook.flow import Flow
     from vgd_kernel.notebook.live_run import LiveRun
 

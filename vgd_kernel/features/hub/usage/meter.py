@@ -20,8 +20,8 @@ from vgd_kernel.features.hub.usage.rulings import Use
 from vgd_kernel.features.jobs.running.going import Going
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.control.deployments import Deployments
     from vgd_kernel.features.monitoring.snapshot import Snapshot
-    from vgd_kernel.services.cluster.deployments import Deployments
     from vgd_kernel.services.store import Store
 
 SHORTEST_S = 0.25

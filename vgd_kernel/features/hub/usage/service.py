@@ -40,8 +40,8 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.cluster.tasks import TaskSet
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.control.deployments import Deployments
     from vgd_kernel.features.jobs.execution import Execution
-    from vgd_kernel.services.cluster.deployments import Deployments
     from vgd_kernel.services.store import Store
 
 LOOK_S, IDLE_LOOK_S = 1.0, 5.0

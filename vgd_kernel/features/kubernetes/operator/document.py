@@ -18,6 +18,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
+from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.kubernetes.operator.spec import (
     FlowSpec,
     InlineNode,
@@ -28,7 +29,6 @@ from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.expand import MOST_PORTS
 from vgd_kernel.model.flow import Entry, check_entries, parse_entries
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.rollouts import RolloutPlan
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.model.wiring import is_structural
 

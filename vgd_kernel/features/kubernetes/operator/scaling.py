@@ -18,8 +18,8 @@ from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from vgd_kernel.features.deployments.control.scaling import AT_EASE
 from vgd_kernel.features.kubernetes.operator.spec import Autoscaling
-from vgd_kernel.services.cluster.scaling import AT_EASE
 
 PRESSED_S = 2.0
 """Workers report every second: two reports in a row."""

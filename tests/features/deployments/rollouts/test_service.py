@@ -1,0 +1,337 @@
+"""Rollouts of a flow under load, on workers in this process."""
+
+import asyncio
+import contextlib
+import time
+
+import pytest
+import pytest_asyncio
+from operations.numbered import account, handled, numbered_flow
+from processes import until
+
+from vgd_kernel.features.deployments.cluster_samples import ClusterSamples
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.errors import DeploymentStateError
+from vgd_kernel.features.deployments.rollouts import service as rollouts
+from vgd_kernel.features.deployments.rollouts import watching
+from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
+from vgd_kernel.features.deployments.settings import ClusterSettings
+from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
+from vgd_kernel.features.monitoring.snapshot import Sample
+from vgd_kernel.model import installed
+from vgd_kernel.model.placement import Placement
+from vgd_kernel.services.store import Store
+
+pytestmark = pytest.mark.asyncio
+
+HOUR_S = 3600
+"""A rollout of this length ends only by evidence or by a person."""
+
+
+class Site:
+    """A server and workers that outlive it; it is its own cluster."""
+
+    def __init__(self, folder):
+        self.folder = folder
+        self.workers = {}
+        self.offset_s = 0.0
+
+    async def add_worker(self, name, **labels):
+        stack = contextlib.AsyncExitStack()
+        options = WorkerOptions("", name=name, labels=labels, host="127.0.0.1")
+        hosting = host_flows(options, installed(), {}, {}, on_shutdown=list, on_scheduler=str)
+        self.workers[name] = stack, await stack.enter_async_context(hosting)
+
+    async def end_worker(self, name):
+        await self.workers.pop(name)[0].aclose()
+
+    async def start(self):
+        self.store = Store(self.folder / "state")
+        settings = ClusterSettings(workers=0, silent_after_s=60)
+        self.service = Deployments(
+            self.store, settings, self, journal_size=100, clock=lambda: time.time() + self.offset_s
+        )
+        await self.service.start()
+
+    async def stop(self):
+        await self.service.close()
+        self.store.close()
+
+    async def run(self, on_cards):
+        while True:
+            await asyncio.sleep(0.05)  # first, as a scheduler: the server looks for known workers
+            on_cards([endpoint.card for _, endpoint in self.workers.values()])
+
+    def lost(self, card):
+        """Nothing is to be done."""
+
+    async def close(self):
+        """The workers go on."""
+
+    def flow(self, version, **fields):
+        return numbered_flow(self.folder, version, rate=2000, **fields)
+
+    async def deploy(self, flow, strategy="at-once", **plan):
+        plan = RolloutPlan(strategy=strategy, **plan)
+        return await self.service.put("plant", flow, rollout=plan, owner="ada")
+
+    async def has_handled(self, version, count):
+        ledger, ending = self.folder / "ledger", f" {version}\n".encode()
+        before = ledger.stat().st_size if ledger.exists() else 0
+        await until(lambda: ledger.exists() and ledger.read_bytes().count(ending, before) >= count)
+
+    @property
+    def plant(self):
+        return self.service.describe("plant")
+
+    async def ended(self):
+        """Wait until the rollout is over and its result runs; return the history."""
+
+        def is_over():
+            plant = self.plant
+            runs = (plant["state"], plant["running"]) == ("running", plant["revision"])
+            return plant["rollout"] is None and runs
+
+        await until(is_over, within_s=90)
+        return self.service.rollouts.history("plant")
+
+    async def account(self):
+        await until(lambda: (now := account(self.folder)) is not None and not now.lost)
+        return account(self.folder)
+
+
+@pytest_asyncio.fixture
+async def site(tmp_path, monkeypatch):
+    monkeypatch.setattr(rollouts, "LOOK_EVERY_S", 0.03)
+    site = Site(tmp_path)
+    await site.add_worker("one", site="edge")
+    await site.add_worker("two", site="hall")
+    await site.start()
+    await until(lambda: site.service.ensure_cluster() or len(site.service.controller.links) == 2)
+    yield site
+    await site.stop()
+    for name in tuple(site.workers):
+        await site.end_worker(name)
+
+
+def verdicts(history):
+    return [(each["verdict"], each["restores"]) for each in history["revisions"]]
+
+
+async def test_a_worse_revision_in_place_is_rolled_back_and_counts_as_a_failed_change(site):
+    await site.deploy(site.flow("old"))
+    await site.has_handled("old", 300)
+    await site.deploy(site.flow("bad", failing=0.3), "judged", duration_s=HOUR_S)
+    history = await site.ended()
+    assert verdicts(history) == [("not judged", None), ("rolled back", None), ("not judged", 1)]
+    assert "against 0 % in the old revision. Revision 1 runs again" in site.plant["verdict"]
+    figures = history["figures"]
+    assert (figures["deployments"], figures["change_failure_rate"]) == (2, 0.5)
+    assert figures["incidents"] == 1
+    assert figures["mttr_s"] > 0
+    assert figures["availability"] == 1
+    await site.has_handled("old", 1)
+
+
+@pytest.mark.parametrize("is_cut", [False, True])
+async def test_a_good_canary_takes_over_without_losing_doubling_or_reordering(site, is_cut):
+    old, new = site.flow("old"), site.flow("new")
+    for flow in (old, new) if is_cut else ():
+        flow[1]["vgd"] = {"placement": {"labels": {"site": "edge"}}}
+        flow[2]["vgd"] = {"placement": {"labels": {"site": "hall"}}}
+    await site.deploy(old)
+    await site.has_handled("old", 50)
+    rollout = (await site.deploy(new, "canary", duration_s=0.6, key="topic"))["rollout"]
+    assert (rollout["phase"], rollout["share"], rollout["note"]) == ("starting", 0, "")
+    assert verdicts(await site.ended())[1:] == [("passed", None)]
+    assert not any("canary" in part["name"] for part in site.plant["partitions"])
+    await site.has_handled("new", 50)
+    result = await site.account()
+    assert (result.doubled, result.late) == (0, 0)
+    assert handled(site.folder)[-1][2] == "new"
+
+
+async def test_a_bad_canary_is_taken_back_and_its_messages_are_handled_once(site):
+    await site.deploy(site.flow("old"))
+    await site.has_handled("old", 100)
+    await site.deploy(site.flow("bad", failing=0.5), "canary", duration_s=HOUR_S, key="topic")
+    assert verdicts(await site.ended())[1:] == [("rolled back", None), ("not judged", 1)]
+    result = await site.account()
+    assert (result.doubled, result.late) == (0, 0)
+    assert 0 < result.by_version["bad"] < result.sent / 5
+
+
+async def test_the_messages_of_a_canary_whose_worker_ends_go_back_to_the_old_revision(site):
+    await site.deploy(site.flow("old"))
+    await site.has_handled("old", 1)
+    await site.deploy(site.flow("new"), "canary", duration_s=HOUR_S, shares=(50,), key="topic")
+    await site.has_handled("new", 50)
+    stable, canary = (part["worker"] for part in site.plant["partitions"])
+    assert stable != canary
+    await site.end_worker(canary)
+    history = await site.ended()
+    assert "the worker of the canary was lost" in history["revisions"][1]["text"]
+    assert history["figures"]["availability"] == 1
+    assert (await site.account()).late == 0
+
+
+async def test_a_rollout_outlives_its_server_and_a_jump_of_the_clock_and_refuses_another(site):
+    """1. it runs; 2. the clock jumps a year; 3. the server starts again; 4. a person aborts."""
+    await site.deploy(site.flow("old"))
+    await site.has_handled("old", 1)
+    await site.deploy(site.flow("new"), "canary", duration_s=HOUR_S, key="topic")
+    await site.has_handled("new", 5)
+    site.offset_s = 365 * 86_400
+    for change in (site.deploy(site.flow("third")), site.service.scale("plant", "main", 2)):
+        with pytest.raises(DeploymentStateError, match="vgd rollout abort plant"):
+            await change
+    canary = site.store.copies.all()[1]
+    await site.stop()
+    await site.start()
+    progress = site.plant["rollout"]["progress"]
+    await until(lambda: site.plant["rollout"]["progress"] > progress)
+    await site.has_handled("new", 5)
+    assert (site.plant["rollout"]["phase"], site.plant["rollout"]["share"]) == ("judging", 10)
+    assert site.store.copies.all()[1] == canary, "it was found running, not started again"
+    await site.service.end_rollout("plant", keep=False, owner="bob")
+    history = await site.ended()
+    assert verdicts(history)[1:] == [("aborted", None), ("not judged", 1)]
+    assert history["figures"]["failed"] == 0
+    assert [copy.id for copy in site.store.copies.all()] == ["plant"]
+    result = await site.account()
+    assert (result.doubled, result.late) == (0, 0)
+
+
+async def test_an_ab_test_keeps_the_revision_with_the_better_business_figure(site):
+    fitness = {"name": "basket", "measure": "value", "expression": "worth"}
+    await site.deploy(site.flow("a", worth="random.gauss(10, 1)", fitness=fitness))
+    await site.has_handled("a", 1)
+    await site.deploy(site.flow("b", worth="random.gauss(12, 1)", fitness=fitness), "ab")
+    outcome = (await site.ended())["revisions"][1]
+    assert outcome["verdict"] == "passed"
+    assert [(c["name"], c["verdict"]) for c in outcome["checks"]] == [
+        ("errors", "passed"), ("basket", "better")
+    ]  # fmt: skip
+
+
+async def test_a_flow_that_breaks_its_limit_is_unhealthy_and_a_rollback_names_the_last_good(
+    site, monkeypatch
+):
+    monkeypatch.setattr(watching, "HEALTH_EVERY_S", 0.0)
+    fitness = {"measure": "errors", "limit": 5}
+    await site.deploy(site.flow("old", fitness=fitness))
+    await until(lambda: site.plant["health"]["state"] == "healthy")
+    await site.deploy(site.flow("bad", failing=0.5, fitness=fitness))
+    await until(lambda: site.plant["health"]["state"] == "unhealthy")
+    assert "against a limit of 5 %" in site.plant["health"]["text"]
+    assert Sample("vgd_flow_healthy", {"flow": "plant"}, 0) in await ClusterSamples(site.service)()
+    assert site.service.rollouts.last_good("plant") == 1
+    await site.service.rollback("plant", 1, reason="it is unhealthy")
+    await site.stop()
+    await site.start()
+    history = site.service.rollouts.history("plant")
+    assert history["revisions"][1]["text"] == "Revision 2 was rolled back: it is unhealthy."
+    assert site.service.rollouts.last_good("plant") is None
+
+
+async def test_a_canary_finishes_what_a_delay_holds_before_it_ends(site):
+    def delayed(version):
+        flow = site.flow(version)
+        flow[1]["wires"] = [["wait"]]
+        pause = {"pauseType": "delay", "timeout": "0.3", "timeoutUnits": "seconds"}
+        return [*flow, {"id": "wait", "type": "delay", "z": "tab", **pause, "wires": [["work"]]}]
+
+    await site.deploy(delayed("old"))
+    await until(lambda: site.plant["state"] == "running")
+    await site.deploy(delayed("new"), "canary", duration_s=HOUR_S, key="topic")
+    await site.has_handled("new", 1)
+    await site.service.end_rollout("plant", keep=False)
+    await site.ended()
+    assert (await site.account()).doubled == 0
+
+
+async def test_a_canary_has_the_contexts_and_copies_of_the_old_revision_and_rests_with_it(site):
+    def reading(version):
+        code = "flow.set('n', msg.get('n') or flow.get('n'))\n"
+        code += f"return {{'payload': [{version}, flow.get('n')]}}"
+        return [
+            {"id": "tab", "type": "tab"},
+            {"id": "in", "type": "inject", "z": "tab", "props": [], "wires": [["read"]]},
+            {"id": "read", "type": "python", "z": "tab", "code": code, "wires": [["out"]]},
+            {"id": "out", "type": "debug", "z": "tab", "active": True, "wires": []},
+        ]
+
+    def shown():
+        return [record.body["value"] for record in site.service.journal("plant").read("debug")]
+
+    async def restart():
+        await site.service.set_desired("plant", running=False)
+        await site.service.set_desired("plant", running=True)
+        await until(lambda: site.plant["state"] == "running")
+
+    await site.service.put("plant", reading(1), placement=Placement(replicas=2))
+    await until(lambda: site.plant["state"] == "running")
+    for _ in range(2):
+        await site.service.send("plant", "read", {"n": 7})
+    await until(lambda: len(shown()) == 2)
+    await restart()  # which keeps the contexts now, not at the next interval
+    await site.deploy(reading(2), "canary", duration_s=HOUR_S, shares=(99,), key="topic")
+    await until(lambda: site.plant["rollout"]["share"] == 99)
+    await restart()
+    assert len(site.plant["partitions"]) == 4
+    while not any(version == 2 for version, _ in shown()):
+        count = len(shown())
+        await site.service.send("plant", "in", {"topic": "a"})
+        await until(lambda count=count: len(shown()) > count)
+    assert shown()[-1] == [2, 7]
+
+
+async def test_a_revision_with_a_node_that_does_not_start_gets_no_message(site):
+    await site.deploy(site.flow("old"))
+    await site.has_handled("old", 1)
+    broken = site.flow("new")
+    broken[2]["code"] = "import no_such_module\ndef handle(msg):\n    return msg"
+    await site.deploy(broken, "canary")
+    outcome = (await site.ended())["revisions"][1]
+    assert outcome["verdict"] == "rolled back"
+    assert 'the node "work" does not run' in outcome["text"]
+    assert "no_such_module" in outcome["text"]
+    assert (await site.account()).doubled == 0
+
+
+def watcher(folder):
+    return [{"id": "w", "type": "watch", "name": "inbox", "files": str(folder), "wires": [[]]}]
+
+
+async def test_a_source_that_cannot_start_degrades_the_deployment_until_it_works(site):
+    def is_(state):
+        return lambda: site.plant["condition"]["state"] == state
+
+    await site.service.put("plant", watcher(site.folder / "inbox"), placement=Placement(replicas=2))
+    await until(
+        lambda: all(p["condition"]["state"] == "degraded" for p in site.plant["partitions"])
+    )
+    reason = f'Node "inbox" (watch) could not start: {site.folder / "inbox"} does not exist.'
+    assert (site.plant["state"], site.plant["reason"]) == ("running", reason)
+    assert site.service.rollouts.history("plant")["figures"]["availability"] == 0
+
+    await site.stop()
+    await site.start()
+    await until(is_("degraded"))
+    assert site.plant["condition"]["reason"] == reason
+
+    (site.folder / "inbox").mkdir()
+    await until(is_("running"))
+    assert site.plant["reason"] == ""
+    figures = site.service.rollouts.history("plant")["figures"]
+    assert 0 < figures["availability"] < 1
+    assert figures["incidents"] == 1
+
+
+async def test_a_judged_revision_whose_source_cannot_start_is_rolled_back(site):
+    await site.deploy(watcher(site.folder))
+    await site.ended()
+    await site.deploy(watcher(site.folder / "inbox"), "judged", duration_s=HOUR_S)
+    revision = (await site.ended())["revisions"][1]
+    assert revision["verdict"] == "rolled back"
+    assert "inbox does not exist" in revision["text"]

@@ -1,0 +1,109 @@
+"""``vgd deploy FILE``: keep a flow running on a server's workers."""
+
+from __future__ import annotations
+
+import argparse
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.app import check_flow
+from vgd_kernel.cli.files import flow_file, read_flow
+from vgd_kernel.cli.pairs import read_pair, read_pairs
+from vgd_kernel.cli.remote import server
+from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.deployments.cli.rollout import add_plan, plan_of, report
+from vgd_kernel.model.graph import refuse
+from vgd_kernel.model.placement import WHEN_ALONE
+from vgd_kernel.model.registry import installed
+
+NAME = "deploy"
+HELP = "deploy a flow file: a new revision, kept running on a worker"
+PERMISSION = "deployments:change"
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    parser.add_argument("file", metavar="FILE", help="flow file; - reads standard input")
+    parser.add_argument(
+        "--name", default="", help="name of the deployment (default: the file's name)"
+    )
+    parser.add_argument(
+        "--on", action="append", default=[], metavar="KEY=VALUE",
+        help="label that its worker must have; may be repeated. Without this and --replicas, "
+        "a deployment keeps its placement",
+    )  # fmt: skip
+    parser.add_argument(
+        "--replicas",
+        type=int,
+        metavar="N",
+        help="number of copies, each with its own share of the input (default: 1)",
+    )
+    parser.add_argument(
+        "--when-alone", metavar="RULE",
+        help="what it does when nobody can be reached; given alone, it keeps the rest of the "
+        "placement. "
+        + "; ".join(f"{key}: {words}" for key, words in WHEN_ALONE.items())
+        + " (default: here if one machine alone has its labels, anywhere with --replicas, "
+        "else once)",
+    )  # fmt: skip
+    parser.add_argument(
+        "--bring-packages", action="store_true",
+        help="let a worker install the npm packages of community nodes that it lacks; part of "
+        "the placement, like --on",
+    )  # fmt: skip
+    parser.add_argument(
+        "--env", action="append", default=[], metavar="KEY=VALUE",
+        help="environment variable for its nodes; may be repeated. Default: unchanged",
+    )  # fmt: skip
+    parser.add_argument(
+        "--strict", action="store_true",
+        help="start nothing if there is any error; a running revision keeps running",
+    )  # fmt: skip
+    parser.add_argument(
+        "--kind", choices=("nodes", "flows", "full"), default="nodes",
+        help="what to restart in a running revision: the nodes that changed (default), also "
+        "the nodes wired to them, or all",
+    )  # fmt: skip
+    parser.add_argument(
+        "--wait",
+        type=float,
+        default=10.0,
+        metavar="S",
+        help="how long to wait until a worker runs it (default: 10); its sources then get up to 30 "
+        "seconds to start. The exit code is 1 if one cannot, or if a node was left out",
+    )
+    add_plan(parser)
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Deploy, wait, print the deployment; 1 when this revision does not run, or is degraded."""
+    document = read_flow(arguments.file)
+    problems = check_flow(document, installed())
+    refuse(problems, strict=arguments.strict)
+    for problem in problems:
+        say(f"vgd: {problem.severity}: {problem}", error=True)
+    name = arguments.name or Path(arguments.file).name.partition(".")[0]
+    placement: dict[str, Any] = {"labels": read_pairs(arguments.on)} if arguments.on else {}
+    if arguments.replicas is not None:
+        placement["replicas"] = arguments.replicas
+    if arguments.when_alone is not None:
+        placement["when_alone"] = arguments.when_alone
+    if arguments.bring_packages:
+        placement["bring_packages"] = True
+    source = flow_file(arguments.file)
+    with server() as client:
+        deployment = client.deploy(
+            name,
+            document.canonical(),
+            client.amended(name, placement),
+            dict(map(read_pair, arguments.env)) or None,
+            strict=arguments.strict,
+            kind=arguments.kind,
+            rollout=plan_of(arguments),
+            source=source,
+            folder=None if source else Path.cwd(),
+        )
+        return report(client, deployment, arguments)
+
+
+__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

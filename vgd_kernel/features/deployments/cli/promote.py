@@ -1,0 +1,79 @@
+"""``vgd promote NAME``: give what was tested to a stage."""
+
+from __future__ import annotations
+
+import argparse
+import sys
+from typing import Any
+
+from vgd_kernel.cli.pairs import read_pair, read_pairs
+from vgd_kernel.cli.remote import print_rows, server
+from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.deployments.cli.rollout import add_plan, plan_of, report
+from vgd_kernel.features.deployments.cli.rollout_texts import promotion_lines
+
+NAME = "promote"
+HELP = "show what differs, then run a deployment's flow in a stage, with that stage's values"
+PERMISSION = "deployments:promote"
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    parser.add_argument("name", metavar="NAME", help="the deployment that was tested")
+    parser.add_argument(
+        "--to", default="production", metavar="STAGE",
+        help="the stage; its deployment is NAME.STAGE (default: production)",
+    )  # fmt: skip
+    parser.add_argument(
+        "--env", action="append", default=[], metavar="KEY=VALUE",
+        help="value of the stage, kept for later promotions; may be repeated",
+    )  # fmt: skip
+    parser.add_argument(
+        "--on", action="append", default=[], metavar="KEY=VALUE",
+        help="label that the stage's workers must have; may be repeated. Without this and "
+        "--replicas, the stage keeps its placement",
+    )  # fmt: skip
+    parser.add_argument("--replicas", type=int, metavar="N", help="number of copies in the stage")
+    parser.add_argument("--dry-run", action="store_true", help="only show what differs")
+    parser.add_argument("--yes", action="store_true", help="do not ask; needed without a terminal")
+    parser.add_argument(
+        "--wait", type=float, default=10.0, metavar="S",
+        help="how long to wait until it runs (default: 10)",
+    )  # fmt: skip
+    add_plan(parser)
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Show, ask, promote; 2 when nothing was promoted, 1 when it does not run there."""
+    placement: dict[str, Any] = {"labels": read_pairs(arguments.on)} if arguments.on else {}
+    if arguments.replicas is not None:
+        placement["replicas"] = arguments.replicas
+    stage = arguments.name, arguments.to, placement or None, dict(map(read_pair, arguments.env))
+    with server() as client:
+        promotion = client.promotion(*stage)
+        if arguments.json:
+            print_rows([promotion], (), as_json=True)
+        else:
+            for line in promotion_lines(promotion):
+                say(line)
+        if promotion["obstacles"]:
+            return 2
+        if arguments.dry_run:
+            return 0
+        if not (arguments.yes or _agrees(promotion["target"])):
+            say("vgd: nothing was promoted. Answer y, or give --yes.", error=True)
+            return 2
+        staged = client.promote(*stage, rollout=plan_of(arguments), revision=promotion["revision"])
+        return report(client, staged, arguments)
+
+
+def _agrees(target: str) -> bool:
+    if not sys.stdin.isatty():
+        return False
+    try:
+        return input(f"Promote to {target}? [y/N] ").strip().lower() in ("y", "yes")
+    except EOFError:
+        return False
+
+
+__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

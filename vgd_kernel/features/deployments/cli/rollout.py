@@ -1,0 +1,184 @@
+"""``vgd rollout status|finish|abort|history``: follow and end rollouts, see how revisions did."""
+
+from __future__ import annotations
+
+import argparse
+import time
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.cli.remote import print_rows, server, take_json
+from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.deployments.cli.rollout_texts import figure_texts, follow, percent
+from vgd_kernel.features.deployments.rollouts.model import STRATEGIES
+from vgd_kernel.model.faults import shown
+from vgd_kernel.model.urls import url_lines
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.client import Client
+
+NAME = "rollout"
+HELP = "follow, finish or abort a rollout; show how revisions did, with availability and MTTR"
+PERMISSION = {
+    "status": "deployments:read",
+    "history": "deployments:read",
+    "finish": "deployments:change",
+    "abort": "deployments:change",
+}
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
+    for verb, text in (
+        ("status", "show the rollout in progress, or how the last one ended, and the health"),
+        ("finish", "keep the new revision now"),
+        ("abort", "go back to the revision before"),
+    ):
+        one = verbs.add_parser(verb, help=text)
+        one.add_argument("name", metavar="NAME", help="name of the deployment")
+    verbs.choices["status"].add_argument(
+        "--follow", action="store_true", help="wait until it is over or needs a person"
+    )
+    history = verbs.add_parser("history", help="list the revisions with their verdicts")
+    history.add_argument("name", nargs="?", default="", metavar="NAME", help="default: all")
+    history.add_argument(
+        "--days", type=float, default=30.0, help="what the figures are about (default: 30)"
+    )
+    take_json(verbs.choices.values())
+
+
+def add_plan(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of commands that begin a rollout."""
+    parser.add_argument(
+        "--rollout", choices=tuple(STRATEGIES), default="at-once",
+        help="; ".join(map(": ".join, STRATEGIES.items())) + " (default: at-once)",
+    )  # fmt: skip
+    parser.add_argument(
+        "--duration", type=float, metavar="S",
+        help="how long the revision is judged (default: 120 judged, 300 canary, 3600 ab)",
+    )  # fmt: skip
+    parser.add_argument(
+        "--share", type=int, action="append", metavar="PERCENT",
+        help="share of the messages in one step; may be repeated (default: 10, 25, 50; ab: 50)",
+    )  # fmt: skip
+    parser.add_argument(
+        "--key", metavar="PROPERTY",
+        help="messages with one value of this property go to one revision, in order",
+    )  # fmt: skip
+    parser.add_argument(
+        "--detach", action="store_true", help="do not follow the rollout; it goes on in the server"
+    )
+
+
+def plan_of(arguments: argparse.Namespace) -> dict[str, Any]:
+    """Return the rollout that the arguments of `add_plan` ask for."""
+    fields = {"duration_s": arguments.duration, "shares": arguments.share, "key": arguments.key}
+    return {"strategy": arguments.rollout} | {k: v for k, v in fields.items() if v is not None}
+
+
+def print_deployment(deployment: dict[str, Any], columns: Sequence[str], *, as_json: bool) -> None:
+    """Print a deployment with its condition and URLs; further faults and notes go to stderr."""
+    print_rows([deployment if as_json else shown(deployment)], columns, as_json=as_json)
+    for fault in [each for each in shown(deployment)["faults"] if each["kind"] != "starting"][1:]:
+        say(f"vgd: {fault['text']}", error=True)
+    for problem in deployment["problems"]:
+        if problem.get("code") == "file":  # only the worker can know these
+            say(f"vgd: warning: {problem['text']}", error=True)
+    for line in () if as_json else url_lines(deployment):
+        say(line)
+    for note in deployment.get("url_notes", ()):
+        say(f"vgd: {note}", error=True)
+
+
+def explain_timeout(deployment: dict[str, Any], wait_s: float) -> None:
+    """Say so if the wait ended before the deployment had started."""
+    if (state := shown(deployment)["state"]) in ("starting", "waiting"):
+        say(
+            f'vgd: The wait ran out while "{deployment["name"]}" was still {state} (--wait '
+            f"{wait_s:g}). The server keeps trying. Check it with vgd ps, or use a longer --wait.",
+            error=True,
+        )
+
+
+def report(client: Client, deployment: dict[str, Any], arguments: argparse.Namespace) -> int:
+    """Follow and print a deployment that has a new revision; 1 unless that works, or is to run."""
+    name, number, rollout = deployment["name"], deployment["revision"], deployment["rollout"]
+    if note := deployment.get("folder_note"):
+        say(f"vgd: warning: {note}", error=True)
+    if rollout is not None and rollout["note"]:
+        say(f"vgd: {rollout['note']}", error=True)
+    if rollout is not None and not arguments.detach:
+        follow(client, name)
+    now = client.settle(name, timeout_s=arguments.wait)
+    print_deployment(now, ("name", "revision", "state", "worker", "reason"), as_json=arguments.json)
+    explain_timeout(now, arguments.wait)
+    if arguments.rollout != "at-once":
+        outcome = client.history(name)["revisions"][number - 1]
+        say(now["rollout"]["text"] if now["rollout"] else outcome["text"], error=arguments.json)
+    if now["rollout"] is not None:
+        return 0 if arguments.detach else 1
+    return 0 if shown(now)["state"] == "running" and now["running"] == number else 1
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Do it, and print how things are then."""
+    with server() as client:
+        if arguments.verb == "history":
+            _print_history(client.history(arguments.name, days=arguments.days), arguments.json)
+            return 0
+        if arguments.verb != "status":
+            client.end_rollout(arguments.name, keep=arguments.verb == "finish")
+        waits = arguments.verb != "status" or arguments.follow
+        deployment = follow(client, arguments.name, None if waits else 0.0)
+        revisions = client.history(arguments.name)["revisions"]
+    last = next(each for each in reversed(revisions) if each["restores"] is None)
+    rollout, health = deployment["rollout"], deployment["health"]
+    if arguments.json:
+        print_rows([{"rollout": rollout, "last": last, "health": health}], (), as_json=True)
+        return 0
+    say(
+        rollout["text"]
+        if rollout
+        else last["text"] or f"Revision {last['revision']} was not judged."
+    )
+    if rollout and rollout["note"]:
+        say(rollout["note"])
+    if checks := (rollout or last)["checks"]:
+        print_rows(checks, ("verdict", "text"), as_json=False)
+    if health["text"]:
+        say(f"Health is {health['state']}: {health['text']}.")
+    return 0
+
+
+def _print_history(history: dict[str, Any], as_json: bool) -> None:
+    if as_json:
+        print_rows([history], (), as_json=True)
+        return
+    rows = [
+        {
+            **revision,
+            "created": time.strftime("%Y-%m-%d %H:%M", time.localtime(revision["created"])),
+            "availability": percent(revision["availability"]),
+        }
+        for revision in history["revisions"]
+    ]
+    columns = ("flow", "revision", "created", "strategy", "verdict", "availability", "text")
+    print_rows(rows, columns, as_json=False)
+    say(f"\nThe last {history['figures']['days']:g} days")
+    for name, text in figure_texts(history["figures"]).items():
+        say(f"  {name:<20} {text}")
+
+
+__all__ = (
+    "HELP",
+    "NAME",
+    "PERMISSION",
+    "add_arguments",
+    "add_plan",
+    "explain_timeout",
+    "plan_of",
+    "print_deployment",
+    "report",
+    "run",
+)

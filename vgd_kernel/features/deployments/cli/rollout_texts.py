@@ -1,0 +1,76 @@
+"""Rollouts, promotions and the figures of a history as text, for terminal and notebook."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.cli.progress import Progress
+from vgd_kernel.features.deployments.rollouts.model import span_text
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.client import Client
+
+Json = Mapping[str, Any]
+
+_VALUES = {
+    "same": "the same in both",
+    "differs": "has a value of its own",
+    "only here": "only in {stage}",
+    "missing": "not set in {stage}",
+}
+
+
+def follow(client: Client, name: str, timeout_s: float | None = None) -> dict[str, Any]:
+    """Show the progress of a rollout as `Client.follow_rollout` does; return the deployment."""
+    with Progress(name, unit="%") as show:
+        return client.follow_rollout(
+            name,
+            lambda rollout: show(round(100 * rollout["progress"]), of=100, text=rollout["text"]),
+            timeout_s=timeout_s,
+        )
+
+
+def percent(share: float | None) -> str:
+    """Return a share; one that is not quite whole never reads as 100 %.
+
+    >>> percent(0.25), percent(0.99951), percent(0.9999999), percent(None)
+    ('25 %', '99.95 %', '99.99 %', '-')
+    """
+    if share is None:
+        return "-"
+    return f"{100 * share if share >= 1 else min(round(100 * share, 2), 99.99):g} %"
+
+
+def figure_texts(figures: Json) -> dict[str, str]:
+    """Return the figures of a history by their names."""
+    mttr_s, incidents = figures["mttr_s"], figures["incidents"]
+    rate = f"{figures['failed']} of {figures['deployments']}"
+    return {
+        "availability": percent(figures["availability"]),
+        "within its limits": percent(figures.get("healthy")),
+        "MTTR": "-" if mttr_s is None else f"{span_text(mttr_s)} (incidents: {incidents})",
+        "change failure rate": f"{percent(figures['change_failure_rate'])} ({rate})",
+        "deployments a day": f"{figures['deployments_per_day']:.3g}",
+    }
+
+
+def promotion_lines(promotion: Json) -> Iterator[str]:
+    """Yield what a promotion changes, and what stands in its way."""
+    stage, present = promotion["stage"], promotion["target_revision"]
+    yield (
+        f"{promotion['source']} revision {promotion['revision']} ({promotion['verdict']}) -> "
+        f"{promotion['target']} ({f'now revision {present}' if present else 'new'})"
+    )
+    for change in promotion["changes"] or ["The flow is the same in both."]:
+        yield from (f"  {line}" for line in change.splitlines())
+    for name, standing in promotion["values"].items():
+        yield f"  value {name}: {_VALUES[standing].format(stage=stage)}"
+    for place, names in promotion["secrets"].items():
+        yield f"  secret {', '.join(names)}: from {place}"
+    source, target = (promotion["placement"][side] or "anywhere" for side in ("source", "target"))
+    yield f"  placement: {target}" + (f" (tested: {source})" if source != target else "")
+    yield from (f"! {obstacle}" for obstacle in promotion["obstacles"])
+
+
+__all__ = ("figure_texts", "follow", "percent", "promotion_lines")

@@ -1,0 +1,36 @@
+"""``vgd start NAME``: start a deployment that was stopped."""
+
+from __future__ import annotations
+
+import argparse
+
+from vgd_kernel.cli.remote import server
+from vgd_kernel.features.deployments.cli.rollout import explain_timeout, print_deployment
+from vgd_kernel.model.faults import shown
+
+NAME = "start"
+HELP = "restart a stopped deployment from its last revision"
+PERMISSION = "deployments:run"
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    parser.add_argument("name", metavar="NAME", help="name of the deployment")
+    parser.add_argument(
+        "--wait", type=float, default=10.0, metavar="S",
+        help="how long to wait until a worker runs it (default: 10); 0 returns at once",
+    )  # fmt: skip
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Start it, wait, and print how it is; 1 when it has failed or is degraded."""
+    with server() as client:
+        client.start(arguments.name)
+        deployment = client.settle(arguments.name, timeout_s=arguments.wait)
+    print_deployment(deployment, ("name", "revision", "state", "reason"), as_json=arguments.json)
+    if arguments.wait > 0:
+        explain_timeout(deployment, arguments.wait)
+    return int(shown(deployment)["state"] in ("degraded", "failed"))
+
+
+__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -1,0 +1,228 @@
+"""``vgd worker``: host flows on this machine for a server."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import json
+import logging
+import os
+import sys
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from vgd_kernel.cli.ending import end_for_certain
+from vgd_kernel.cli.pairs import read_pairs
+from vgd_kernel.model.errors import FlowError, PlatformError
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.worker.home import Home
+    from vgd_kernel.services.security.identity import Identity
+
+NAME = "worker"
+HELP = "run flows on this machine: one process with a Dask worker and a flow host"
+PERMISSION = ""
+
+logger = logging.getLogger(__name__)
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    parser.add_argument(
+        "verb", nargs="?", default="", metavar="install | uninstall | status | ADDRESS",
+        help="install: start this worker now and at every boot, as a service of systemd; "
+        "uninstall: undo that; status: what runs here, since when, and whom it last heard; "
+        "an address is the same as --scheduler",
+    )  # fmt: skip
+    parser.add_argument(
+        "--scheduler", default="", metavar="ADDRESS",
+        help="Dask scheduler, tcp://host:port or tls://host:port "
+        "(default: the one it has joined, else one that the mesh finds)",
+    )  # fmt: skip
+    parser.add_argument(
+        "--join",
+        default="",
+        metavar="TOKEN@HOST:PORT",
+        help="token printed by `vgd ca token`; without @HOST:PORT the server is looked for by mDNS",
+    )
+    parser.add_argument(
+        "--identity",
+        type=Path,
+        metavar="FOLDER",
+        help="folder created by `vgd ca issue`; or VGD_IDENTITY",
+    )
+    parser.add_argument(
+        "--name", default="", help="unique name (default: host name and process id)"
+    )
+    parser.add_argument(
+        "--label", action="append", default=[], metavar="KEY=VALUE",
+        help="label that deployments can ask for; may be repeated",
+    )  # fmt: skip
+    parser.add_argument(
+        "--resources", action="append", default=[], metavar="NAME=AMOUNT",
+        help="Dask resources; cpu is also the number of task threads",
+    )  # fmt: skip
+    parser.add_argument("--host", default="", help="address to listen on")
+    parser.add_argument(
+        "--orphan-timeout",
+        type=float,
+        metavar="SECONDS",
+        help="stop after this long without contact to a server",
+    )
+    parser.add_argument("--scratch", type=Path, metavar="FOLDER", help="folder for Dask's files")
+    parser.add_argument(
+        "--ephemeral", action="store_true",
+        help="keep no flows on this machine's disk: after a restart it waits for a server",
+    )  # fmt: skip
+    parser.add_argument("--embedded", action="store_true", help=argparse.SUPPRESS)
+    service = parser.add_argument_group("install and uninstall")
+    scope = service.add_mutually_exclusive_group()
+    scope.add_argument(
+        "--system", action="store_true",
+        help="a service of the system, run by who called sudo (default for root)",
+    )  # fmt: skip
+    scope.add_argument("--user", action="store_true", help="a service of this user (default)")
+    service.add_argument("--print", action="store_true", help="print the unit, change nothing")
+    service.add_argument(
+        "--unit-folder", type=Path, metavar="FOLDER",
+        help="write the unit there and leave systemd alone, as for the image of a device",
+    )  # fmt: skip
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Do what the verb says; without one, be a worker until a signal ends it."""
+    verb = arguments.verb
+    if "://" in verb:
+        verb, arguments.scheduler = "", verb
+    if verb not in ("", "install", "uninstall", "status"):
+        raise FlowError(
+            f"saw {verb!r}; expected install, uninstall, status, or the address of a scheduler "
+            "such as tls://10.0.0.1:8786."
+        )
+    if arguments.print and verb != "install":
+        raise FlowError("saw --print without install; expected `vgd worker install --print`.")
+    resources = {key: _amount(key, text) for key, text in read_pairs(arguments.resources).items()}
+    labels = read_pairs(arguments.label)
+    if verb == "status":
+        from vgd_kernel.features.deployments.cli.worker_status import status
+
+        return status(arguments, _secrets_folder().parent / "workers")
+    if verb:
+        from vgd_kernel.features.deployments.cli.worker_service import install, uninstall
+
+        if verb == "uninstall":
+            return uninstall(arguments)
+        return install(arguments, lambda: _find_cluster(arguments)[1] is not None)
+    return _work(arguments, labels, resources)
+
+
+def _work(
+    arguments: argparse.Namespace, labels: dict[str, str], resources: dict[str, float]
+) -> int:
+    from vgd_kernel.app import deployment_services
+    from vgd_kernel.features.deployments.worker.worker import WorkerOptions, serve
+    from vgd_kernel.features.edge.tables.table_file import TableFile
+    from vgd_kernel.features.monitoring.logs import json_handler
+    from vgd_kernel.model.registry import installed
+    from vgd_kernel.services.discretion import print_no_secrets
+    from vgd_kernel.settings import process_environment, read_settings, tables_file
+
+    print_no_secrets()
+    settings = read_settings(Path.cwd())
+    telemetry = settings.telemetry
+    if telemetry.log_format == "json":
+        logging.basicConfig(level=logging.INFO, handlers=[json_handler()])
+    else:
+        logging.basicConfig(
+            level=logging.INFO, format="%(asctime)s %(levelname)s %(name)s: %(message)s"
+        )
+    sys.path.append(os.getcwd())  # noqa: PTH109 - flows may import what lies in the folder
+    scheduler, identity = _find_cluster(arguments)
+    options = WorkerOptions(
+        scheduler=scheduler,
+        identity=identity,
+        name=arguments.name,
+        labels=labels,
+        resources=resources,
+        host=arguments.host,
+        orphan_timeout_s=arguments.orphan_timeout,
+        scratch=arguments.scratch,
+        embedded=arguments.embedded,
+        telemetry=None if arguments.embedded else telemetry,  # its server has the port
+        home=_open_home(arguments, scheduler, identity),
+        mesh=settings.mesh,
+        tables=TableFile(tables_file(settings)),
+    )
+    if arguments.json:
+        print(json.dumps({"scheduler": options.scheduler, "pid": os.getpid()}), flush=True)
+
+    async def work() -> None:
+        await serve(options, installed(), deployment_services(), process_environment())
+        end_for_certain(arguments)
+
+    asyncio.run(work())
+    return 0
+
+
+def _secrets_folder() -> Path:
+    from vgd_kernel.settings import read_settings, secrets_folder
+
+    return secrets_folder(read_settings(Path.cwd()))
+
+
+def _open_home(
+    arguments: argparse.Namespace, scheduler: str, identity: Identity | None
+) -> Home | None:
+    """Return where the worker keeps its flows: the same command line finds the same folder."""
+    from vgd_kernel.features.deployments.worker.home import Home, digest, home_folder
+    from vgd_kernel.features.deployments.worker.worker_options import used_identity
+
+    if arguments.embedded or arguments.ephemeral:
+        return None
+    if (identity := used_identity(scheduler, identity)) is not None:
+        cluster, name = str(identity.authority.serial_number), identity.name
+    else:
+        traits = digest(repr((Path.cwd(), sorted(arguments.label))))
+        cluster, name = scheduler, arguments.name or f"unnamed-{traits}"
+    secrets = _secrets_folder()
+    try:
+        folder = home_folder(secrets.parent / "workers", cluster, name)
+        return Home.open(folder, secrets / "worker.key")
+    except PlatformError as error:
+        logger.warning("%s Until then, flows do not start here without a server.", error)
+        return None
+
+
+def _find_cluster(arguments: argparse.Namespace) -> tuple[str, Identity | None]:
+    """Return the scheduler's address and who we are; join first when there is a token."""
+    from vgd_kernel.settings import identity_folder, read_settings
+
+    settings = read_settings(Path.cwd())
+    folder, mesh = arguments.identity or identity_folder(settings), settings.mesh
+    identity = None
+    if arguments.join or arguments.identity or folder.exists():
+        from vgd_kernel.features.deployments.joining import join
+        from vgd_kernel.services.security.identity import Identity
+
+        joining = partial(join, arguments.join, folder, mesh=mesh, host=arguments.host)
+        identity = asyncio.run(joining()) if arguments.join else Identity(folder)
+    known = folder / "scheduler"
+    scheduler = arguments.scheduler or (known.read_text("utf-8") if known.exists() else "")
+    can_find = identity is not None and mesh.mesh != "off" and (mesh.mdns or mesh.bootstrap)
+    if not scheduler and not can_find:
+        raise FlowError(
+            "no scheduler is known; expected --scheduler ADDRESS, or --join with the token that "
+            "`vgd ca token` printed on the server's machine."
+        )
+    return scheduler, identity
+
+
+def _amount(key: str, text: str) -> float:
+    try:
+        return float(text)
+    except ValueError:
+        raise FlowError(f"the resource {key} is {text!r}; expected a number, as in 2.") from None
+
+
+__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -1,0 +1,135 @@
+"""``vgd worker install`` and ``uninstall``: the worker as a service that starts at boot."""
+
+from __future__ import annotations
+
+import argparse
+import getpass
+import json
+import os
+import re
+import socket
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.deployments.worker import systemd_unit
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.settings import process_environment
+
+_SECRET = re.compile("SECRET|TOKEN|PASSWORD|_KEY|_AUTH")
+"""Names of settings that stay out of a unit, which every user of the machine can read."""
+
+
+def install(arguments: argparse.Namespace, find_cluster: Callable[[], bool]) -> int:
+    """Write the unit and start it; ``find_cluster`` joins, and tells if there is an identity."""
+    is_system, path = _is_system(arguments), _unit_path(arguments)
+    account = (process_environment().get("SUDO_USER") or getpass.getuser()) if is_system else ""
+    is_own = account in ("", getpass.getuser())  # else the identity is for the service to fetch
+    is_managed = not arguments.print and arguments.unit_folder is None
+    if is_managed:
+        _systemctl(arguments, "daemon-reload")  # fails before anything is changed
+    joins_later = bool(arguments.join) and (arguments.print or not is_own)
+    has_identity = joins_later or not is_own or find_cluster()
+    name = arguments.name or ("" if has_identity else socket.gethostname())
+    command = _command(arguments, name, arguments.join if joins_later else "")
+    text = systemd_unit.unit_text(
+        command, Path.cwd(), _variables(is_own=is_own), is_system=is_system, account=account
+    )
+    if arguments.print:
+        print(json.dumps({"unit": path.name, "text": text}) if arguments.json else text.rstrip())
+        return 0
+    systemd_unit.write_unit(path, text)
+    if not is_managed:
+        return _done(arguments, path, f"{path} is written; systemd was not told of it.")
+    _systemctl(arguments, "daemon-reload")
+    _systemctl(arguments, "enable", path.name)
+    _systemctl(arguments, "restart", path.name)
+    if not is_system and not _linger():
+        return 1
+    scope = "" if is_system else " --user"
+    return _done(
+        arguments,
+        path,
+        f"{path.name} is started, and starts at every boot. `vgd worker status` says how it is; "
+        f"its log: journalctl{scope} -u {path.name}",
+    )
+
+
+def uninstall(arguments: argparse.Namespace) -> int:
+    """Stop the service and remove its unit."""
+    path = _unit_path(arguments)
+    systemd_unit.check_unit(path)
+    if arguments.unit_folder is None:
+        _systemctl(arguments, "disable", "--now", path.name)
+    systemd_unit.remove_unit(path)
+    if arguments.unit_folder is None:
+        _systemctl(arguments, "daemon-reload")
+    return _done(arguments, path, f"{path} is removed. The worker's identity and flows are kept.")
+
+
+def _done(arguments: argparse.Namespace, path: Path, text: str) -> int:
+    say(json.dumps({"unit": path.name, "path": str(path)}) if arguments.json else text)
+    return 0
+
+
+def _is_system(arguments: argparse.Namespace) -> bool:
+    is_root = hasattr(os, "geteuid") and os.geteuid() == 0
+    return bool(arguments.system or (is_root and not arguments.user))
+
+
+def _unit_path(arguments: argparse.Namespace) -> Path:
+    own = Path(process_environment().get("XDG_CONFIG_HOME") or Path.home() / ".config")
+    usual = systemd_unit.SYSTEM_FOLDER if _is_system(arguments) else own / "systemd" / "user"
+    folder: Path = arguments.unit_folder or usual
+    return folder / systemd_unit.unit_name(arguments.name)
+
+
+def _systemctl(arguments: argparse.Namespace, *words: str) -> None:
+    systemd_unit.control("systemctl", *([] if _is_system(arguments) else ["--user"]), *words)
+
+
+def _linger() -> bool:
+    """Have the user's services start at boot, not at log-in; tell whether that was allowed."""
+    try:
+        systemd_unit.control("loginctl", "enable-linger")
+    except PlatformError:
+        say(
+            "vgd: the worker is started, but after a reboot only when you log in. To have it start "
+            f"at boot: sudo loginctl enable-linger {getpass.getuser()}",
+            error=True,
+        )
+        return False
+    return True
+
+
+def _command(arguments: argparse.Namespace, name: str, invitation: str) -> list[str]:
+    options = [
+        ("join", invitation),
+        ("scheduler", arguments.scheduler),
+        ("identity", arguments.identity and arguments.identity.resolve()),
+        ("name", name),
+        *(("label", label) for label in arguments.label),
+        *(("resources", amount) for amount in arguments.resources),
+        ("host", arguments.host),
+        ("orphan-timeout", arguments.orphan_timeout),
+        ("scratch", arguments.scratch and arguments.scratch.resolve()),
+    ]
+    words = [f"--{option}={value}" for option, value in options if value]
+    words += ["--ephemeral"] if arguments.ephemeral else []
+    return [sys.executable, "-P", "-m", "vgd_kernel.cli.main", "worker", *words]
+
+
+def _variables(*, is_own: bool) -> dict[str, str]:
+    """Return the settings of this shell, and what finds Node.js and the state folder."""
+    names = ("PATH", "XDG_STATE_HOME") if is_own else ("PATH",)
+    variables = {}
+    for name, value in sorted(process_environment().items()):
+        if name.startswith("VGD_") and _SECRET.search(name):
+            say(f"vgd: {name} is left out of the service; put it into vgd.toml.", error=True)
+        elif name.startswith("VGD_") or name in names:
+            variables[name] = value
+    return variables
+
+
+__all__ = ("install", "uninstall")

@@ -1,0 +1,101 @@
+"""``vgd worker status``: what runs on this machine, since when, and whom it last heard."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import time
+from collections.abc import Mapping
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.cli.remote import print_rows
+from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.deployments.worker.self_report import read_reports
+from vgd_kernel.model.placement import WHEN_ALONE
+from vgd_kernel.services.cluster.card import describe_labels
+
+Report = Mapping[str, Any]
+
+
+def status(arguments: argparse.Namespace, workers: Path) -> int:
+    """Print the workers that run, else the last one; 1 when none runs or one has problems."""
+    reports = [each for each in read_reports(workers) if arguments.name in ("", each["name"])]
+    if not reports:
+        named = f" {arguments.name}" if arguments.name else ""
+        say(
+            f"vgd: no worker{named} has run with the state folder {workers.parent}. Ask as the "
+            "user who runs it, or start one: vgd worker --join TOKEN@HOST:PORT",
+            error=True,
+        )
+        return 1
+    running = [report for report in reports if report["is_running"]]
+    for index, report in enumerate(running or [max(reports, key=lambda each: each["written"])]):
+        if arguments.json:
+            print(json.dumps(report, ensure_ascii=False))
+        else:
+            print(end="\n" if index else "")
+            _print(report)
+    return 0 if running and not any(report["problems"] for report in running) else 1
+
+
+def _print(report: Report) -> None:
+    if report["is_running"]:
+        say(f"{report['name']} is running since {_when(report['started'])}, pid {report['pid']}")
+    else:
+        say(f"{report['name']} is not running; this is its report of {_when(report['written'])}")
+    until = report["certificate_until"]
+    facts = {
+        "server": _heard(report),
+        "address": report["address"],
+        "labels": describe_labels(report["labels"]),
+        "certificate": until and f"{'until' if until > time.time() else 'expired'} {_when(until)}",
+        "home": report["home"],
+    }
+    for title, text in (*facts.items(), *(("problem", text) for text in report["problems"])):
+        if text:
+            say(f"  {title:<12} {text}")
+    rows = [_row(flow, is_running=report["is_running"]) for flow in report["flows"]]
+    if rows:
+        print_rows(rows, ("flow", "revision", "state", "since", "when alone"), as_json=False)
+    else:
+        say("No flows.")
+    for flow in report["flows"]:
+        for problem in flow["problems"]:
+            say(f"{flow['name']}: {problem}")
+
+
+def _heard(report: Report) -> str:
+    heard = report["heard"]
+    if heard is None:
+        return f"none heard yet; looking for {report['scheduler'] or 'one nearby'}"
+    if report["is_running"] and not report["is_alone"]:
+        return f"{heard['server']}, in contact now"
+    return f"{heard['server']}, last heard {_when(heard['at'])}"
+
+
+def _row(flow: Report, *, is_running: bool) -> dict[str, Any]:
+    state = "running, started from disk" if flow["is_resumed"] else "running"
+    if flow["is_held"]:
+        state = "paused, waits for the lease"
+    return {
+        "flow": flow["name"],
+        "revision": flow["revision"],
+        "state": state if is_running else "stopped",
+        "since": _when(flow["since"]) if is_running else "",
+        "when alone": WHEN_ALONE[flow["when_alone"]],
+    }
+
+
+def _when(time_s: float) -> str:
+    """Return a moment in local time, and how far it is from now."""
+    away_s = abs(time.time() - time_s)
+    units = ((86400, "days"), (3600, "h"), (60, "min"), (1, "s"))
+    size_s, unit = next((each for each in units if away_s >= 2 * each[0]), units[-1])
+    span = f"{away_s / size_s:.0f} {unit}"
+    moment = f"{datetime.fromtimestamp(time_s).astimezone():%Y-%m-%d %H:%M:%S}"
+    return f"{moment} (in {span})" if time_s > time.time() else f"{moment} ({span} ago)"
+
+
+__all__ = ("status",)

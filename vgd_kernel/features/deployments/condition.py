@@ -1,0 +1,54 @@
+"""The condition of a deployment: the one verdict that every surface shows. Pure.
+
+``state`` says whether workers run the flow. The condition also says whether it works. It is the
+state, but for a running flow: that is ``degraded`` while a node was left out or a source does not
+work, and still ``starting`` until every source has connected or failed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from vgd_kernel.features.deployments.copies import Copy, Item
+from vgd_kernel.model.faults import Fault, failures, summarize
+
+Json = dict[str, Any]
+
+
+def condition_of(
+    state: str,
+    reason: str,
+    copies: Iterable[Copy],
+    item: Item | None = None,
+    others: Iterable[Fault] = (),
+) -> Json:
+    """Return the condition of some replicas that have a state and a reason for it.
+
+    Args:
+        state: As in the deployment's JSON.
+        reason: Why they are in that state; may be empty.
+        copies: The replicas.
+        item: Their deployment, to name the replica that has a fault.
+        others: Faults of the deployment that belong to no replica.
+    """
+    running = [copy for copy in copies if copy.phase in ("running", "updating")]
+    faults = list(dict.fromkeys(fault for copy in running for fault in copy.faults))
+    faults += others
+    shown = failures(faults) or faults
+    if state == "running" and shown:
+        state = "degraded" if failures(faults) else "starting"
+        text = summarize(shown)
+        affected = [copy for copy in running if shown[0] in copy.faults]
+        if item is not None and 0 < len(affected) < len(running):
+            text = item.about(affected[0], text)
+        reason = f"{reason.rstrip('.')}. {text}" if reason else text
+    return {"state": state, "reason": reason, "faults": [fault.to_json() for fault in faults]}
+
+
+def faults_of(report: Mapping[str, Any]) -> tuple[Fault, ...]:
+    """Return the faults in what a worker says of a replica; see ``HostedFlow.to_json``."""
+    return tuple(map(Fault.from_json, report.get("faults", ())))
+
+
+__all__ = ("condition_of", "faults_of")

@@ -1,0 +1,61 @@
+"""Carries out what the scaler decides about the workers of the own cluster."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+
+from vgd_kernel.features.deployments.control.cluster import Cluster
+from vgd_kernel.features.deployments.control.controller import Controller
+from vgd_kernel.features.deployments.control.machine_events import Drain, Move
+from vgd_kernel.features.deployments.control.scaling import (
+    Empty,
+    End,
+    Grow,
+    Reading,
+    Relieve,
+    Scaler,
+    Step,
+)
+from vgd_kernel.features.deployments.vitals import BEAT_S, Vitals
+
+logger = logging.getLogger(__name__)
+
+
+async def adapt(cluster: Cluster, controller: Controller, scaler: Scaler) -> None:
+    """Look at the workers as often as they tell how they are, until cancelled."""
+    while True:
+        await asyncio.sleep(BEAT_S)
+        step = scaler.look(_readings(controller), time.monotonic())
+        if step is not None:
+            logger.info("workers of the own cluster: %s", step)
+            _carry_out(step, cluster, controller)
+
+
+def _readings(controller: Controller) -> list[Reading]:
+    machine, readings = controller.machine, []
+    for card in machine.workers.values():
+        if card.embedded:
+            vitals = controller.vitals.get(card.address, Vitals())
+            copies = {c.id: vitals.queued.get(c.id, 0) for c in machine.copies_on(card.address)}
+            draining = card.address in machine.draining
+            readings.append(
+                Reading(card.address, card.name, vitals.load, vitals.latency_s, copies, draining)
+            )
+    return readings
+
+
+def _carry_out(step: Step, cluster: Cluster, controller: Controller) -> None:
+    match step:
+        case Grow():
+            cluster.grow()
+        case Relieve(copy):
+            controller.post(Move(copy))
+        case Empty(address):
+            controller.post(Drain(address))
+        case End(address):
+            cluster.end(controller.machine.workers[address])
+
+
+__all__ = ("adapt",)

@@ -1,0 +1,201 @@
+"""What the server knows of the deployments in its store, with their flows cut into parts."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
+
+from vgd_kernel.features.deployments.copies import Part
+from vgd_kernel.features.deployments.errors import UnknownDeploymentError
+from vgd_kernel.features.deployments.modules import needed_modules
+from vgd_kernel.features.deployments.origin import Origin
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.partitions import Crossing, Cut, check_copies, cut
+from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.shifting import Split, canary_partition, is_canary_partition, side_by_side
+from vgd_kernel.services.store import Deployment, Revision, Store
+
+
+@dataclass(frozen=True, slots=True)
+class Known:
+    """A deployment and the shape of its newest revision.
+
+    Attributes:
+        row: As it stands in the store.
+        placement: What its flow asks for as a whole.
+        parts: The partitions, with as many replicas as there are to be.
+        crossings: What joins them.
+        homes: Id of each node to the partitions that it stands in; empty when there is one.
+        split: How the messages are divided while there is a canary; then the parts are those of
+            both revisions.
+        flows: The entries of each partition while there is a canary.
+        origin: The source file and folder of the newest revision.
+    """
+
+    row: Deployment
+    placement: Placement
+    parts: tuple[Part, ...]
+    crossings: tuple[Crossing, ...] = ()
+    homes: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    split: Split | None = None
+    flows: Mapping[str, list[Entry]] = field(default_factory=dict)
+    origin: Origin = field(default_factory=Origin)
+
+
+class Catalogue:
+    """The deployments by name, read from the store when they change.
+
+    Attributes:
+        splits: Of the deployments that have a canary; they count from the next `refresh`.
+        on_split: Called with the name of such a deployment when it was read again.
+    """
+
+    def __init__(self, store: Store) -> None:
+        """Know nothing yet; see `load`."""
+        self._store = store
+        self._known: dict[str, Known] = {}
+        self.splits: dict[str, Split] = {}
+        self.on_split: Callable[[str], None] = lambda name: None
+
+    async def load(self) -> None:
+        """Read all that is in the store."""
+        for row in await asyncio.to_thread(self._store.deployments.all):
+            await self.refresh(row.name)
+
+    async def refresh(self, name: str) -> Known:
+        """Read a deployment again.
+
+        Raises:
+            UnknownDeploymentError: It is not in the store.
+        """
+        known = await asyncio.to_thread(self._read, name)
+        if known is None:
+            raise self._unknown(name)
+        self._known[name] = known
+        if known.split is not None:
+            self.on_split(name)
+        return known
+
+    def _read(self, name: str) -> Known | None:
+        row = self._store.deployments.get(name)
+        revision = None if row is None else self._store.deployments.revision(name, row.revision)
+        if row is None or revision is None:
+            return None
+        split = self.splits.get(name)
+        stable = split and self._store.deployments.revision(name, split.stable)
+        known = (
+            _with_canary(row, stable, revision, split) if split and stable else shape(row, revision)
+        )
+        return replace(known, origin=revision.origin)
+
+    def partition(self, revision: Revision, name: str) -> tuple[list[Entry], tuple[Crossing, ...]]:
+        """Return the flow of a partition of a revision, and all crossings; from any thread.
+
+        Raises:
+            UnknownDeploymentError: The partition is gone: its order was overtaken.
+        """
+        known = self._known.get(revision.deployment)
+        parts = known.parts if known is not None and known.split else ()
+        if known and any((part.name, part.revision) == (name, revision.number) for part in parts):
+            return known.flows[name], known.crossings
+        whole = cut(revision.flow, revision.placement)
+        for part in whole.partitions:
+            if part.name == name:
+                return part.entries, whole.crossings
+        raise UnknownDeploymentError(
+            f'revision {revision.number} of "{revision.deployment}" has no partition "{name}" any '
+            "more; expected an order of the present rollout."
+        )
+
+    def forget(self, name: str) -> None:
+        """Drop a deployment that was removed."""
+        del self._known[name]
+        self.splits.pop(name, None)
+
+    def get(self, name: str) -> Known:
+        """Return a deployment.
+
+        Raises:
+            UnknownDeploymentError: There is none.
+        """
+        known = self._known.get(name)
+        if known is None:
+            raise self._unknown(name)
+        return known
+
+    def __contains__(self, name: str) -> bool:
+        """Tell whether there is a deployment."""
+        return name in self._known
+
+    def __iter__(self) -> Iterator[str]:
+        """Iterate over the names, in order."""
+        return iter(sorted(self._known))
+
+    def _unknown(self, name: str) -> UnknownDeploymentError:
+        names = ", ".join(sorted(self._known)[:8]) or "none yet"
+        return UnknownDeploymentError(
+            f'no deployment "{name}"; there are: {names}. Check the name, or deploy it first.'
+        )
+
+
+def shape(row: Deployment, revision: Revision) -> Known:
+    """Return a deployment with the parts of a revision."""
+    return _shape(row, revision.placement, cut(revision.flow, revision.placement))
+
+
+def _with_canary(row: Deployment, stable: Revision, newest: Revision, split: Split) -> Known:
+    """Return a deployment with the parts of two revisions; the canary has as many copies."""
+    cuts = (cut(revision.flow, revision.placement) for revision in (stable, newest))
+    both = side_by_side(next(cuts), next(cuts), split.sources, newest.number)
+    twins = {canary_partition(newest.number, name): n for name, n in row.replicas.items()}
+    known = _shape(replace(row, replicas={**row.replicas, **twins}), newest.placement, both)
+    parts = tuple(
+        replace(part, revision=newest.number)
+        if is_canary_partition(part.name)
+        else replace(part, revision=stable.number, is_shifted=True)
+        for part in known.parts
+    )
+    flows = {part.name: part.entries for part in both.partitions}
+    return replace(known, row=row, parts=parts, split=split, flows=flows)
+
+
+def _shape(row: Deployment, placement: Placement, found: Cut) -> Known:
+    parts = tuple(
+        Part(
+            part.name,
+            part.placement.model_copy(update={"replicas": row.replicas[part.name]})
+            if part.name in row.replicas
+            else part.placement,
+            needed_modules(part.entries, bring_packages=part.placement.bring_packages),
+        )
+        for part in found.partitions
+    )
+    homes: dict[str, tuple[str, ...]] = {}
+    if len(parts) > 1:
+        hidden = {crossing.id for crossing in found.crossings}
+        for part in found.partitions:
+            for entry in part.entries:
+                if entry["id"] not in hidden:
+                    homes[entry["id"]] = (*homes.get(entry["id"], ()), part.name)
+    return Known(row, placement, parts, found.crossings, homes)
+
+
+def check_placing(flow: list[Entry], placement: Placement, replicas: Mapping[str, int]) -> int:
+    """Refuse what cannot be placed, given the numbers of copies of partitions that were scaled.
+
+    Returns:
+        The number of all copies.
+
+    Raises:
+        NodeConfigError: Says why.
+    """
+    total = 0
+    for part in cut(flow, placement).partitions:
+        copies = replicas.get(part.name, part.placement.replicas)
+        check_copies(part.entries, copies)
+        total += copies
+    return total
+
+
+__all__ = ("Catalogue", "Known", "check_placing", "shape")

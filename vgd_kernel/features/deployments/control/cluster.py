@@ -1,0 +1,211 @@
+"""Where workers come from: an own cluster, or an existing Dask scheduler."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack, asynccontextmanager
+from typing import TYPE_CHECKING, Protocol
+
+from vgd_kernel.features.deployments.control.dashboard import PAGE, has_bokeh
+from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
+from vgd_kernel.features.deployments.settings import ClusterSettings
+from vgd_kernel.features.deployments.worker.meshing import leading
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.cluster.addresses import choose_identity, is_local
+from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.directory import DaskDirectory, OnCards, Sightings
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.trust import Trust
+    from vgd_kernel.features.mesh.node import Mesh
+    from vgd_kernel.features.mesh.settings import MeshSettings
+    from vgd_kernel.services.security.identity import Identity
+
+
+class Cluster(Protocol):
+    """Finds workers, and starts them where they are our own.
+
+    Attributes:
+        scheduler: Address of the Dask scheduler, empty before it is known.
+        dashboard: Address of its Dask dashboard; `PAGE` of the own one; empty when there is none.
+        problem: What keeps workers from being found, empty when nothing does.
+    """
+
+    @property
+    def scheduler(self) -> str:
+        """See the class."""
+
+    @property
+    def dashboard(self) -> str:
+        """See the class."""
+
+    @property
+    def problem(self) -> str:
+        """See the class."""
+
+    async def run(self, on_cards: OnCards) -> None:
+        """Start, then call with the cards of all workers again and again, until cancelled."""
+
+    async def open_dashboard(self) -> str:
+        """Return below which address the dashboard of the own scheduler is.
+
+        Raises:
+            PlatformError: It has none, or is not our own.
+        """
+
+    def lost(self, card: WorkerCard) -> None:
+        """Hear that the link to a worker is lost."""
+
+    def refused(self, card: WorkerCard, reason: str) -> None:
+        """Have a worker log why the server refuses it."""
+
+    def grow(self) -> None:
+        """Start one worker more, where they are our own."""
+
+    def end(self, card: WorkerCard) -> None:
+        """End a worker of our own that is empty."""
+
+    async def close(self) -> None:
+        """Stop what was started here."""
+
+
+class DaskCluster:
+    """A Dask cluster: the own one when ``embedded`` is given, else the one in the settings.
+
+    Attributes:
+        mesh: This server as a member of the mesh, while it runs and is one.
+    """
+
+    def __init__(
+        self,
+        settings: ClusterSettings,
+        embedded: EmbeddedCluster | None,
+        trust: Trust | None = None,
+        mesh: MeshSettings | None = None,
+        cluster_id: str = "",
+    ) -> None:
+        """Prepare; `run` does the work."""
+        self.scheduler = settings.scheduler
+        self.mesh: Mesh | None = None
+        self._mesh_settings = mesh
+        self._cluster_id = cluster_id
+        self._settings = settings
+        self._embedded = embedded
+        self._trust = trust
+        self._directory: DaskDirectory | None = None
+        self._failure = ""
+
+    @property
+    def dashboard(self) -> str:
+        """See `Cluster`."""
+        if self._embedded is not None:
+            return PAGE if has_bokeh() else ""
+        return self._directory.dashboard if self._directory else ""
+
+    @property
+    def problem(self) -> str:
+        """See `Cluster`."""
+        own = "" if self._trust is None else self._trust.identity.problem
+        return self._failure or own or (self._directory.problem if self._directory else "")
+
+    async def run(self, on_cards: OnCards) -> None:
+        """See `Cluster`."""
+        try:
+            if self._trust is not None:
+                self._trust.require()
+            if self._embedded is not None:
+                self._embedded.on_ready = lambda card: on_cards([card])
+                self.scheduler = await self._embedded.start()
+            own = None if self._trust is None else self._trust.identity
+            identity = choose_identity(self.scheduler, own)
+            self._directory = DaskDirectory(
+                self.scheduler, every_s=self._settings.look_every_s, identity=identity
+            )
+            sightings = Sightings(on_cards)
+            async with self._door() as door_port, self._meshed(identity, door_port, sightings):
+                await self._directory.run(sightings.source())
+        except Exception as error:  # boundary: the reason is shown with the workers
+            self._failure = f"the cluster cannot be used: {error}"
+            raise
+
+    @asynccontextmanager
+    async def _meshed(
+        self, identity: Identity | None, door_port: int, sightings: Sightings
+    ) -> AsyncIterator[None]:
+        host, on_cards = self._settings.listen, sightings.source()
+        try:
+            async with leading(
+                self._mesh_settings,
+                identity,
+                host,
+                door_port,
+                self.scheduler,
+                on_cards,
+                self._cluster_id,
+            ) as self.mesh:
+                yield
+        finally:
+            self.mesh = None
+
+    @asynccontextmanager
+    async def _door(self) -> AsyncIterator[int]:
+        """Let new machines join while the block runs, when others reach this one; give the port."""
+        trust, host, port = self._trust, self._settings.listen, self._settings.join_port
+        is_asked_for = self._mesh_settings is not None and self._mesh_settings.mesh == "on"
+        if trust is None or trust.authority is None or (is_local(host) and not is_asked_for):
+            yield 0
+            return
+        from vgd_kernel.features.deployments.joining import Door
+        from vgd_kernel.features.deployments.worker.worker import local_address
+
+        async with AsyncExitStack() as stack:
+            door = Door(trust.authority, trust.identity, lambda: self.scheduler)
+            try:
+                port = await stack.enter_async_context(door.open(host, port))
+                everywhere = host in ("0.0.0.0", "::")  # noqa: S104 - nothing is bound here
+                reached = local_address(self.scheduler) if everywhere else host
+                trust.door = f"{reached}:{port}"
+                trust.authority.note_address(trust.door)
+            except OSError as error:
+                raise PlatformError(
+                    f"nobody can join on port {port} of {host}: {error.strerror}; expected a free "
+                    "port. Set VGD_JOIN_PORT to another."
+                ) from None
+            yield port
+
+    async def open_dashboard(self) -> str:
+        """See `Cluster`."""
+        if self._embedded is None:
+            raise PlatformError(
+                f"the Dask scheduler at {self.scheduler} is not our own; expected its dashboard "
+                f"at {self.dashboard or 'an address of its own'}. Open it there."
+            )
+        return await self._embedded.open_dashboard()
+
+    def lost(self, card: WorkerCard) -> None:
+        """See `Cluster`."""
+        if self._embedded is not None:
+            self._embedded.lost(card)
+
+    def refused(self, card: WorkerCard, reason: str) -> None:
+        """See `Cluster`."""
+        if self._directory is not None:
+            self._directory.report_refusal(card, reason)
+
+    def grow(self) -> None:
+        """See `Cluster`."""
+        if self._embedded is not None:
+            self._embedded.grow()
+
+    def end(self, card: WorkerCard) -> None:
+        """See `Cluster`."""
+        if self._embedded is not None:
+            self._embedded.end(card)
+
+    async def close(self) -> None:
+        """See `Cluster`."""
+        if self._embedded is not None:
+            await self._embedded.close()
+
+
+__all__ = ("Cluster", "DaskCluster")

@@ -1,0 +1,353 @@
+"""The controller: carries out what the placement machine decides, over links to the workers."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import sqlite3
+import time
+from collections import defaultdict
+from collections.abc import Callable, Iterable
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.features.deployments.control.catalogue import Catalogue, Known
+from vgd_kernel.features.deployments.control.journals import JournalBook
+from vgd_kernel.features.deployments.control.leading import Leading
+from vgd_kernel.features.deployments.control.legacy_faults import watch_legacy, with_faults
+from vgd_kernel.features.deployments.control.machine import PlacementMachine
+from vgd_kernel.features.deployments.control.machine_events import (
+    NEVER_HEARD,
+    ClusterEvent,
+    Effect,
+    Expired,
+    FollowOn,
+    Forget,
+    Joined,
+    Load,
+    Lost,
+    Place,
+    Refused,
+    Rejected,
+    Reported,
+    Settled,
+    Show,
+    StartOn,
+    StopOn,
+)
+from vgd_kernel.features.deployments.control.orders import Orders
+from vgd_kernel.features.deployments.control.wirer import Wirer
+from vgd_kernel.features.deployments.copies import deployment_of
+from vgd_kernel.features.deployments.ending import has_ended
+from vgd_kernel.features.deployments.errors import WorkerRefusedError
+from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, LEASE_S
+from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.features.deployments.packages import as_modules
+from vgd_kernel.features.deployments.states import StateBook
+from vgd_kernel.features.deployments.vitals import Vitals, keep_beating
+from vgd_kernel.model.errors import WorkerLostError
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.services.contexts.config import ContextSettings
+from vgd_kernel.services.store import PlacedCopy, Store
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.trust import Trust
+    from vgd_kernel.features.serving.registry import Registry
+
+LOOK_AGAIN_S = 2.0
+"""How often a worker is looked for that was out of reach when the server started."""
+
+logger = logging.getLogger(__name__)
+
+
+class Controller:
+    """Drives the placement machine: one queue of events, effects carried out in order.
+
+    Attributes:
+        machine: The machine; read only for others.
+        links: Open links by the worker's address.
+        give: Puts secrets into entries that go to a worker.
+        models: The trained models that workers are sent with their flows.
+        trust: Who this server is; without it only workers of this machine are used.
+        leading: Whether this server may give orders; one of several may only while it leads.
+        vitals: How the workers are, by address.
+        on_link: Called with a worker's address and its new link, or None when that is lost.
+        on_routes: Called with a worker's address and the HTTP routes of its replicas.
+    """
+
+    def __init__(
+        self,
+        store: Store,
+        catalogue: Catalogue,
+        journals: JournalBook,
+        *,
+        silent_after_s: float,
+        own_workers: bool,
+        contexts: ContextSettings,
+        on_frame: Callable[[str, dict[str, Any]], None],
+        on_show: Callable[[str], None],
+        on_lost: Callable[[WorkerCard], None],
+        on_refused: Callable[[WorkerCard, str], None],
+    ) -> None:
+        """Prepare; `start` does the work.
+
+        Args:
+            store: Where placements are written down.
+            catalogue: The deployments.
+            journals: Where the records of workers go.
+            silent_after_s: When a worker without a pulse is lost.
+            own_workers: Whether the server starts workers itself.
+            contexts: Context stores of the flows, and how often their state is kept.
+            on_frame: Called with the id of a copy and a live frame of it.
+            on_show: Called with a deployment's name when its phase may have changed.
+            on_lost: Called with the card of a worker whose link is lost.
+            on_refused: Called with the card of a worker that is refused, and the reason.
+        """
+        self.machine = PlacementMachine(own_workers=own_workers)
+        self.links: dict[str, Link] = {}
+        self._wirer = Wirer(catalogue, self.machine, self.links)
+        self._store = store
+        self._journals = journals
+        self._silent_after_s = silent_after_s
+        self.leading = Leading()
+        self._states = StateBook(
+            store.state,
+            write=self.leading.write,
+            on_commit=lambda *frame: self._orders.confirm(*frame),
+            on_gap=lambda *copy: self._orders.follow_again(*copy),
+        )
+        self._on_frame = on_frame
+        self._on_show = on_show
+        self._on_lost = on_lost
+        self._on_refused = on_refused
+        self.trust: Trust | None = None
+        self.vitals: dict[str, Vitals] = {}
+        self.on_link: Callable[[str, Link | None], None] = lambda address, link: None
+        self.on_routes: Callable[[str, dict[str, Any]], None] = lambda address, routes: None
+        self.give: Callable[[Iterable[Entry]], list[Entry]] = list
+        self.models: Registry | None = None
+        self._events: asyncio.Queue[tuple[ClusterEvent, asyncio.Event]] = asyncio.Queue()
+        self._kept: dict[str, asyncio.Event] = {}  # set when the attempt to link has ended
+        self._tasks = TaskSet("controller")
+        self._orders = Orders(
+            self,
+            store,
+            journals,
+            states=self._states,
+            wirer=self._wirer,
+            contexts=contexts,
+            tasks=self._tasks,
+        )
+
+    async def start(self, found: Iterable[Known]) -> None:
+        """Take up the deployments of before and look whether their workers still run them."""
+        workers: dict[str, WorkerCard] = {}
+        epochs: defaultdict[str, dict[str, int]] = defaultdict(dict)
+        for copy in await asyncio.to_thread(self._store.copies.all):
+            epochs[copy.deployment][copy.id] = copy.epoch
+            if copy.worker:
+                workers[copy.id] = WorkerCard.from_text(copy.worker)
+        for known in found:
+            row = known.row
+            wanted = row.desired == "running"
+            self.post(
+                Load(row.name, row.revision, known.parts, wanted, row.first_epoch, epochs[row.name])
+            )
+        self._tasks.spawn(self._states.run())
+        self._tasks.spawn(self.leading.run())
+        if self.trust is not None:
+            self._tasks.spawn(self.trust.run(self.links.values))
+        self._tasks.spawn(self._drive())
+        self._tasks.spawn(self._settle(workers))
+
+    async def _settle(self, workers: dict[str, WorkerCard]) -> None:
+        """Look for the workers that copies were started on last, given by the copies' ids."""
+        cards = {card.address: card for card in workers.values()}
+        looked = await asyncio.gather(*map(self._is_away, cards.values()))
+        away = {address for address, is_away in zip(cards, looked, strict=True) if is_away}
+        missed = {id: card for id, card in workers.items() if card.address in away}
+        self.post(Settled(missed, workers))
+        for address in away:
+            self._tasks.spawn(self._await_return(cards[address]))
+        if away and await self.leading.leases_over():
+            refused = {each.card.address for each in self.machine.rejected.values()}
+            for address in away - refused:  # one that refuses us may obey no lease of ours
+                self.post(Expired(address, NEVER_HEARD))
+
+    async def _is_away(self, card: WorkerCard) -> bool:
+        """Try to reach a worker; tell whether it may run though we cannot."""
+        await self._keep_link(card).wait()
+        if card.address in self.links:
+            return False
+        known = self.machine.rejected.get(card.name)
+        is_refused = known is not None and known.card.address == card.address
+        ended = await has_ended(card, spare=is_refused and not card.embedded)
+        if ended and is_refused:
+            await self.post(Rejected(card)).wait()
+        return not ended
+
+    async def _await_return(self, card: WorkerCard) -> None:
+        """Tell when a worker of before is there again, with what it runs, or has ended."""
+        while await self._is_away(card):  # noqa: ASYNC110 - there is no event to wait for
+            await asyncio.sleep(LOOK_AGAIN_S)
+        self.post(Expired(card.address, NEVER_HEARD))
+
+    def see(self, cards: list[WorkerCard]) -> None:
+        """Open links to workers that have none."""
+        for card in cards:
+            self._keep_link(card)
+
+    def _keep_link(self, card: WorkerCard) -> asyncio.Event:
+        """Open a link unless one is open or opening; return what is set when that was tried."""
+        if card.address not in self._kept:
+            self._kept[card.address] = asyncio.Event()
+            self._tasks.spawn(self._run_link(card, self._kept[card.address]))
+        return self._kept[card.address]
+
+    async def _run_link(self, card: WorkerCard, attempted: asyncio.Event) -> None:
+        try:
+            await self.leading.held()  # a connection renews the lease
+            identity = self.trust.identity if self.trust else None
+            link = await Link.connect(card, identity, patience_s=self._silent_after_s)
+            self.links[card.address] = link
+            self.on_link(card.address, link)
+            hosted = tuple(map(with_faults, link.hosted))
+            self.post(Joined(link.card, hosted, link.modules | as_modules(link.packages)))
+            attempted.set()
+            await self._use(link)
+        except WorkerRefusedError as error:
+            rejected = Rejected(card, str(error))
+            if self.machine.rejected.get(card.name) != rejected:  # it is tried again and again
+                logger.warning("%s", error)
+                self._on_refused(card, str(error))
+                await self.post(rejected).wait()
+            if card.embedded:  # say one of before an upgrade: another takes its place
+                self._on_lost(card)
+        except WorkerLostError as error:
+            logger.debug("%s", error)  # it may be starting, and is tried again
+            if card.name in self.machine.rejected:
+                await self.post(Rejected(card)).wait()
+        finally:
+            attempted.set()
+            del self._kept[card.address]
+
+    async def _use(self, link: Link) -> None:
+        """Follow a worker until its link is lost, and see to what it may still run."""
+        address = link.card.address
+        self.vitals[address] = Vitals(heard_s=time.monotonic(), packages=link.packages)
+        beat = partial(
+            keep_beating, link, partial(self._free_on, address), partial(self._hear, address)
+        )
+        tasks = [asyncio.ensure_future(self.leading.accompany(link, beat))]
+        if not link.card.can("faults"):
+            tasks.append(asyncio.ensure_future(watch_legacy(link, self, self._store)))
+        try:
+            why = await link.run(
+                partial(self._on_push, address), silent_after_s=self._silent_after_s
+            )
+        finally:
+            for task in tasks:
+                task.cancel()
+            await asyncio.gather(*tasks, return_exceptions=True)
+            heard_s = self.vitals.pop(address).heard_s
+        del self.links[address]
+        self.on_link(address, None)
+        self._on_lost(link.card)
+        ended = await has_ended(link.card)
+        lost_at = time.monotonic()
+        self.post(Lost(address, why, lost_at, ended))
+        if not ended:
+            self._tasks.spawn(self._await_lease(Expired(address, lost_at), heard_s))
+
+    async def _await_lease(self, expired: Expired, heard_s: float) -> None:
+        """Tell when a lease has run out that was renewed last before a worker was heard last."""
+        until_s = heard_s + LEASE_S + 2 * LEASE_CHECK_S
+        await asyncio.sleep(until_s - time.monotonic())
+        self.post(expired)
+
+    def _hear(self, address: str, vitals: Vitals) -> None:
+        if vitals.packages.keys() != self.vitals[address].packages.keys():
+            link = self.links[address]
+            self.post(Joined(link.card, (), link.modules | as_modules(vitals.packages)))
+        self.vitals[address] = vitals
+        for id, (epoch, faults) in vitals.faults.items():
+            copy = self.machine.copy(id)
+            if copy is not None and copy.address == address and copy.faults != faults:
+                self.post(Reported(id, epoch, faults))
+
+    def _free_on(self, address: str) -> list[str]:
+        """Return the copies on a worker that need not pause when we cannot reach it."""
+        copies = self.machine.copies_on(address)
+        return [c.id for c in copies if self.machine.when_alone(c) != "once"]
+
+    def _on_push(self, address: str, data: dict[str, Any]) -> None:
+        if data["push"] == "routes":
+            self.on_routes(address, data["routes"])
+            return
+        name, epoch = str(data["name"]), int(data["epoch"])
+        if data["push"] == "state":  # the table knows which run is the newest
+            self._states.take_up(name, epoch, data["state"])
+            return
+        copy = self.machine.copy(name)
+        if copy is None or copy.epoch != epoch:
+            return
+        if data["push"] == "records":
+            journal = self._journals.get(deployment_of(name))
+            if journal is not None:
+                journal.take_up(name, epoch, data["records"])
+        else:
+            self._on_frame(name, data["frame"])
+
+    def post(self, event: ClusterEvent) -> asyncio.Event:
+        """Hand an event to the machine; what is returned is set when it was handled."""
+        handled = asyncio.Event()
+        self._events.put_nowait((event, handled))
+        return handled
+
+    def forget(self, name: str) -> None:
+        """Stop a deployment that was removed."""
+        self._wirer.forget(name)
+        self.post(Forget(name))
+
+    async def _drive(self) -> None:
+        while True:
+            event, handled = await self._events.get()
+            effects = self.machine.handle(event)
+            self.machine.check()
+            handled.set()
+            for effect in effects:
+                await self._carry_out(effect)
+
+    async def _carry_out(self, effect: Effect) -> None:
+        match effect:
+            case Place(name, epoch, address):
+                card = self.machine.workers[address].to_text()
+                copy = PlacedCopy(name, deployment_of(name), epoch, card)
+                try:
+                    await self.leading.write(self._store.copies.place, copy)
+                except sqlite3.Error as error:
+                    logger.exception("the placement of %s cannot be written down", name)
+                    self.post(Refused(name, epoch, f"the store cannot be written: {error}"))
+            case StartOn() | FollowOn() | StopOn():
+                await self.leading.held()
+                self._orders.send(effect)
+            case Show(name, note):
+                journal = self._journals.get(name)
+                if note and journal is not None:
+                    journal.note(note)
+                self._wirer.changed(name)
+                self._on_show(name)
+
+    async def settled(self, name: str) -> None:
+        """Wait until a stop of a copy is carried out and its last state is kept."""
+        await self._orders.settled(name)
+
+    async def close(self) -> None:
+        """Close the links; the workers go on."""
+        await self._wirer.close()
+        await self._tasks.close()
+
+
+__all__ = ("Controller",)

@@ -1,0 +1,180 @@
+"""Talks to the running copies of deployments, as if each deployment were one run."""
+
+from __future__ import annotations
+
+import itertools
+import logging
+from collections import defaultdict
+from collections.abc import Mapping
+from typing import Any
+
+from vgd_kernel.features.deployments.control.catalogue import Catalogue
+from vgd_kernel.features.deployments.control.controller import Controller
+from vgd_kernel.features.deployments.control.describing import describe_deployment
+from vgd_kernel.features.deployments.control.merging import Merger
+from vgd_kernel.features.deployments.copies import Item, is_canary, partition_of
+from vgd_kernel.features.deployments.errors import DeploymentStateError
+from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.message import Message
+
+Json = dict[str, Any]
+
+logger = logging.getLogger(__name__)
+
+_GATHERED = frozenset({"graph.threads", "person.questions"}) | {
+    f"calls.{verb}" for verb in ("again", "drop", "letters", "recent")
+}
+"""Questions whose answer is the lists of all copies; others of their subjects one copy knows."""
+
+
+class Conversations:
+    """Finds the copy that a message, a question or a frame is for."""
+
+    def __init__(self, catalogue: Catalogue, controller: Controller) -> None:
+        """Talk over the links of a controller."""
+        self._catalogue = catalogue
+        self._controller = controller
+        self._mergers: defaultdict[str, Merger] = defaultdict(Merger)
+        self._turn = itertools.count()
+
+    async def send(self, name: str, node: str, msg: Message) -> str:
+        """Hand a message to a node (id or name); of several copies each gets one in turn.
+
+        Args:
+            name: The deployment.
+            node: Its id; its name will do while the deployment is one partition.
+            msg: The message.
+
+        Returns:
+            The id of the node.
+        """
+        running = list(self._running(name, node).items())
+        copies = [each for each in running if not is_canary(each[0])] or running
+        copy, link = copies[next(self._turn) % len(copies)]
+        return str(await link.request("send", name=copy, node=node, msg=msg))
+
+    def workers_without(self, capability: str, name: str, node: str) -> list[str]:
+        """Return the names of the workers that run a node and lack a capability."""
+        cards = (link.card for link in self._running(name, node).values())
+        return sorted({card.name for card in cards if not card.can(capability)})
+
+    async def ask(self, name: str, question: str, args: Mapping[str, Any]) -> Any:
+        """Ask the run of a deployment; one of several parts is found by the node or the value.
+
+        What is about no node is asked of all; the answer of the first one counts.
+        """
+        copies = self._running(name, str(args.get("node") or ""))
+        if question.startswith("trace."):
+            return await _ask_tracers(copies, question, dict(args))
+        if self._is_single(name):
+            (copy,) = copies
+            return await copies[copy].request("ask", name=copy, question=question, args=dict(args))
+        if question.startswith(("calls.", "graph.", "person.")):
+            return await _ask_owners(copies, question, dict(args))
+        merger = self._mergers[name]
+        asked = dict(args)
+        if isinstance(args.get("ref"), int):
+            copy, asked["ref"] = merger.untagged(args["ref"])
+            copies = {copy: copies[copy]} if copy in copies else copies
+        answers = [
+            merger.tagged(copy, await link.request("ask", name=copy, question=question, args=asked))
+            for copy, link in copies.items()
+        ]
+        return answers[0]
+
+    async def nodes(self, name: str) -> Json:
+        """Return counters and status of every node; nothing while it does not run."""
+        found: Json = {}
+        for copy, link in self._links(name).items():
+            whole = await link.request("status", name=copy)
+            found.update(self.frame(copy, name, whole)["nodes"])
+        return found
+
+    def frame(self, copy: str, name: str, frame: Json) -> Json:
+        """Return a live frame of a copy as one of the whole deployment."""
+        if self._is_single(name):
+            return frame
+        merger = self._mergers[name]
+        merger.keep(self._links(name))
+        return merger.frame(copy, frame, self._catalogue.get(name).homes)
+
+    async def watch(self, name: str, *, on: bool) -> None:
+        """Have the workers send live frames, or no more."""
+        for copy, link in self._links(name).items():
+            try:
+                await link.request("watch", name=copy, on=on)
+            except VgdError as error:
+                logger.debug("frames of %s: %s", copy, error)  # it does not run any more
+
+    def forget(self, name: str) -> None:
+        """Drop what is known of a deployment that was removed."""
+        self._mergers.pop(name, None)
+
+    def _is_single(self, name: str) -> bool:
+        parts = self._catalogue.get(name).parts
+        return len(parts) == 1 and parts[0].placement.replicas == 1
+
+    def _item(self, name: str) -> Item | None:
+        return self._controller.machine.items.get(name)
+
+    def _links(self, name: str) -> dict[str, Link]:
+        """Return the running copies with the links to their workers."""
+        item, links = self._item(name), self._controller.links
+        return {
+            copy.id: links[copy.address]
+            for copy in (item.wanted() if item is not None else ())
+            if copy.phase in ("running", "updating") and copy.address in links
+        }
+
+    def _running(self, name: str, node: str = "") -> dict[str, Link]:
+        """Return the running copies, of one node's partitions when it is given.
+
+        Raises:
+            DeploymentStateError: There is none.
+        """
+        known = self._catalogue.get(name)
+        homes = known.homes.get(node, ())
+        copies = {
+            copy: link
+            for copy, link in self._links(name).items()
+            if not homes or partition_of(copy) in homes
+        }
+        if not copies:
+            described = describe_deployment(known, self._controller.machine, {})
+            why = f": {described['reason']}" if described["reason"] else ""
+            raise DeploymentStateError(
+                f'"{name}" is {described["state"]}{why}; expected it to be running. '
+                "Start it, or wait until it runs."
+            )
+        return copies
+
+
+async def _ask_tracers(copies: Mapping[str, Link], question: str, args: Json) -> list[Json]:
+    """Return the spans of all copies, each with the name of its worker."""
+    return [
+        {**span, "worker": link.card.name}
+        for copy, link in copies.items()
+        for span in await link.request("ask", name=copy, question=question, args=args)
+    ]
+
+
+async def _ask_owners(copies: Mapping[str, Link], question: str, args: Json) -> Any:
+    """Return the lists of all copies as one, or the answer of the copy that has what is meant."""
+    rows: list[Any] = []
+    refusals: list[VgdError] = []
+    for copy, link in copies.items():
+        try:
+            answer = await link.request("ask", name=copy, question=question, args=args)
+        except VgdError as error:
+            refusals.append(error)
+            continue
+        if question not in _GATHERED:
+            return answer
+        rows += answer
+    if refusals:  # those that do not have it say "no …"; the reason of the one that does counts
+        raise min(refusals, key=lambda error: str(error).startswith("no "))
+    return rows
+
+
+__all__ = ("Conversations",)

@@ -1,0 +1,128 @@
+"""Deployments and workers as JSON objects, as the server's ``openapi.yaml`` describes them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from vgd_kernel.features.deployments.condition import condition_of
+from vgd_kernel.features.deployments.control.catalogue import Known
+from vgd_kernel.features.deployments.control.machine import PlacementMachine
+from vgd_kernel.features.deployments.copies import Copy, Phase, partition_of
+from vgd_kernel.features.deployments.vitals import Vitals
+from vgd_kernel.model.faults import Fault
+from vgd_kernel.services.cluster.card import WorkerCard
+
+Json = dict[str, Any]
+
+
+def describe_deployment(
+    known: Known,
+    machine: PlacementMachine,
+    vitals: Mapping[str, Vitals],
+    faults: Iterable[Fault] = (),
+) -> Json:
+    """Return a deployment with its partitions; ``vitals`` of workers by address.
+
+    ``faults`` are those that the server itself knows of, such as a route that is taken.
+    """
+    row = known.row
+    item = machine.items.get(row.name)
+    copies = list(item.wanted()) if item is not None else []
+    workers = dict.fromkeys(
+        machine.workers[copy.address].name for copy in copies if copy.address in machine.workers
+    )
+    runs = [copy.runs if copy.address else 0 for copy in copies]
+    problems = {str(problem): problem for copy in copies for problem in copy.problems}
+    if item is not None:
+        state = _state(item.phase)
+    else:
+        state = "stopped" if row.desired == "stopped" else "starting"
+    condition = condition_of(state, item.reason if item is not None else "", copies, item, faults)
+    return {
+        "name": row.name,
+        "revision": row.revision,
+        "running": min(runs, default=0) or None,
+        "desired": row.desired,
+        "state": state,
+        "reason": _reason(condition, item.reason if item is not None else ""),
+        "condition": condition,
+        "worker": ", ".join(workers) or None,
+        "labels": dict(known.placement.labels),
+        "placement": known.placement.model_dump(exclude_unset=True),
+        "source": known.origin.source or None,
+        "folder": known.origin.folder or None,
+        "owner": row.owner,
+        "created": row.created,
+        "updated": row.updated,
+        "problems": list(problems.values()),
+        "partitions": [_partition(copy, machine, vitals) for copy in copies],
+    }
+
+
+def _partition(copy: Copy, machine: PlacementMachine, vitals: Mapping[str, Vitals]) -> Json:
+    card = machine.workers.get(copy.address)
+    of_worker = vitals.get(copy.address, Vitals())
+    condition = condition_of(_state(copy.phase), copy.reason, [copy])
+    return {
+        "name": partition_of(copy.id),
+        "replica": copy.replica,
+        "state": _state(copy.phase),
+        "reason": _reason(condition, copy.reason),
+        "condition": condition,
+        "worker": card.name if card is not None else None,
+        "running": copy.runs if copy.address and copy.runs else None,
+        "rate": of_worker.rates.get(copy.id, 0.0),
+        "queued": of_worker.queued.get(copy.id, 0),
+        "when_alone": machine.when_alone(copy),
+    }
+
+
+def describe_worker(card: WorkerCard, machine: PlacementMachine, vitals: Vitals) -> Json:
+    """Return a worker with what runs there."""
+    return {
+        "name": card.name,
+        "address": card.address,
+        "labels": dict(card.labels),
+        "resources": dict(card.resources),
+        "version": card.version,
+        "pid": card.pid,
+        "embedded": card.embedded,
+        "load": vitals.load,
+        "memory_bytes": int(vitals.memory_bytes),
+        "latency_s": vitals.latency_s,
+        "packages": dict(vitals.packages),
+        "draining": card.address in machine.draining,
+        "deployments": sorted(copy.id for copy in machine.copies_on(card.address)),
+    }
+
+
+def state_frame(described: Json) -> Json:
+    """Return what canvases are told of a deployment, of its JSON object."""
+    running = described["state"] == "running"
+    message = described["condition"]["reason"] or (
+        f"running on {described['worker']}" if running else described["state"]
+    )
+    return {
+        "kind": "state",
+        "running": running,
+        "where": "deployment",
+        "state": described["state"],
+        "condition": described["condition"],
+        "problems": described["problems"],
+        "message": message,
+    }
+
+
+def _reason(condition: Json, reason: str) -> str:
+    """Return the ``reason`` beside ``state``: programs that know no condition read it, too."""
+    return str(condition["reason"]) if condition["state"] == "degraded" else reason
+
+
+def _state(phase: Phase) -> str:
+    if phase == "missing":
+        return "waiting"
+    return "starting" if phase in ("settling", "updating") else phase
+
+
+__all__ = ("describe_deployment", "describe_worker", "state_frame")

@@ -1,0 +1,342 @@
+"""The own cluster of a server: a Dask scheduler in this process, workers as processes.
+
+The port of the scheduler and the process ids of the workers are kept in the state folder, so
+that a server that comes back finds both again.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import itertools
+import json
+import logging
+import os
+import signal
+import time
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import IO, TYPE_CHECKING, Any
+
+import psutil  # type: ignore[import-untyped]  # it has no types
+
+from vgd_kernel.features.deployments.announcing import await_card
+from vgd_kernel.features.deployments.control.dashboard import Dashboard
+from vgd_kernel.features.deployments.ending import runs
+from vgd_kernel.features.deployments.settings import ClusterSettings
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.cluster.addresses import LOOPBACK, is_local
+from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.dask_import import import_distributed
+from vgd_kernel.services.cluster.tasks import TaskSet
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.trust import Trust
+
+STOP_LIMIT_S = 8.0
+"""Workers that do not end within this time after SIGTERM are killed."""
+
+START_LIMIT_S = 10.0
+"""Who asks for the scheduler's dashboard waits so long for the scheduler."""
+
+SHORT_LIFE_S = 5.0
+"""A worker that lived shorter is started again with a growing pause, at most `LONGEST_PAUSE_S`;
+but at once when it was ready and was killed, which says nothing against the next one."""
+
+LONGEST_PAUSE_S = 30.0
+
+MAX_LOG_BYTES = 5_000_000
+"""A worker's log that is longer is begun anew at the worker's start."""
+
+logger = logging.getLogger(__name__)
+
+
+class EmbeddedCluster:
+    """Keeps a scheduler and a number of workers running.
+
+    Attributes:
+        on_ready: Called with the card of a worker that replaces one, as soon as it takes flows.
+    """
+
+    def __init__(
+        self,
+        settings: ClusterSettings,
+        folder: Path,
+        command: Sequence[str],
+        work_dir: Path,
+        *,
+        trust: Trust | None = None,
+    ) -> None:
+        """Prepare; `start` does the work.
+
+        Args:
+            settings: How many workers, their orphan time-out, and where to listen.
+            folder: State folder, for ports, process ids and logs.
+            command: What starts a worker; options are appended.
+            work_dir: Working directory of the workers.
+            trust: Makes all connections TLS; needed for other machines.
+        """
+        self._settings = settings
+        self._folder = folder
+        self._command = command
+        self._work_dir = work_dir
+        self._trust = trust
+        self.on_ready: Callable[[WorkerCard], None] = lambda card: None
+        self._scheduler: Any = None
+        self._dashboard: Dashboard | None = None
+        self._tasks = TaskSet("embedded cluster")
+        self._closing = asyncio.Event()
+        self._may_spawn = asyncio.Event()  # the scheduler is there, or we close
+        self._pids: dict[str, int] = {}
+        self._names: set[str] = set()  # of the workers that are to run
+        self._most: int | None = None
+
+    async def start(self) -> str:
+        """Start what is not running yet and return the scheduler's address.
+
+        Raises:
+            PlatformError: The scheduler cannot be started.
+        """
+        if self._trust is None and not is_local(self._settings.listen):
+            raise PlatformError(
+                f"VGD_LISTEN is {self._settings.listen}, which other machines reach, and this one "
+                "has no identity. Run `vgd ca init`, start the server again, and let each worker "
+                "join by `vgd ca token NAME`."
+            )
+        known = self._read("workers.json")
+        wanted = [_name(number) for number in range(1, self._usual() + 1)]
+        for name in dict.fromkeys((*wanted, *known)):  # first, so that `close` ends them
+            process = self._still_running(name, known.get(name))
+            if process is not None:
+                self._note(name, process)
+            if process is not None or name in wanted:
+                self._begin(name, process)
+        distributed = await asyncio.to_thread(import_distributed)
+        self._scheduler = await self._start_scheduler(distributed)
+        self._dashboard = Dashboard(self._scheduler)
+        self._may_spawn.set()
+        self._end_surplus()
+        return str(self._scheduler.address)
+
+    async def open_dashboard(self) -> str:
+        """Return below which address the scheduler's dashboard is; see `Dashboard.open`."""
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(START_LIMIT_S):
+                await self._may_spawn.wait()
+        if self._dashboard is None:
+            raise PlatformError("the Dask scheduler is not running yet; expected it to. Try again.")
+        return await self._dashboard.open()
+
+    def limit(self, most: int | None) -> None:
+        """Have at most so many workers; the flows of those that end start on the others."""
+        is_new, self._most = most != self._most, most
+        if is_new and self._may_spawn.is_set() and not self._closing.is_set():
+            self._end_surplus()
+            for _ in range(self._usual() - len(self._names)):
+                self.grow()
+
+    def _usual(self) -> int:
+        return min(self._settings.workers, self._most or self._settings.workers)
+
+    def _end_surplus(self) -> None:
+        by_number = sorted(self._names, key=lambda name: (len(name), name))
+        for name in by_number[self._most :] if self._most else ():
+            self._names.discard(name)
+            if name in self._pids:
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(self._pids[name], signal.SIGTERM)
+
+    def grow(self) -> None:
+        """Have one worker more, unless that is over the limit."""
+        if self._most is not None and len(self._names) >= self._most:
+            return
+        free = (name for name in map(_name, itertools.count(1)) if name not in self._names)
+        self._begin(next(free), None)
+
+    def end(self, card: WorkerCard) -> None:
+        """Have one worker less: one that is empty."""
+        self._names.discard(card.name)
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(card.pid, signal.SIGTERM)
+
+    def _begin(self, name: str, process: psutil.Process | None) -> None:
+        self._names.add(name)
+        self._tasks.spawn(self._keep(name, process))
+
+    async def _start_scheduler(self, distributed: Any) -> Any:
+        port, options = self._read("scheduler.json").get("port", 0), {}
+        if self._trust is not None:
+            from vgd_kernel.services.security.dask_roles import dask_security
+
+            options = {"protocol": "tls", "security": dask_security(self._trust.identity)}
+        fixed = self._settings.scheduler_port
+        for candidate in [fixed] if fixed else dict.fromkeys((port, 0)):
+            scheduler = distributed.Scheduler(
+                host=self._settings.listen,
+                port=candidate,
+                **options,
+                dashboard=False,  # until somebody looks
+                # its HTTP server cannot be turned off, and would take port 8787 of all interfaces
+                dashboard_address=f"{LOOPBACK}:0",
+            )
+            try:
+                await scheduler
+            except (OSError, RuntimeError) as error:
+                logger.warning("no scheduler on port %d: %s", candidate, error.__cause__ or error)
+                continue
+            self._write("scheduler.json", {"port": scheduler.port})
+            return scheduler
+        raise PlatformError(
+            f"no Dask scheduler can listen on {self._settings.listen}; expected a free port. "
+            "Look at the server's log, or set VGD_SCHEDULER to a running scheduler."
+        )
+
+    async def _keep(self, name: str, process: psutil.Process | None) -> None:
+        """Keep one worker running until we close; a process of before is taken over."""
+        short_lives, is_replacement = 0, False
+        while process is not None or (name in self._names and not self._closing.is_set()):
+            began, was_killed = time.monotonic(), False
+            if process is not None:
+                await self._end_of(process)
+                process = None
+            else:
+                await self._may_spawn.wait()
+                if self._closing.is_set():
+                    break
+                was_killed = await self._live(name, is_replacement=is_replacement)
+            self._pids.pop(name, None)
+            is_short = time.monotonic() - began < SHORT_LIFE_S and not was_killed
+            short_lives, is_replacement = short_lives + 1 if is_short else 0, True
+            if short_lives:
+                with contextlib.suppress(TimeoutError):
+                    async with asyncio.timeout(min(LONGEST_PAUSE_S, 0.25 * 2**short_lives)):
+                        await self._closing.wait()
+
+    async def _live(self, name: str, *, is_replacement: bool) -> bool:
+        """Run a worker until it ends; tell whether it was killed when it was ready."""
+        child = await self._spawn(name)
+        with contextlib.suppress(psutil.NoSuchProcess):
+            self._note(name, psutil.Process(child.pid))
+        if (
+            self._closing.is_set() or name not in self._names
+        ):  # that came while it was being started
+            child.terminate()
+
+        async def greet() -> None:
+            card = await await_card(self._scratch, name, child.pid)
+            if is_replacement:  # flows may wait for it; a first one is listed with its Dask half
+                self.on_ready(card)
+
+        greeting = self._tasks.spawn(greet())
+        code = await child.wait()
+        was_ready = not greeting.cancel()
+        is_expected = self._closing.is_set() or name not in self._names
+        level = logging.INFO if is_expected else logging.WARNING
+        logger.log(level, "the worker %s ended with code %d", name, code)
+        return was_ready and code == -signal.SIGKILL
+
+    async def _end_of(self, process: psutil.Process) -> None:
+        """Wait for a process that is not our child, so that nobody tells us when it ends."""
+        while runs(process):  # noqa: ASYNC110 - there is no event to wait for
+            await asyncio.sleep(self._settings.look_every_s)
+
+    async def _spawn(self, name: str) -> asyncio.subprocess.Process:
+        arguments = [
+            *self._command,
+            "--scheduler", str(self._scheduler.address),
+            "--name", name,
+            "--orphan-timeout", f"{self._settings.orphan_timeout_s:g}",
+            "--scratch", str(self._scratch),
+            "--embedded",
+        ]  # fmt: skip
+        if is_local(self._settings.listen):
+            arguments += ["--host", LOOPBACK]
+        if self._trust is not None:
+            folder = self._folder / "identities"
+            identity = await asyncio.to_thread(self._trust.identity_for, name, folder)
+            arguments += ["--identity", str(identity)]
+        with self._open_log(name) as log:
+            return await asyncio.create_subprocess_exec(
+                *arguments,
+                stdin=asyncio.subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                cwd=self._work_dir,
+                start_new_session=True,  # Ctrl+C in the server's terminal is not for workers
+            )
+
+    def _open_log(self, name: str) -> IO[bytes]:
+        path = self._folder / "logs" / f"{name}.log"
+        path.parent.mkdir(exist_ok=True)
+        longer = path.exists() and path.stat().st_size > MAX_LOG_BYTES
+        return path.open("wb" if longer else "ab")
+
+    def lost(self, card: WorkerCard) -> None:
+        """End a worker that the server has lost but that may still be there, say frozen."""
+        if card.pid in self._pids.values():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(card.pid, signal.SIGKILL)
+
+    async def close(self) -> None:
+        """Stop the workers and the scheduler."""
+        self._closing.set()
+        self._may_spawn.set()
+        self._signal(signal.SIGTERM)
+        if not await self._tasks.wait(STOP_LIMIT_S):
+            self._signal(signal.SIGKILL)
+            await self._tasks.wait(STOP_LIMIT_S)
+        await self._tasks.close()
+        self._write("workers.json", {})
+        if self._scheduler is not None:
+            await self._scheduler.close()
+
+    def _signal(self, number: signal.Signals) -> None:
+        for pid in self._pids.values():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, number)
+
+    def _note(self, name: str, process: psutil.Process) -> None:
+        self._pids[name] = process.pid
+        known = {
+            other: pid for other, pid in self._read("workers.json").items() if other in self._names
+        }
+        known[name] = process.pid
+        self._write("workers.json", known)
+
+    def _still_running(self, name: str, pid: Any) -> psutil.Process | None:
+        """Return a worker of before, None when it has ended (its id may be another's by now).
+
+        Its command line says that it is ours; start times do not, since Linux derives them from
+        a boot time that moves with the clock.
+        """
+        try:
+            process = psutil.Process(int(pid))
+            ours = {"--embedded", name, str(self._scratch)}
+            if ours <= set(process.cmdline()) and runs(process):
+                return process
+        except (psutil.NoSuchProcess, psutil.AccessDenied, TypeError, ValueError):
+            pass
+        return None
+
+    @property
+    def _scratch(self) -> Path:
+        return self._folder / "scratch"
+
+    def _read(self, file: str) -> dict[str, Any]:
+        try:
+            data = json.loads((self._folder / file).read_text(encoding="utf-8"))
+        except (OSError, ValueError):
+            return {}
+        return data if isinstance(data, dict) else {}
+
+    def _write(self, file: str, data: dict[str, Any]) -> None:
+        temporary = self._folder / f"{file}.new"
+        temporary.write_text(json.dumps(data), encoding="utf-8")
+        temporary.replace(self._folder / file)
+
+
+def _name(number: int) -> str:
+    return f"local-{number}"
+
+
+__all__ = ("EmbeddedCluster",)

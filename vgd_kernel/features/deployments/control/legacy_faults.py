@@ -1,0 +1,112 @@
+"""The faults of flows on a worker of release 0.2.0, which does not report any.
+
+Such a worker names the nodes that it left out, and shows counters and statuses on request. So the
+server asks for these and judges the built-in sources itself. What shows in neither, such as a
+failed On Start, goes unnoticed.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections.abc import Iterable, Iterator, Mapping
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.features.deployments.control.machine_events import Reported
+from vgd_kernel.features.deployments.copies import Copy, deployment_of
+from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.model.errors import Problem, VgdError
+from vgd_kernel.model.faults import Fault
+from vgd_kernel.model.registry import has_type
+from vgd_kernel.services.store import Store
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.control.controller import Controller
+
+Json = Mapping[str, Any]
+
+LOOK_EVERY_S = 1.0
+
+CONNECT_S = 5.0
+"""Its MQTT nodes show "connecting" also after a refusal; after this time that is a fault."""
+
+_SOURCES = frozenset(
+    {"chat in", "http in", "mqtt in", "read table", "tcp in", "udp in", "watch", "websocket in"}
+    | {"websocket-listener"}
+)
+
+_UNCHECKED = Fault("", "", "", "starting", "The server has yet to check its sources")
+"""Stands for the sources between the start and the first look."""
+
+logger = logging.getLogger(__name__)
+
+
+def with_faults(report: Json) -> Json:
+    """Return what a worker says of a replica, with ``faults`` if it is too old to name them."""
+    if "faults" in report:
+        return report
+    faults = (*left_out(report.get("problems", ())), _UNCHECKED)
+    return {**report, "faults": [fault.to_json() for fault in faults]}
+
+
+def left_out(problems: Iterable[Json]) -> tuple[Fault, ...]:
+    """Return one fault for each node that has an error among the problems of a replica."""
+    by_node: dict[str, Fault] = {}
+    for data in problems:
+        if data.get("severity") == "error":
+            fields: dict[str, Any] = {key: data.get(key, "") for key in Problem.__match_args__}
+            by_node.setdefault(data["node"], Fault.of_problem(Problem(**fields)))
+    return tuple(by_node.values())
+
+
+def judge(sources: Iterable[Json], nodes: Json, *, is_new: bool) -> Iterator[Fault]:
+    """Yield the faults of sources, given their entries and the ``nodes`` of a live frame."""
+    for entry in sources:
+        if (node := nodes.get(entry["id"])) is None:
+            continue
+        status, name = node["status"] or {}, str(entry.get("name") or "")
+        about = entry["id"], entry["type"], name
+        is_listener = entry["type"] == "websocket in" and not entry.get("client")
+        if status.get("text") == "connecting":
+            yield Fault(*about, "starting" if is_new else "not-started", "it is not connected")
+        elif status.get("fill") == "red" and not is_listener:  # that is red without clients
+            yield Fault(*about, "not-started", status["text"] or "its status is red")
+        elif node["errors"] and not any(node["sent"]) and status.get("fill") != "green":
+            yield Fault(*about, "not-started", "it reported an error; see the deployment's log")
+
+
+async def watch_legacy(link: Link, controller: Controller, store: Store) -> None:
+    """Report the faults of the replicas on a worker, again and again, until canceled."""
+    known: dict[tuple[str, int], tuple[float, list[Json]]] = {}
+
+    async def look(copy: Copy) -> None:
+        key = copy.id, copy.epoch
+        if key not in known:  # the first look waits a turn: some sources fail a moment later
+            name = deployment_of(copy.id)
+            revision = await asyncio.to_thread(store.deployments.revision, name, copy.runs)
+            flow = revision.flow if revision is not None else ()
+            known[key] = time.monotonic(), [entry for entry in flow if has_type(entry, *_SOURCES)]
+            if known[key][1]:
+                return
+        since_s, sources = known[key]
+        nodes = (await link.request("status", name=copy.id))["nodes"] if sources else {}
+        failed = judge(sources, nodes, is_new=time.monotonic() - since_s < CONNECT_S)
+        faults = (*left_out(copy.problems), *failed)
+        if faults != copy.faults:
+            controller.post(Reported(*key, faults))
+
+    while True:
+        copies = list(controller.machine.copies_on(link.card.address))
+        for key in known.keys() - {(copy.id, copy.epoch) for copy in copies}:
+            del known[key]
+        for copy in copies:
+            try:
+                if copy.phase == "running":
+                    await look(copy)
+            except VgdError as error:  # it has stopped meanwhile, or the worker is busy
+                logger.debug("the status of %s: %s", copy.id, error)
+        await asyncio.sleep(LOOK_EVERY_S)
+
+
+__all__ = ("judge", "left_out", "watch_legacy", "with_faults")

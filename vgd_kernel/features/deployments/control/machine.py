@@ -1,0 +1,397 @@
+"""The placement machine: decides what runs where. No I/O, no clock.
+
+A deployment runs as copies (see `vgd_kernel.features.deployments.copies`), each in one phase:
+
+    stopped   not wanted                     -> settling | waiting | starting   when wanted
+    settling  wanted; the server has just come and looks for workers that still run it
+                                             -> running      a worker that runs it has joined
+                                             -> starting | waiting   `Settled`
+    waiting   wanted; no worker fits         -> starting     one that fits has joined
+                                             -> running      the worker that ran it is back
+    missing   its worker is out of reach and may still run it, and it must run once
+                                             -> running      that worker is back
+                                             -> starting | waiting   `Expired`: not there any more
+    starting  ordered on a worker            -> running | failed | (worker lost) starting | waiting
+    running   a worker runs it               -> starting | waiting   the worker is lost or drained,
+                                                                     or `Restart`
+                                             -> updating     a new revision is wanted
+    updating  its worker runs it and is to take another revision, in place
+                                             -> running   that revision, or the old one when the
+                                                          new one cannot be taken
+                                             -> failed | (worker lost) starting | waiting
+    failed    cannot be started, or its worker died again and again; a new revision or a start
+              by the user is needed
+
+Rules: a copy has an epoch that grows with every start, so that what a worker still runs from
+before is known to be stale and is stopped. `Place` is carried out (written down) before `StartOn`
+(see STYLE 4: effects are carried out in order). `vgd_kernel.features.deployments.planner` chooses the
+workers. A copy on a worker that is drained goes on there until another one fits.
+
+Of a worker that is lost it is told whether its process has ended. If that is not known, a copy that
+is the only one of its partition is started elsewhere when the worker's lease has run out (see
+`vgd_kernel.features.deployments.lease`), so that it never runs twice; others are replaced at once. A
+server that starts while a worker is out of reach does not know of any lease: the server before may
+have freed it when it ended. So what must run once waits until that worker is back or is known to
+have ended, as a pod of a Kubernetes StatefulSet does, or until a person stops and starts it.
+
+That is the rule ``once``; a placement may choose another (`vgd_kernel.features.deployments.control.pinning`). A
+copy that is pinned stays missing until its own worker is back, under whichever address.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
+from typing import Any
+
+from vgd_kernel.features.deployments.condition import faults_of
+from vgd_kernel.features.deployments.control.arrangement import Arrangement
+from vgd_kernel.features.deployments.control.machine_events import (
+    NEVER_HEARD,
+    ClusterEvent,
+    Drain,
+    Effect,
+    Expired,
+    FollowOn,
+    Forget,
+    Joined,
+    Kept,
+    Load,
+    Lost,
+    Move,
+    Refused,
+    Rejected,
+    Reported,
+    Restart,
+    Settled,
+    Show,
+    Started,
+    StartOn,
+    StopOn,
+    Want,
+)
+from vgd_kernel.features.deployments.control.pinning import Pinning, why_pinned
+from vgd_kernel.features.deployments.control.seating import why_missing
+from vgd_kernel.features.deployments.copies import Copy, Item, deployment_of
+from vgd_kernel.features.deployments.planner import plan
+from vgd_kernel.model.faults import failures, summarize
+from vgd_kernel.model.placement import WhenAlone
+from vgd_kernel.services.cluster.card import WorkerCard
+
+LOSSES_ALLOWED = 5
+"""Workers that may die under a copy within `LOSSES_WITHIN_S`; then it is taken for the cause.
+systemd stops after 5 starts in 10 s by default."""
+
+LOSSES_WITHIN_S = 60.0
+
+
+class PlacementMachine(Arrangement):
+    """Turns events into effects."""
+
+    def __init__(self, *, own_workers: bool = False) -> None:
+        """Know nothing yet; ``own_workers``: the server starts some, and keeps them running."""
+        super().__init__(own_workers=own_workers)
+        self._pinning = Pinning()
+
+    def handle(self, event: ClusterEvent) -> list[Effect]:
+        """Return what is to be done, in order."""
+        return [self._with_terms(effect) for effect in self._handle(event)]
+
+    def when_alone(self, copy: Copy) -> WhenAlone:
+        """Return what a copy does while its worker and the server do not reach each other."""
+        return self._pinning.when_alone(copy)
+
+    def _with_terms(self, effect: Effect) -> Effect:
+        if not isinstance(effect, StartOn) or (copy := self.copy(effect.name)) is None:
+            return effect
+        return replace(effect, when_alone=self._pinning.order(copy, self.workers[effect.address]))
+
+    def _order_again(
+        self, copies: Iterable[Copy], newcomer: WorkerCard | None = None
+    ) -> Iterator[Effect]:
+        """Tell workers, in place, of copies that are to do something else when alone."""
+        for copy in copies:
+            if self._pinning.is_outdated(copy, newcomer):
+                yield from self._start(self.items[deployment_of(copy.id)], copy, copy.address)
+
+    def _handle(self, event: ClusterEvent) -> list[Effect]:
+        match event:
+            case Load():
+                return self._load(event)
+            case Want():
+                return self._want(event)
+            case Forget(name):
+                item = self.items.pop(name, None)
+                copies = item.copies.values() if item is not None else ()
+                for copy in copies:
+                    self._pinning.forget(copy.id)
+                return [*self._stop(copies), *self._place_waiting()]
+            case Settled(away, last):
+                self._settled = True
+                return [*self._miss(away, last), *self._place_waiting()]
+            case Joined():
+                return self._join(event)
+            case Rejected(card, why):
+                self.rejected.pop(card.name, None)
+                if why:
+                    self.rejected[card.name] = event
+                return self._place_waiting()
+            case Lost():
+                return self._lose(event)
+            case Expired():
+                return self._expire(event)
+            case Started():
+                return self._started(event)
+            case Reported():
+                return self._report(event)
+            case Refused():
+                return self._refuse(event)
+            case Kept():
+                return self._keep(event)
+            case Move(name):
+                moved = self.copy(name)
+                return [] if moved and self.when_alone(moved) == "here" else self._move(name)
+            case Restart():
+                return self._restart(event)
+            case Drain(address, on):
+                (self.draining.add if on else self.draining.discard)(address)
+                for copy in self.copies_on(address):
+                    copy.reason = copy.shortcoming
+                return self._place_waiting()
+
+    def _load(self, event: Load) -> list[Effect]:
+        item = Item(event.name, event.revision, event.first_epoch)
+        item.copies = {id: Copy(id, epoch) for id, epoch in event.epochs.items()}
+        item.take(event.parts)
+        self.items[event.name] = item
+        if event.wanted:
+            for copy in item.wanted():
+                copy.phase = "settling"
+                copy.reason = "the server has started and is looking for the worker that ran it"
+        return [Show(event.name, "")]
+
+    def _want(self, event: Want) -> list[Effect]:
+        item = self.items.setdefault(
+            event.name, Item(event.name, event.revision, event.first_epoch)
+        )
+        item.revision = event.revision
+        effects = self._stop(item.take(event.parts))
+        if not event.wanted:
+            effects += self._stop(item.wanted())
+            return [*effects, Show(item.name, "stopped"), *self._place_waiting()]
+        for copy in item.wanted():
+            if copy.ordered != item.revision or not copy.is_placed:
+                copy.losses.clear()
+                copy.refused = 0
+            if not copy.is_placed and copy.phase != "missing":
+                copy.phase, copy.reason = "waiting", ""
+        effects += self._arrange([item], event.kind)
+        effects += self._order_again(item.wanted())
+        freed = any(isinstance(effect, StopOn) for effect in effects)
+        return [*effects, *(self._place_waiting() if freed else ())]
+
+    def _join(self, event: Joined) -> list[Effect]:
+        card = event.card
+        effects: list[Effect] = []
+        for address, other in tuple(self.workers.items()):
+            if card.home and other.home == card.home and address != card.address:
+                effects += self._leave(address)  # it is back before its end was noticed
+        self.workers[card.address] = card
+        self.rejected.pop(card.name, None)
+        self._modules[card.address] = event.modules
+        self._pinning.meet(card)
+        for hosted in event.hosted:
+            effects += self._adopt(card, hosted)
+        copies = [copy for item in self.items.values() for copy in item.wanted()]
+        for copy in copies:
+            if copy.phase == "missing" and self._pinning.is_home(copy, card):
+                effects += self._bring_home(copy, card)
+        return [*effects, *self._order_again(copies, card), *self._place_waiting()]
+
+    def _leave(self, address: str) -> Iterator[Effect]:
+        """Forget the former process of a worker; its copies are for the new one to name."""
+        card = self.workers.pop(address)
+        self.draining.discard(address)
+        del self._modules[address]
+        for copy in list(self.copies_on(address)):
+            copy.address, copy.phase = "", "missing"
+            item = self.items[deployment_of(copy.id)]
+            yield Show(item.name, item.about(copy, f"the worker {card.name} has restarted"))
+
+    def _adopt(self, card: WorkerCard, hosted: Mapping[str, Any]) -> list[Effect]:
+        """Take over a copy that a worker runs, or have it stopped when it is stale."""
+        id, epoch = str(hosted["name"]), int(hosted["epoch"])
+        copy = self.copy(id)
+        if (
+            copy is None
+            or copy.part is None
+            or copy.phase not in ("settling", "waiting", "missing")
+            or epoch > copy.epoch
+            # At home, an older epoch has missed an order, and still has the newest state.
+            or (epoch < copy.epoch and not self._pinning.is_home(copy, card))
+            or not card.matches(copy.part.placement.labels)
+        ):
+            return [StopOn(card.address, id, epoch)]
+        item = self.items[deployment_of(id)]
+        copy.phase, copy.reason, copy.address = "running", "", card.address
+        copy.runs = copy.ordered = int(hosted["revision"])
+        copy.problems, copy.faults = tuple(hosted.get("problems", ())), faults_of(hosted)
+        self._pinning.adopt(copy, card, hosted.get("when_alone"))
+        effects: list[Effect] = [FollowOn(card.address, id, epoch)] if epoch == copy.epoch else []
+        effects.append(Show(item.name, item.about(copy, f"found running on {card.name}")))
+        if (copy.runs, epoch) != (item.revision, copy.epoch) or self._pinning.is_outdated(copy):
+            effects += self._start(item, copy, card.address)
+        return effects
+
+    def _bring_home(self, copy: Copy, card: WorkerCard) -> list[Effect]:
+        """End the wait of a copy whose worker is back without it."""
+        copy.phase, copy.reason = "waiting", ""
+        fits = copy.part is not None and card.matches(copy.part.placement.labels)
+        if fits and self._pinning.awaits_home(copy, ended=True):
+            return self._start(self.items[deployment_of(copy.id)], copy, card.address)
+        return []
+
+    def _lose(self, event: Lost) -> list[Effect]:
+        card = self.workers.pop(event.address, None)
+        self.draining.discard(event.address)
+        self._modules.pop(event.address, None)
+        if card is None:
+            return []
+        effects: list[Effect] = []
+        for copy in list(self.copies_on(event.address)):
+            item = self.items[deployment_of(copy.id)]
+            copy.address, copy.phase, copy.reason = "", "waiting", ""
+            copy.losses = [t for t in copy.losses if t > event.now - LOSSES_WITHIN_S]
+            is_pinned = self._pinning.awaits_home(copy, ended=event.ended)
+            if event.ended or not is_pinned:  # a bad network is not the flow's fault
+                copy.losses.append(event.now)
+            note = f"the worker {card.name} is lost: {event.why}"
+            if len(copy.losses) >= LOSSES_ALLOWED:
+                copy.phase = "failed"
+                copy.reason = (
+                    f"{LOSSES_ALLOWED} workers were lost under it within {LOSSES_WITHIN_S:g} s "
+                    f"(last: {card.name}, {event.why}); expected a flow that does not end its "
+                    "process. Look at the worker's log, fix the flow and deploy it again."
+                )
+                note = f"{note}. {copy.reason}"
+            elif is_pinned:
+                copy.phase, copy.missed, copy.reason = "missing", ("", 0.0), why_pinned(card.name)
+            elif not event.ended and self.when_alone(copy) == "once":
+                copy.phase, copy.missed = "missing", (event.address, event.now)
+                copy.reason = (
+                    f"the worker {card.name} cannot be reached ({event.why}) and may still run it; "
+                    "it starts elsewhere as soon as it must have paused there"
+                )
+            effects.append(Show(item.name, item.about(copy, note)))
+        return [*effects, *self._place_waiting()]
+
+    def _miss(
+        self, away: Mapping[str, WorkerCard], last: Mapping[str, WorkerCard]
+    ) -> Iterator[Effect]:
+        """Have copies wait that may still run where the server before has started them."""
+        homes = {card.home for card in self.workers.values() if card.home}
+        for id, card in {**last, **away}.items():
+            copy = self.copy(id)
+            if copy is None or copy.phase not in ("settling", "waiting") or card.home in homes:
+                continue
+            self._pinning.adopt(copy, card)
+            if self._pinning.awaits_home(copy, ended=True):
+                copy.missed, copy.reason = ("", 0.0), why_pinned(card.name)
+            elif id in away and self.when_alone(copy) != "anywhere":
+                copy.missed = card.address, NEVER_HEARD
+                copy.reason = why_missing(card.name, self.rejected)
+            else:
+                continue
+            copy.phase = "missing"
+            item = self.items[deployment_of(id)]
+            yield Show(item.name, item.about(copy, copy.reason))
+
+    def _expire(self, event: Expired) -> list[Effect]:
+        for item in self.items.values():
+            for copy in item.wanted():
+                if copy.phase == "missing" and copy.missed == (event.address, event.lost_at):
+                    copy.phase, copy.reason = "waiting", ""
+        return self._place_waiting()
+
+    def _started(self, event: Started) -> list[Effect]:
+        copy = self._awaited(event.name, event.epoch)
+        if copy is None:
+            return []
+        item = self.items[deployment_of(copy.id)]
+        copy.runs = copy.startable(copy.ordered)
+        copy.phase, copy.problems = "running", event.problems
+        copy.faults, copy.reason = event.faults, copy.shortcoming
+        note = f"running on {self.workers[copy.address].name}, revision {copy.runs}"
+        self._pinning.confirm(copy)
+        return [Show(item.name, item.about(copy, note)), *self._order_again([copy])]
+
+    def _report(self, event: Reported) -> list[Effect]:
+        copy = self.copy(event.name)
+        if copy is None or copy.epoch != event.epoch or copy.phase != "running":
+            return []
+        item = self.items[deployment_of(copy.id)]
+        before, now = failures(copy.faults), failures(event.faults)
+        copy.faults = event.faults
+        note = f"degraded: {summarize(now)}" if now else "all nodes work again"
+        has_changed = [fault.node for fault in now] != [fault.node for fault in before]
+        return [Show(item.name, item.about(copy, note) if has_changed else "")]
+
+    def _refuse(self, event: Refused) -> list[Effect]:
+        copy = self._awaited(event.name, event.epoch)
+        if copy is None:
+            return []
+        item = self.items[deployment_of(copy.id)]
+        copy.phase, copy.reason, copy.address = "failed", event.why, ""
+        note = item.about(copy, f"cannot be started: {event.why}")
+        return [Show(item.name, note), *self._place_waiting()]
+
+    def _keep(self, event: Kept) -> list[Effect]:
+        copy = self._awaited(event.name, event.epoch)
+        if copy is None:
+            return []
+        item = self.items[deployment_of(copy.id)]
+        copy.phase, copy.problems = "running", event.problems
+        copy.runs, copy.refused, copy.faults = event.revision, copy.ordered, event.faults
+        self._pinning.confirm(copy)
+        copy.reason = copy.refusal = (
+            f"revision {copy.ordered} cannot be taken, and revision {copy.runs} goes on: "
+            f"{event.why}"
+        )
+        return [Show(item.name, item.about(copy, copy.reason))]
+
+    def _restart(self, event: Restart) -> list[Effect]:
+        copy = self.copy(event.name)
+        if copy is None or copy.phase not in ("running", "failed"):
+            return []
+        if copy.phase == "failed":
+            copy.losses.clear()
+            copy.phase, copy.reason = "waiting", ""
+            return self._place_waiting()
+        item, address = self.items[deployment_of(copy.id)], event.address or copy.address
+        if address != copy.address:
+            asks = list(item.asks())
+            if self.when_alone(copy) == "here" or any(ask.near or ask.apart for ask in asks):
+                return []  # its place is tied to its machine, or to that of others
+            seats = [seat for seat in self._seats([]) if seat.id == address]
+            if not plan([ask for ask in asks if ask.id == copy.id], seats, {}).places:
+                return []
+        return [*self._take_away(copy), *self._start(item, copy, address)]
+
+    def _awaited(self, id: str, epoch: int) -> Copy | None:
+        """Return the copy whose start is answered, None when another answer is waited for."""
+        copy = self.copy(id)
+        if copy is None or copy.epoch != epoch or copy.phase not in ("starting", "updating"):
+            return None
+        return copy
+
+    def check(self) -> None:
+        """Assert what must hold between events."""
+        for item in self.items.values():
+            for copy in item.copies.values():
+                place = f"{copy.id}: {copy.phase} at {copy.address!r}"
+                assert copy.is_placed == bool(copy.address), place
+                assert not copy.address or copy.address in self.workers, place
+                assert not copy.address or copy.part is not None, place
+
+
+__all__ = ("LOSSES_ALLOWED", "LOSSES_WITHIN_S", "PlacementMachine")

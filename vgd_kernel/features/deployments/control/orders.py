@@ -1,0 +1,234 @@
+"""Orders to workers: start, follow or stop a copy, with everything that the worker needs for it."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable, Iterable
+from typing import Any, Protocol
+
+from vgd_kernel.features.deployments.condition import faults_of
+from vgd_kernel.features.deployments.control.journals import JournalBook
+from vgd_kernel.features.deployments.control.legacy_faults import with_faults
+from vgd_kernel.features.deployments.control.machine import PlacementMachine
+from vgd_kernel.features.deployments.control.machine_events import (
+    ClusterEvent,
+    FollowOn,
+    Kept,
+    Refused,
+    Restart,
+    Started,
+    StartOn,
+    StopOn,
+)
+from vgd_kernel.features.deployments.control.wirer import Wirer
+from vgd_kernel.features.deployments.copies import deployment_of, partition_of
+from vgd_kernel.features.deployments.folders import problems_of_old_worker
+from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.features.deployments.packages import bring_packages
+from vgd_kernel.features.deployments.states import StateBook, parts, to_rows
+from vgd_kernel.features.deployments.type_names import named_for
+from vgd_kernel.features.serving.registry import Registry
+from vgd_kernel.features.serving.shipping import ship
+from vgd_kernel.model.errors import VgdError, WorkerLostError
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.partitions import Crossing
+from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.replicated import is_declared
+from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.services.contexts.config import ContextSettings
+from vgd_kernel.services.store import Revision, Store
+
+FOLLOW_AGAIN_S = 2.0
+"""Pause after a state that could not be written."""
+
+logger = logging.getLogger(__name__)
+
+
+class Commander(Protocol):
+    """What orders need of the controller."""
+
+    machine: PlacementMachine
+    links: dict[str, Link]
+    give: Callable[[Iterable[Entry]], list[Entry]]
+    models: Registry | None
+
+    def post(self, event: ClusterEvent) -> asyncio.Event:
+        """Hand an event to the machine."""
+
+
+class Orders:
+    """Sends each order in a task of its own, and tells the machine what came of it."""
+
+    def __init__(
+        self,
+        controller: Commander,
+        store: Store,
+        journals: JournalBook,
+        *,
+        states: StateBook,
+        wirer: Wirer,
+        contexts: ContextSettings,
+        tasks: TaskSet,
+    ) -> None:
+        """Work with the parts of a controller."""
+        self._controller = controller
+        self._store = store
+        self._journals = journals
+        self._states = states
+        self._wirer = wirer
+        self._contexts = contexts
+        self._tasks = tasks
+        self._stopping: dict[str, asyncio.Task[None]] = {}
+
+    def send(self, order: StartOn | FollowOn | StopOn) -> None:
+        """Begin to carry out an order."""
+        match order:
+            case StartOn():
+                self._tasks.spawn(self._start_on(order))
+            case FollowOn():
+                self._tasks.spawn(self._follow_on(order))
+            case StopOn():
+                self._stopping[order.name] = self._tasks.spawn(self._stop_on(order))
+
+    def confirm(self, name: str, epoch: int, version: int) -> None:
+        """Tell the worker of a copy that its state is committed up to a version."""
+        if (link := self._link_of(name, epoch)) is not None:
+            self._tasks.spawn(self._ask(link, "committed", name=name, epoch=epoch, version=version))
+
+    def follow_again(self, name: str, epoch: int) -> None:
+        """Have the whole state of a copy sent in a while, since a part could not be written."""
+
+        async def follow() -> None:
+            await asyncio.sleep(FOLLOW_AGAIN_S)
+            if (link := self._link_of(name, epoch)) is not None:
+                await self._follow_on(FollowOn(link.card.address, name, epoch))
+
+        self._tasks.spawn(follow())
+
+    def _link_of(self, name: str, epoch: int) -> Link | None:
+        copy = self._controller.machine.copy(name)
+        is_current = copy is not None and copy.epoch == epoch
+        return self._controller.links.get(copy.address) if copy and is_current else None
+
+    async def _start_on(self, order: StartOn) -> None:
+        deployment = deployment_of(order.name)
+        revision = await asyncio.to_thread(
+            self._store.deployments.revision, deployment, order.revision
+        )
+        await self.settled(order.name)
+        self._stopping.pop(order.name, None)
+        state = await self._states.begin(order.name, order.epoch)
+        link, journal = self._controller.links.get(order.address), self._journals.get(deployment)
+        if link is None or revision is None or journal is None:
+            return  # the worker is lost or the deployment removed: the machine hears of it
+        try:
+            flow, crossings = await self._flow_or_stop(order, revision, link)
+            outdated = problems_of_old_worker(revision.origin, link.card)
+            for problem in outdated:
+                journal.note(str(problem), level="warn")
+            copy = self._controller.machine.copy(order.name)
+            brings = bool(copy and copy.part and copy.part.placement.bring_packages)
+            if copy is not None and (brings or any(has_type(each, "predict") for each in flow)):
+                if brings:
+                    await bring_packages(link, flow, journal.note)
+                if self._controller.models is not None:
+                    flow = await ship(self._controller.models, link, flow)
+                if copy.epoch != order.epoch or copy.address != order.address:
+                    return  # it was stopped or deployed again meanwhile
+            if self._controller.machine.copy(order.name) is None:
+                return  # it was removed meanwhile
+            *before, rest = parts(state)
+            for part in before:
+                await link.request(
+                    "state", name=order.name, epoch=order.epoch, values=to_rows(part)
+                )
+            answer = await link.request(
+                "start",
+                name=order.name,
+                epoch=order.epoch,
+                revision=order.revision,
+                flow=named_for(link.card, flow),
+                wiring=self._wirer.at_start(order.name, crossings),
+                environment=dict(revision.environment),
+                strict=revision.strict,
+                origin=revision.origin.dated(revision.created).to_json(),
+                is_local=link.card.embedded,
+                kind=order.kind,
+                when_alone=order.when_alone,
+                seen=journal.seen(order.name),
+                state=to_rows(rest),
+                state_interval_s=self._contexts.state_interval_s,
+                stores=self._contexts.kept_stores(replicated=is_declared(revision.flow)),
+            )
+        except WorkerLostError as error:
+            if order.address in self._controller.links:
+                self._controller.post(Refused(order.name, order.epoch, str(error)))
+        except VgdError as error:
+            self._controller.post(Refused(order.name, order.epoch, str(error)))
+        else:
+            problems = (*answer["problems"], *(problem.to_json() for problem in outdated))
+            faults = faults_of(with_faults(answer))
+            if answer["refused"]:
+                revision_kept, why = int(answer["revision"]), str(answer["refused"])
+                kept = Kept(order.name, order.epoch, revision_kept, why, problems, faults)
+                self._controller.post(kept)
+            else:
+                self._controller.post(Started(order.name, order.epoch, problems, faults))
+            await self._restart_if_moved(order, revision)
+
+    async def _restart_if_moved(self, order: StartOn, revision: Revision) -> None:
+        """Restart a replica whose folder moved while it was starting."""
+        if not revision.origin.folder:
+            return
+        read = self._store.deployments.revision
+        now = await asyncio.to_thread(read, revision.deployment, revision.number)
+        if now is not None and not now.origin.runs_like(revision.origin):
+            self._controller.post(Restart(order.name))
+
+    async def _flow_or_stop(
+        self, order: StartOn, revision: Revision, link: Link
+    ) -> tuple[list[Entry], tuple[Crossing, ...]]:
+        """Without its secrets a copy has failed: the revision before must not run on unseen."""
+        try:
+            return await asyncio.to_thread(self._flow, revision, partition_of(order.name))
+        except VgdError:
+            if self._link_of(order.name, order.epoch) is link:
+                await self._ask(link, "stop", name=order.name)
+            raise
+
+    def _flow(self, revision: Revision, partition: str) -> tuple[list[Entry], tuple[Crossing, ...]]:
+        """Return the flow of a partition as its worker gets it, and the crossings of the whole."""
+        entries, crossings = self._wirer.partition(revision, partition)
+        return self._controller.give(entries), crossings
+
+    async def _follow_on(self, order: FollowOn) -> None:
+        journal = self._journals.get(deployment_of(order.name))
+        link = self._controller.links.get(order.address)
+        if journal is None or link is None:
+            return
+        epoch, seq = journal.seen(order.name)
+        after = seq if epoch == order.epoch else 0
+        version = await self._states.version(order.name, order.epoch)
+        await self._ask(link, "follow", name=order.name, after=after, state_version=version)
+
+    async def _stop_on(self, order: StopOn) -> None:
+        link = self._controller.links.get(order.address)
+        if link is not None:
+            await self._ask(link, "stop", name=order.name, epoch=order.epoch)
+
+    async def _ask(self, link: Link, op: str, **fields: Any) -> None:
+        try:
+            await link.request(op, **fields)
+        except VgdError as error:
+            logger.warning("%s on %s: %s", op, link.card.name, error)
+
+    async def settled(self, name: str) -> None:
+        """Wait until a stop of a copy is carried out and its last state is kept."""
+        stopping = self._stopping.get(name)
+        if stopping is not None:
+            await asyncio.wait((stopping,))
+        await self._states.drain()
+
+
+__all__ = ("Orders",)

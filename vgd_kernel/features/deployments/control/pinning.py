@@ -1,0 +1,124 @@
+"""What each copy does when nobody can be reached, and which worker was told so. No I/O, no clock.
+
+A placement that does not say it gets ``here`` when the worker keeps its orders on disk and no other
+machine with those labels and resources has been seen since the server started: a pause would only
+make way for a start elsewhere that cannot happen. When a second such machine joins, the copy is
+ordered again, in place, as ``once``; it counts as ``here`` until its worker has confirmed that.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from vgd_kernel.features.deployments.copies import Copy
+from vgd_kernel.model.placement import WHEN_ALONE, Placement, WhenAlone
+from vgd_kernel.services.cluster.card import WorkerCard
+
+
+@dataclass(slots=True)
+class _Terms:
+    """The last order of a copy; ``is_pinned``: its worker may be running it as ``here``."""
+
+    card: WorkerCard
+    when_alone: WhenAlone
+    is_pinned: bool
+
+
+class Pinning:
+    """The terms under which workers run copies."""
+
+    def __init__(self) -> None:
+        """Know of no machine and no order."""
+        self._machines: dict[str, WorkerCard] = {}
+        self._terms: dict[str, _Terms] = {}
+
+    def meet(self, card: WorkerCard) -> None:
+        """Remember a machine, also for the times when it is away."""
+        self._machines[card.home or card.name] = card
+
+    def when_alone(self, copy: Copy) -> WhenAlone:
+        """Return what counts for a copy now."""
+        terms = self._terms.get(copy.id)
+        if terms is None or not terms.card.home or copy.phase == "stopped":
+            return self._choose(copy, None)
+        return "here" if terms.is_pinned else terms.when_alone
+
+    def _choose(self, copy: Copy, card: WorkerCard | None) -> WhenAlone:
+        placement = copy.part.placement if copy.part else Placement()
+        if placement.when_alone is not None:
+            return placement.when_alone
+        if placement.replicas > 1:
+            return "anywhere"
+        if card is None or not card.home or not placement.names_a_worker:
+            return "once"
+        others = (other for home, other in self._machines.items() if home != card.home)
+        return "once" if any(_has(other, placement) for other in others) else "here"
+
+    def order(self, copy: Copy, card: WorkerCard) -> WhenAlone:
+        """Return what a worker is told along with a copy.
+
+        One without a home has nothing to start after a reboot; each renewal of its lease names the
+        copies that go on without one.
+        """
+        before, when_alone = self._terms.get(copy.id), self._choose(copy, card)
+        stays = before is not None and before.is_pinned and before.card.address == card.address
+        self._terms[copy.id] = _Terms(card, when_alone, stays or when_alone == "here")
+        return when_alone if card.home else "once"
+
+    def confirm(self, copy: Copy) -> None:
+        """Hear that the worker has taken the last order."""
+        if (terms := self._terms.get(copy.id)) is not None:
+            terms.is_pinned = terms.when_alone == "here"
+
+    def adopt(self, copy: Copy, card: WorkerCard, when_alone: WhenAlone | None = None) -> None:
+        """Take over the order of another server; None: its worker has not said what it was."""
+        if when_alone is None or not card.home:
+            when_alone = self._choose(copy, None)
+        self._terms[copy.id] = _Terms(card, when_alone, when_alone == "here")
+
+    def is_outdated(self, copy: Copy, newcomer: WorkerCard | None = None) -> bool:
+        """Tell whether a copy has to be ordered again, because of a newcomer if one is named."""
+        terms = self._terms.get(copy.id)
+        if terms is None or copy.part is None or copy.phase != "running" or not terms.card.home:
+            return False
+        if newcomer is not None and not (terms.is_pinned and _has(newcomer, copy.part.placement)):
+            return False
+        change = terms.when_alone, self._choose(copy, terms.card)
+        # A server that has just started has not seen all machines yet.
+        return change[0] != change[1] and change != ("once", "here")
+
+    def is_home(self, copy: Copy, card: WorkerCard) -> bool:
+        """Tell whether a worker is the one that had a copy last, perhaps before a reboot."""
+        terms = self._terms.get(copy.id)
+        return terms is not None and bool(card.home) and terms.card.home == card.home
+
+    def awaits_home(self, copy: Copy, *, ended: bool) -> bool:
+        """Tell whether a copy waits for its lost worker, however long that takes.
+
+        One that is pinned only by default may go to a replacement once the process has ended.
+        """
+        terms = self._terms.get(copy.id)
+        if terms is None or not terms.is_pinned:
+            return False
+        return not ended or (bool(terms.card.home) and self._choose(copy, None) == "here")
+
+    def forget(self, id: str) -> None:
+        """Drop a copy of a deployment that was removed."""
+        self._terms.pop(id, None)
+
+
+def why_pinned(worker: str) -> str:
+    """Return why a pinned copy is not started elsewhere while its worker is away."""
+    return (
+        f"the worker {worker} cannot be reached; it runs this by itself whenever it is up "
+        f'("{WHEN_ALONE["here"]}"), and the log and state follow when it is back. If that machine '
+        "is gone for good, stop the deployment and start it again: then it starts elsewhere"
+    )
+
+
+def _has(card: WorkerCard, placement: Placement) -> bool:
+    amounts = placement.resources.items()
+    return card.matches(placement.labels) and all(card.resources.get(k, 0) >= v for k, v in amounts)
+
+
+__all__ = ("Pinning", "why_pinned")

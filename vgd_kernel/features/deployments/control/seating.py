@@ -1,0 +1,78 @@
+"""What the workers of the placement machine have to offer."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Mapping
+
+from vgd_kernel.features.deployments.control.machine_events import Rejected
+from vgd_kernel.features.deployments.copies import Copy, Item
+from vgd_kernel.features.deployments.planner import Seat
+from vgd_kernel.services.cluster.card import WorkerCard
+
+
+def free_seats(
+    workers: Mapping[str, WorkerCard],
+    modules: Mapping[str, frozenset[str]],
+    draining: Collection[str],
+    others: Iterable[Item],
+) -> list[Seat]:
+    """Return the workers with what the copies of some deployments leave free.
+
+    Args:
+        workers: By address.
+        modules: Python modules that are installed there, by address.
+        draining: Addresses of those that are to be emptied.
+        others: The deployments whose copies stay where they are.
+    """
+    load: Counter[str] = Counter()
+    taken: defaultdict[tuple[str, str], float] = defaultdict(float)
+    for item in others:
+        for copy in item.copies.values():
+            if copy.address and copy.part is not None:
+                load[copy.address] += 1
+                for key, amount in copy.part.placement.resources.items():
+                    taken[copy.address, key] += amount
+    return [
+        Seat(
+            card.address,
+            card.name,
+            card.labels,
+            {key: amount - taken[card.address, key] for key, amount in card.resources.items()},
+            load[card.address],
+            modules[card.address],
+            leaving=card.address in draining,
+        )
+        for card in workers.values()
+    ]
+
+
+def may_stay(copy: Copy, card: WorkerCard | None, draining: Collection[str]) -> bool:
+    """Tell whether a copy goes on where it is though it should move: nobody else takes it."""
+    return (
+        card is not None
+        and card.address in draining
+        and copy.part is not None
+        and card.matches(copy.part.placement.labels)
+    )
+
+
+def why_missing(worker: str, rejected: Mapping[str, Rejected]) -> str:
+    """Return why a copy waits that a worker may still run from before the server started."""
+    state = "is refused" if worker in rejected else "cannot be reached"
+    reason = f". {rejected[worker].why}" if worker in rejected else ""
+    return (
+        f"the worker {worker} {state} and may still run it from before the server started; it goes "
+        "on when that worker is back or has ended. If that never happens, stop the deployment and "
+        f"start it again: then it starts elsewhere{reason}"
+    )
+
+
+def why_refused(copy: Copy, rejected: Mapping[str, Rejected]) -> str:
+    """Return a sentence about a worker that would fit a copy and cannot be used; empty without."""
+    labels = copy.part.placement.labels if copy.part else {}
+    reasons = (each.why for each in rejected.values() if each.card.matches(labels))
+    return next((f". One that would fit is refused: {reason}" for reason in reasons), "")
+
+
+__all__ = ("free_seats", "may_stay", "why_missing", "why_refused")

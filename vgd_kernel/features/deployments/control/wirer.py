@@ -1,0 +1,105 @@
+"""Keeps the copies of deployments told where their wires lead, whatever moves."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from vgd_kernel.features.deployments.control.catalogue import Catalogue
+from vgd_kernel.features.deployments.control.machine import PlacementMachine
+from vgd_kernel.features.deployments.control.wiring import unled, wiring_of
+from vgd_kernel.features.deployments.copies import Copy, deployment_of
+from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.partitions import Crossing
+from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.services.store import Revision
+
+logger = logging.getLogger(__name__)
+
+
+class Wirer:
+    """Tells workers of wires, over the links of a controller."""
+
+    def __init__(
+        self, catalogue: Catalogue, machine: PlacementMachine, links: Mapping[str, Link]
+    ) -> None:
+        """Tell nobody yet."""
+        self._catalogue = catalogue
+        self._machine = machine
+        self._links = links
+        self._told: dict[tuple[str, bool], tuple[int, Any]] = {}  # epoch and wiring
+        self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
+        self._waiting: set[str] = set()
+        self._tasks = TaskSet("wirer")
+        catalogue.on_split = self.changed
+
+    def partition(self, revision: Revision, name: str) -> tuple[list[Entry], tuple[Crossing, ...]]:
+        """Return the flow of a partition and all crossings; see `Catalogue.partition`."""
+        return self._catalogue.partition(revision, name)
+
+    def at_start(self, copy: str, crossings: Iterable[Crossing]) -> dict[str, Any]:
+        """Return what a copy that starts is told; its messages wait until `changed`."""
+        name = deployment_of(copy)
+        item, split = self._machine.items[name], self._catalogue.splits.get(name)
+        return unled(wiring_of(copy, item, crossings, self._machine.workers, split))
+
+    def changed(self, name: str) -> None:
+        """Tell the copies of a deployment again, soon, where that is needed."""
+        if name not in self._catalogue or not self._catalogue.get(name).crossings:
+            return
+        if name not in self._waiting:
+            self._waiting.add(name)
+            self._tasks.spawn(self._tell(name))
+
+    async def _tell(self, name: str) -> None:
+        async with self._locks[name]:
+            self._waiting.discard(name)
+            item = self._machine.items.get(name)
+            if item is None or name not in self._catalogue:
+                return
+            copies = list(item.wanted())
+            if any(copy.phase == "settling" for copy in copies):
+                return  # what runs goes on with the wires that it has until all are found
+            known, workers = self._catalogue.get(name), self._machine.workers
+            wirings = {
+                copy.id: (copy, wiring_of(copy.id, item, known.crossings, workers, known.split))
+                for copy in copies
+                if copy.phase == "running"
+                and item.revision == known.row.revision
+                and copy.runs == item.revision_of(copy)
+            }
+            # who receives must know a sender before it comes
+            for copy, wiring in wirings.values():
+                await self._send(copy, {**wiring, "out": []})
+            for copy, wiring in wirings.values():
+                await self._send(copy, wiring)
+
+    async def _send(self, copy: Copy, wiring: dict[str, Any]) -> None:
+        link, known = self._links.get(copy.address), (copy.id, bool(wiring["out"]))
+        if link is None or self._told.get(known) == (copy.epoch, wiring):
+            return
+        self._told[known] = copy.epoch, wiring
+        try:
+            await link.request("wire", name=copy.id, wiring=wiring)
+        except VgdError as error:
+            del self._told[known]
+            logger.warning("the wires of %s cannot be laid: %s", copy.id, error)
+
+    def forget(self, name: str) -> None:
+        """Drop what is known of a deployment that was removed."""
+        self._told = {
+            key: told for key, told in self._told.items() if deployment_of(key[0]) != name
+        }
+        self._locks.pop(name, None)
+
+    async def close(self) -> None:
+        """Tell no more."""
+        await self._tasks.close()
+
+
+__all__ = ("Wirer",)

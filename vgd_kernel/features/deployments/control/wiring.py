@@ -1,0 +1,87 @@
+"""Where the wires between the copies of a deployment lead, as the server tells the workers.
+
+``{"out": [{"crossing", "peers", "key"}], "in": [CROSSING], "senders": {KEY: WORKER}}`` is what a
+copy needs to know; it comes with its start, and again whenever another copy has moved. A crossing
+to a canary also has ``slots``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import asdict
+from typing import Any
+
+from vgd_kernel.features.deployments.copies import Copy, Item, partition_of
+from vgd_kernel.model.partitions import Crossing
+from vgd_kernel.model.shifting import Split, is_shift
+from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.wires import TO_ALL
+from vgd_kernel.services.wires.shift import RECALLED
+
+Json = dict[str, Any]
+
+
+def wiring_of(
+    copy: str,
+    item: Item,
+    crossings: Iterable[Crossing],
+    workers: Mapping[str, WorkerCard],
+    split: Split | None = None,
+) -> Json:
+    """Return what a copy has to know of its wires.
+
+    Args:
+        copy: Its id.
+        item: Its deployment.
+        crossings: All crossings of the revision that it runs.
+        workers: By address.
+        split: How the messages are divided while there is a canary.
+    """
+    mine = partition_of(copy)
+    found: Json = {"out": [], "in": [], "senders": {}}
+    for crossing in crossings:
+        if crossing.origin == mine and split is not None and is_shift(crossing):
+            found["out"].append(_shifted(item.copies[copy], item, crossing, workers, split))
+            if own := workers.get(item.copies[copy].address):  # it may take its messages back
+                found["senders"][own.wires_key] = own.name
+        elif crossing.origin == mine:
+            copies = [c for c in item.wanted() if partition_of(c.id) == crossing.to]
+            key = copies[0].part.placement.partition_key if copies and copies[0].part else ""
+            key = TO_ALL if crossing.to_all else key
+            peers = [_peer(c, workers) for c in copies]
+            if key in ("", TO_ALL):  # any copy will do, or each: none waits for one that is away
+                peers = [peer for peer in peers if peer is not None]
+            found["out"].append({"crossing": asdict(crossing), "peers": peers, "key": key})
+        if crossing.to == mine:
+            found["in"].append(asdict(crossing))
+            for sender in item.wanted():
+                card = workers.get(sender.address)
+                if card is not None and partition_of(sender.id) == crossing.origin:
+                    found["senders"][card.wires_key] = card.name
+    return found
+
+
+def _shifted(
+    copy: Copy, item: Item, crossing: Crossing, workers: Mapping[str, WorkerCard], split: Split
+) -> Json:
+    """Return where a shift leads: to the canary, or back to the copy that has it."""
+    peers = [_peer(c, workers) for c in item.wanted() if partition_of(c.id) == crossing.to]
+    if split.is_recalled:
+        own = _peer(copy, workers)
+        peers = [own and [*own[:2], RECALLED + copy.replica]]
+    elif not split.key:
+        peers = [peer for peer in peers if peer is not None]
+    return {"crossing": asdict(crossing), "peers": peers, "key": split.key, "slots": split.slots}
+
+
+def _peer(copy: Copy, workers: Mapping[str, WorkerCard]) -> list[Any] | None:
+    card = workers.get(copy.address) if copy.phase in ("running", "updating") else None
+    return None if card is None else [card.wires_address, card.wires_key, copy.replica]
+
+
+def unled(wiring: Json) -> Json:
+    """Return a wiring whose messages wait: the other ends must know a sender before it comes."""
+    return {**wiring, "out": [{**out, "peers": []} for out in wiring["out"]]}
+
+
+__all__ = ("unled", "wiring_of")

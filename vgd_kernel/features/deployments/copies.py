@@ -1,0 +1,234 @@
+"""What the placement machine knows of a deployment: its copies, and what they sum up to.
+
+A deployment runs as copies: one per partition of its flow, or several where a partition has
+replicas. The id of a copy is the name of the deployment, with the number of the replica and the
+name of the partition where there is more than one: ``plant``, ``plant#1``, ``plant/vision``,
+``plant#1/vision``. Names of deployments hold neither ``#`` nor ``/``.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+from vgd_kernel.features.deployments.homes import MAIN
+from vgd_kernel.features.deployments.planner import Ask
+from vgd_kernel.model.faults import Fault
+from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.shifting import is_canary_partition
+
+Phase = Literal[
+    "stopped", "settling", "waiting", "missing", "starting", "running", "updating", "failed"
+]
+
+_WORST_FIRST: tuple[Phase, ...] = (
+    "failed", "missing", "waiting", "settling", "starting", "updating", "running", "stopped"
+)  # fmt: skip
+"""The phase of a deployment is the first of these that a copy of it is in."""
+
+
+@dataclass(frozen=True, slots=True)
+class Part:
+    """A partition as the machine sees it.
+
+    Attributes:
+        name: Of the partition.
+        placement: What its copies ask for; ``near`` and ``apart`` name partitions.
+        modules: Python modules that its nodes need.
+        revision: The one that its copies run; 0: the newest.
+        is_shifted: Its flow has the nodes that give messages to a canary.
+    """
+
+    name: str = MAIN
+    placement: Placement = field(default_factory=Placement)
+    modules: frozenset[str] = frozenset()
+    revision: int = 0
+    is_shifted: bool = False
+
+
+def copy_id(deployment: str, partition: str, replica: int) -> str:
+    """Return the id of a copy."""
+    number = f"#{replica}" if replica else ""
+    return f"{deployment}{number}" + (f"/{partition}" if partition != MAIN else "")
+
+
+def deployment_of(copy: str) -> str:
+    """Return the deployment of a copy."""
+    return re.split("[#/]", copy, maxsplit=1)[0]
+
+
+def partition_of(copy: str) -> str:
+    """Return the partition that a copy is of."""
+    return copy.partition("/")[2] or MAIN
+
+
+def is_canary(copy: str) -> bool:
+    """Tell whether a copy runs a revision on trial, beside the one that has the sources."""
+    return is_canary_partition(partition_of(copy))
+
+
+def replica_of(copy: str) -> int:
+    """Return which copy of its partition a copy is."""
+    return int(copy.partition("/")[0].partition("#")[2] or 0)
+
+
+@dataclass(slots=True)
+class Copy:
+    """One run of a partition, somewhere.
+
+    Attributes:
+        id: See `copy_id`.
+        epoch: Of the last start.
+        part: What it is a copy of; None when it is not wanted any more (its epoch must not be used
+            again).
+        replica: 0, 1, ...
+        phase: See `vgd_kernel.features.deployments.control.machine`.
+        reason: Why it is in this phase, empty when that is plain.
+        address: Its worker while starting, running and updating, else empty.
+        missed: The worker that may still run it while it is missing, and when that was lost.
+        ordered: Revision that it was told to run last, 0 before the first.
+        is_shifted: Whether that order had the nodes that give messages to a canary.
+        runs: Revision that ran last, 0 before the first.
+        refused: Revision that could not be taken in place of the one that runs, else 0.
+        refusal: Why not.
+        problems: What was left out of the run.
+        faults: The nodes of the run that do not work now.
+        losses: Times when a worker was lost under it.
+    """
+
+    id: str
+    epoch: int
+    part: Part | None = None
+    replica: int = 0
+    phase: Phase = "stopped"
+    reason: str = ""
+    address: str = ""
+    missed: tuple[str, float] = ("", 0.0)
+    ordered: int = 0
+    is_shifted: bool = False
+    runs: int = 0
+    refused: int = 0
+    refusal: str = ""
+    problems: tuple[Mapping[str, Any], ...] = ()
+    faults: tuple[Fault, ...] = ()
+    losses: list[float] = field(default_factory=list)
+
+    @property
+    def seeks_place(self) -> bool:
+        """Whether it starts as soon as a worker fits."""
+        return self.phase in ("waiting", "settling")
+
+    @property
+    def is_placed(self) -> bool:
+        """Whether a worker has it, or was told to."""
+        return self.phase in ("starting", "running", "updating")
+
+    @property
+    def shortcoming(self) -> str:
+        """Why it does not run the newest revision, empty when it does."""
+        return self.refusal if self.refused == self.ordered else ""
+
+    def startable(self, revision: int) -> int:
+        """Return a revision; the one that ran when that cannot be taken."""
+        return self.runs if self.runs and self.refused == revision else revision
+
+
+@dataclass(slots=True)
+class Item:
+    """What the machine knows of one deployment.
+
+    Attributes:
+        name: Its name.
+        revision: Newest revision.
+        first_epoch: Epochs of its copies are above this.
+        copies: By id.
+    """
+
+    name: str
+    revision: int
+    first_epoch: int
+    copies: dict[str, Copy] = field(default_factory=dict)
+
+    def take(self, parts: Sequence[Part]) -> list[Copy]:
+        """Have the copies of these parts from now on; return those that are not wanted any more."""
+        wanted = {}
+        for part in parts:
+            for replica in range(part.placement.replicas):
+                id = copy_id(self.name, part.name, replica)
+                copy = wanted[id] = self.copies.get(id) or Copy(id, self.first_epoch)
+                if copy.part is None:  # what a worker still runs is taken to be as the store says
+                    copy.is_shifted = part.is_shifted
+                copy.part, copy.replica = part, replica
+        left = [copy for id, copy in self.copies.items() if id not in wanted and copy.part]
+        for copy in left:
+            copy.part = None
+        self.copies = wanted | {id: c for id, c in self.copies.items() if id not in wanted}
+        return left
+
+    def wanted(self) -> Iterator[Copy]:
+        """Yield the copies that belong to it now."""
+        return (copy for copy in self.copies.values() if copy.part is not None)
+
+    def revision_of(self, copy: Copy) -> int:
+        """Return the revision that a copy is to run."""
+        return (copy.part.revision if copy.part else 0) or self.revision
+
+    def is_outdated(self, copy: Copy) -> bool:
+        """Tell whether a copy was told to run something else than it is to run."""
+        is_shifted = copy.part is not None and copy.part.is_shifted
+        return (copy.ordered, copy.is_shifted) != (self.revision_of(copy), is_shifted)
+
+    def about(self, copy: Copy, text: str) -> str:
+        """Return a text about a copy, which is named when there are others."""
+        others = sum(1 for _ in self.wanted()) > 1
+        return f"{copy.id.removeprefix(self.name).strip('/') or MAIN}: {text}" if others else text
+
+    def worst(self) -> Copy:
+        """Return the copy that the deployment is shown by."""
+        return min(self.wanted(), key=lambda copy: _WORST_FIRST.index(copy.phase))
+
+    @property
+    def phase(self) -> Phase:
+        """The phase of the whole."""
+        return self.worst().phase
+
+    @property
+    def reason(self) -> str:
+        """Why it is in its phase, empty when that is plain."""
+        worst = self.worst()
+        told = worst if worst.reason else next((c for c in self.wanted() if c.reason), worst)
+        return self.about(told, told.reason) if told.reason else ""
+
+    def asks(self) -> Iterator[Ask]:
+        """Yield what its copies ask the planner for, but for those that are not to run now."""
+        replicas = {c.part.name: c.part.placement.replicas for c in self.wanted() if c.part}
+        for copy in self.wanted():
+            if copy.part is None or copy.phase in ("stopped", "missing", "failed"):
+                continue
+            placement = copy.part.placement
+            near = (
+                copy_id(self.name, placement.near, copy.replica % replicas[placement.near])
+                if placement.near in replicas
+                else ""
+            )
+            apart = f"{self.name}/{placement.apart}" if placement.apart else ""
+            partition = f"{self.name}/{copy.part.name}"
+            yield Ask(
+                copy.id, partition, placement.labels, placement.resources, near, apart,
+                copy.part.modules,
+            )  # fmt: skip
+
+
+__all__ = (
+    "Copy",
+    "Item",
+    "Part",
+    "Phase",
+    "copy_id",
+    "deployment_of",
+    "is_canary",
+    "partition_of",
+    "replica_of",
+)

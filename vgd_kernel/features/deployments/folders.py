@@ -1,0 +1,54 @@
+"""Which folder a deployment has on the worker that runs it."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from vgd_kernel.engine.folder import ANY_ACCESS, APPENDING, READING, RunFolder
+from vgd_kernel.features.deployments.origin import ROOT, Origin
+from vgd_kernel.model.errors import PlatformError, Problem
+from vgd_kernel.services.cluster.card import FOLDERS, WorkerCard
+
+
+def folder_on_worker(origin: Origin, directory: Path, *, is_local: bool) -> RunFolder:
+    """Return the folder for a revision. Blocks.
+
+    A server's own workers run in its root folder. A remote worker's directory stands for that root:
+    the flow runs in the same subfolder if the worker has it, and otherwise in the directory itself.
+
+    Args:
+        origin: Of the revision.
+        directory: The worker's working directory.
+        is_local: The server started this worker.
+    """
+    if not origin.folder:
+        return RunFolder(directory, on_workers="", checks_inputs=True)
+    path = directory / origin.folder
+    if not is_local:
+        names = (origin.folder, *origin.renamed_from)
+        copies = (directory / name for name in names if not Path(name).is_absolute())
+        path = next(filter(Path.is_dir, copies), directory)
+    # A new deployment must not write to a file of another flow that happens to have the same name.
+    former = {directory / name: ANY_ACCESS for name in origin.former}
+    former.setdefault(directory, READING if is_local else APPENDING)
+    return RunFolder(path, former, on_workers=origin.folder, checks_inputs=not is_local)
+
+
+def problems_of_old_worker(origin: Origin, card: WorkerCard) -> list[Problem]:
+    """Return a warning if a worker would ignore the folder of a revision.
+
+    Raises:
+        PlatformError: It is one of the server's own, which would use the root folder's files.
+    """
+    if card.can(FOLDERS) or origin.folder in ("", ROOT):
+        return []
+    seen = f'the worker {card.name} (version {card.version}) ignores the folder "{origin.folder}"'
+    if card.embedded:
+        raise PlatformError(f"{seen}. Restart the server, which replaces its workers.")
+    action = "Upgrade it; until then, relative paths start at its working directory."
+    return [
+        Problem("warning", "", "", "", seen, "a worker of version 0.3 or later", action, "file")
+    ]
+
+
+__all__ = ("folder_on_worker", "problems_of_old_worker")

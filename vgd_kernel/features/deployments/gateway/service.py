@@ -1,0 +1,532 @@
+"""The gateway: the one address at which all deployments of a server answer HTTP.
+
+It has a port of its own, so pages of flows never share an origin with Jupyter. Workers push the
+routes that their replicas serve, and each request goes through a tunnel to one of them. The routes
+in a flow's document count as well while it starts or moves, so that requests wait for it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import itertools
+import logging
+import zlib
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from dataclasses import dataclass, field
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.features.deployments.copies import Copy
+from vgd_kernel.features.deployments.errors import RouteConflictError
+from vgd_kernel.features.deployments.gateway.declared import Route, declared_routes
+from vgd_kernel.features.deployments.gateway.ports import Ports
+from vgd_kernel.features.deployments.gateway.table import Row, Table, qualified_prefix
+from vgd_kernel.model.faults import Fault
+from vgd_kernel.model.network import AsgiApp
+from vgd_kernel.services.cluster.addresses import is_local
+from vgd_kernel.services.cluster.card import HTTP_TUNNEL
+from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.services.network.answers import Receive, Send
+from vgd_kernel.services.network.asgi import Routes
+from vgd_kernel.services.network.claims import Claim
+from vgd_kernel.services.network.front import FrontLink
+from vgd_kernel.services.network.http_server import origin_of, root_of
+from vgd_kernel.services.network.tunnel import Tunnel, UnreachableError, refuse
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.control.catalogue import Catalogue
+    from vgd_kernel.features.deployments.control.controller import Controller
+    from vgd_kernel.features.deployments.link import Link
+    from vgd_kernel.services.store import Revision
+
+WAIT_S = 10.0
+"""How long a request waits for a deployment that is starting or moving; GitHub waits as long."""
+
+CHECK_S = 1.0
+"""How often the gateway looks for a port that has become free, and for a ``vgd serve``."""
+
+logger = logging.getLogger(__name__)
+
+
+@dataclass(slots=True)
+class Addresses:
+    """Where a deployment answers.
+
+    Attributes:
+        urls: As in the deployment's JSON.
+        notes: Why a URL has another port or path than usual.
+        faults: The same for callers of the usual URL who do not reach the deployment.
+    """
+
+    urls: list[dict[str, str]] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    faults: list[Fault] = field(default_factory=list)
+
+    def note(self, text: str, *, fix: str = "") -> None:
+        """Add a note, or a fault if somebody has to fix it."""
+        if fix:
+            self.faults.append(Fault("", "", "", "not-started", f"{text} {fix}"))
+        else:
+            self.notes.append(text)
+
+
+class _Worker:
+    """A worker that takes tunnels, with the routes of its replicas."""
+
+    def __init__(self, link: Link) -> None:
+        self.link = link
+        self.tunnel = Tunnel(link.open_tunnel)
+        self.claims: dict[str, list[Claim]] = {}
+        self.address = ("", 0)  # its own http_host and http_port
+        self.notice: dict[str, Any] | None = None
+
+
+class Gateway:
+    """Routes HTTP requests and WebSockets to deployments. All calls on the loop that started it.
+
+    Attributes:
+        on_change: Called with the name of a deployment whose URLs may have changed.
+    """
+
+    def __init__(
+        self,
+        catalogue: Catalogue,
+        controller: Controller,
+        revision: Callable[[str, int], Awaitable[Revision]],
+    ) -> None:
+        """Check routes for conflicts, but listen nowhere; see `start`."""
+        self.on_change: Callable[[str], None] = lambda name: None
+        self._catalogue = catalogue
+        self._controller = controller
+        self._revision = revision
+        self._ports: Ports | None = None
+        self._root = ""
+        self._front: FrontLink | None = None
+        self._declared: dict[str, list[Route]] = {}
+        self._pending: dict[str, list[Route]] = {}  # admitted, but not stored yet
+        self._workers: dict[str, _Worker] = {}
+        self._table = Table()
+        self._shown: dict[str, Addresses] = {}
+        self._routes = Routes()
+        self._routes.elsewhere = self._find
+        self._turns: dict[str, itertools.count[int]] = {}
+        self._news = asyncio.Event()
+        self._looking = asyncio.Lock()
+        self._tasks = TaskSet("gateway")
+        controller.on_link, controller.on_routes = self._on_link, self._on_routes
+
+    async def start(self, ports: Ports) -> None:
+        """Begin to serve, once the catalogue is loaded."""
+        await ports.load()
+        self._root = root_of(ports.settings)
+        for name in list(self._catalogue):
+            await self._read(name)
+        if ports.is_new:
+            ports.state.is_inherited = any(self._declared.values())
+        await self._look_for_front(ports)
+        self._ports = ports
+        await self._settle()
+        self._tasks.spawn(self._check_periodically(ports))
+
+    async def close(self) -> None:
+        """Stop listening."""
+        ports, self._ports = self._ports, None
+        await self._tasks.close()
+        if ports is not None:
+            ports.close()
+        for worker in self._workers.values():
+            worker.tunnel.close()
+
+    # changes of deployments
+
+    @contextlib.asynccontextmanager
+    async def admitting(self, name: str) -> AsyncIterator[Callable[[Revision], Awaitable[None]]]:
+        """Yield a check of a revision's routes; they are reserved until the block ends."""
+        try:
+            yield partial(self._admit, name)
+        finally:
+            self._pending.pop(name, None)
+
+    async def _admit(self, name: str, revision: Revision) -> None:
+        routes = await self._routes_of(revision)
+        if routes and self._ports is not None:
+            await self._look_for_front(self._ports)
+        pending = (Row(other, r) for other, each in self._pending.items() for r in each)
+        table = Table((*self._table.rows, *pending))
+        held = {row.key: row for row in self._table.rows if row.deployment == name}
+        for row in (Row(name, route) for route in routes):
+            before = held.get(row.key)
+            if before is not None and before.is_wanted:
+                continue  # an update must not fail over a conflict that was there already
+            rival, claim = table.rival_of(row), row.route.claim
+            if rival is not None:
+                raise RouteConflictError(
+                    f'The route {claim} of "{name}" conflicts with {rival.route.claim} of the '
+                    f'deployment "{rival.deployment}". Change one of the paths, or stop '
+                    f'"{rival.deployment}" first.'
+                )
+            if before is None and (owner := self._owner_at_front(claim)):
+                raise RouteConflictError(
+                    f'The route {claim} of "{name}" conflicts with {owner}. Change the path.'
+                )
+        self._pending[name] = routes
+
+    def _owner_at_front(self, claim: Claim) -> str:
+        front = self._front
+        if front is not None and any(each.covers(claim) for each in front.reserved):
+            return "the admin API of vgd serve"
+        if front is not None and any(map(claim.overlaps, front.claims)):
+            return "the flows file of vgd serve"
+        return ""
+
+    async def refresh(self, name: str) -> None:
+        """Read the routes of a deployment that was changed or removed."""
+        await self._read(name)
+        await self._settle()
+
+    async def _read(self, name: str) -> None:
+        if name in self._catalogue:
+            revision = await self._revision(name, self._catalogue.get(name).row.revision)
+            self._declared[name] = await self._routes_of(revision)
+        if name not in self._catalogue:
+            for mapping in (self._declared, self._turns, self._shown):
+                mapping.pop(name, None)
+
+    async def _routes_of(self, revision: Revision) -> list[Route]:
+        flow, placement, environment = revision.flow, revision.placement, revision.environment
+        return await asyncio.to_thread(declared_routes, flow, placement, environment, self._root)
+
+    def notice(self, name: str) -> None:
+        """Follow a deployment whose replicas have changed their phase."""
+        has_rows = any(row.deployment == name for row in self._table.rows)
+        if has_rows or self._declared.get(name) or any(map(self._served, self._copies(name))):
+            self._update()
+
+    # workers and the front
+
+    def _on_link(self, address: str, link: Link | None) -> None:
+        if (worker := self._workers.pop(address, None)) is not None:
+            worker.tunnel.close()
+        if link is not None and link.card.can(HTTP_TUNNEL):
+            self._workers[address] = _Worker(link)
+        self._update()
+
+    def _on_routes(self, address: str, report: Mapping[str, Any]) -> None:
+        if (worker := self._workers.get(address)) is not None:
+            replicas, worker.address = report["replicas"], (report["host"], report["port"])
+            worker.claims = {id: [Claim(*row) for row in rows] for id, rows in replicas.items()}
+            self._update()
+
+    def _notify(self, worker: _Worker, ports: Ports) -> None:
+        """Tell a worker which ports to leave to this server, and ask for its routes."""
+        card, is_here = worker.link.card, self._is_here(worker)
+        front_port = self._front.holder.port if self._front is not None else 0
+        port = front_port or ports.port
+        takes_main = ports.wants_main and not self._is_main_ceded(ports)
+        reserved = [port, *([ports.settings.http_port] if takes_main else [])]
+        is_plain = not any(self._table.owner_of(row) for row in self._table.rows)
+        notice = {
+            "embedded": card.embedded,
+            "host": self._front.holder.host if self._front else ports.settings.http_host,
+            "port": port if is_here else 0,
+            "ports": list(filter(None, reserved)) if is_here else [],
+            "front_port": front_port if is_here else 0,
+            "standby_port": ports.port if is_plain else 0,  # a worker knows nothing of precedence
+        }
+        if notice != worker.notice:
+            worker.notice = notice
+            worker.link.notify("gateway", notice=notice)
+
+    def _is_here(self, worker: _Worker) -> bool:
+        card = worker.link.card
+        return card.embedded or is_local(card.host) or card.host == worker.link.local_host
+
+    def _is_main_ceded(self, ports: Ports) -> bool:
+        """Tell whether a worker of this machine opens ``http_port`` to callers that we do not."""
+        settings = ports.settings
+        return is_local(settings.http_host) and any(
+            worker.address[1] == settings.http_port != 0
+            and not is_local(worker.address[0])
+            and not worker.link.card.embedded
+            and self._is_here(worker)
+            for worker in self._workers.values()
+        )
+
+    async def _look_for_front(self, ports: Ports) -> None:
+        async with self._looking:
+            if self._front is not None:
+                return
+            holder = await ports.find_front()
+            if holder is not None:
+                is_settled = asyncio.Event()
+                self._tasks.spawn(self._follow_front(FrontLink(holder), is_settled))
+                await is_settled.wait()
+
+    async def _follow_front(self, front: FrontLink, is_settled: asyncio.Event) -> None:
+        def on_change() -> None:
+            self._front = front
+            is_settled.set()
+            self._update()
+
+        try:
+            await front.run(self._routes.app, on_change)
+        except OSError as error:
+            logger.debug("vgd serve does not answer: %s", error)
+        finally:
+            self._front = None
+            is_settled.set()
+
+    async def _check_periodically(self, ports: Ports) -> None:
+        while True:
+            await asyncio.sleep(CHECK_S)  # nothing announces a free port
+            if self._table.rows:
+                await self._look_for_front(ports)
+                await self._settle()
+
+    # the table
+
+    def _copies(self, name: str) -> list[Copy]:
+        item = self._controller.machine.items.get(name)
+        return list(item.wanted()) if item is not None else []
+
+    def _served(self, copy: Copy) -> list[Claim]:
+        worker = self._workers.get(copy.address)
+        return worker.claims.get(copy.id, []) if worker is not None else []
+
+    def _old_worker_of(self, name: str) -> Link | None:
+        links = (self._controller.links.get(copy.address) for copy in self._copies(name))
+        return next((link for link in links if link and not link.card.can(HTTP_TUNNEL)), None)
+
+    def _rows_of(self, name: str) -> list[Row]:
+        """Return the declared routes, corrected by what the workers report."""
+        copies, declared = self._copies(name), {r.claim: r for r in self._declared[name]}
+        served = {claim: copy for copy in copies for claim in self._served(copy)}
+        row, item = self._catalogue.get(name).row, self._controller.machine.items.get(name)
+        is_current = item is not None and item.revision == row.revision
+        is_reported = is_current and all(
+            copy.phase == "running"
+            and (worker := self._workers.get(copy.address)) is not None
+            and copy.id in worker.claims
+            for copy in copies
+        )
+        routes = [
+            route
+            for claim, route in declared.items()
+            # a dashboard reports its path some time after the start
+            if claim in served or not is_reported or route.kind == "dashboard"
+        ]
+        for claim, copy in served.items():
+            if claim not in declared:
+                labels = copy.part.placement.labels if copy.part else {}
+                routes.append(
+                    Route(claim, "" if claim.kind == "app" else claim.kind, labels=labels)
+                )
+        is_wanted = row.desired == "running"
+        return [Row(name, route, is_wanted) for route in routes]
+
+    async def _settle(self) -> None:
+        self._update()
+        if self._ports is not None:
+            await self._ports.save()
+
+    def _update(self) -> None:
+        """Bring table, ports, front and workers up to date."""
+
+        def seniority(name: str) -> tuple[bool, float]:  # for deployments of earlier releases
+            is_elsewhere = any(route.labels for route in self._declared[name])
+            return is_elsewhere, self._catalogue.get(name).row.created
+
+        names = sorted((name for name in self._declared if name in self._catalogue), key=seniority)
+        ports = self._ports
+        order = ports.state.claims if ports else [row.key for row in self._table.rows]
+        table = Table((row for name in names for row in self._rows_of(name)), order)
+        if table.rows != self._table.rows:
+            self._table = table
+        news, self._news = self._news, asyncio.Event()
+        news.set()
+        if ports is None:
+            return
+        # a declared route keeps its rank while its node is restarting
+        keys = {Row(name, route).key for name in names for route in self._declared[name]}
+        present = dict.fromkeys(row.key for row in table.rows)
+        ports.state.claims = list(
+            dict.fromkeys((*(key for key in order if key in keys or key in present), *present))
+        )
+        self._update_ports(ports)
+        if self._front is not None:
+            self._front.report(self._table.claims())
+        for worker in self._workers.values():
+            self._notify(worker, ports)
+        for name in names:
+            shown = self.describe(name)
+            if self._shown.setdefault(name, shown) != shown:
+                self._shown[name] = shown
+                self.on_change(name)
+
+    def _update_ports(self, ports: Ports) -> None:
+        links = self._controller.links.values()
+        has_old_worker = any(is_local(e.card.host) and not e.card.can(HTTP_TUNNEL) for e in links)
+
+        # An older worker on this machine needs the port for itself. At the first start after an
+        # upgrade it may have it already, before it is linked.
+        is_upgrade = ports.state.is_inherited and ports.state.uses_default_port is None
+        waits_for_placement = has_old_worker or (is_upgrade and not ports.is_configured)
+
+        def needs_port(name: str) -> bool:
+            if self._old_worker_of(name) is not None:
+                return False
+            return not waits_for_placement or any(copy.address for copy in self._copies(name))
+
+        names = {row.deployment for row in self._table.rows if row.is_wanted}
+        ports.update(
+            self._routes,
+            is_needed=any(map(needs_port, names)),
+            front=self._front.holder.port if self._front else 0,
+            has_old_worker=has_old_worker,
+            is_ceded=self._is_main_ceded(ports),
+        )
+
+    # what people see
+
+    @property
+    def origin(self) -> str:
+        """The address of all deployments, such as ``http://127.0.0.1:1880``; empty without one."""
+        if self._front is not None:
+            return origin_of(self._front.holder.host, self._front.holder.port)
+        ports = self._ports
+        return origin_of(ports.settings.http_host, ports.port) if ports and ports.port else ""
+
+    def base_of(self, name: str) -> str:
+        """Return the URL below which a deployment answers; empty when the gateway cannot help."""
+        if not self.origin or self._old_worker_of(name) is not None:
+            return ""
+        return self.origin + qualified_prefix(name)
+
+    def describe(self, name: str) -> Addresses:
+        """Return where a deployment answers."""
+        addresses = Addresses()
+        rows = [
+            r for r in self._table.rows if r.deployment == name and r.is_wanted and r.route.kind
+        ]
+        if not rows:
+            return addresses
+        if (old := self._old_worker_of(name)) is not None:
+            addresses.note(_too_old(old))
+            return addresses
+        origin = self.origin
+        for row in rows if origin else ():
+            claim, owner, base = row.route.claim, self._table.owner_of(row), origin
+            if taker := self._owner_at_front(claim):
+                is_fault = True
+            elif owner is not None:
+                taker = f'the deployment "{owner.deployment}"'
+                is_fault = not owner.may_share(row) and owner.route.claim.covers(claim)
+            if taker:
+                base += (prefix := qualified_prefix(name))
+                text = f"{claim} belongs to {taker}, so this one answers below {prefix}."
+                addresses.note(text, fix="Change one of the paths." if is_fault else "")
+            addresses.urls.append(_url_of(row.route, base))
+        text, is_fault = self._port_note() or ("", False)
+        if text:
+            addresses.note(text, fix="Free the port, or set VGD_HTTP_PORT." if is_fault else "")
+        return addresses
+
+    def _port_note(self) -> tuple[str, bool] | None:
+        """Return why the URLs are not on ``http_port``, and whether that is a fault."""
+        ports = self._ports
+        if ports is None:
+            return None
+        if self._front is not None:
+            text = (
+                f"Deployments also answer at {origin_of(ports.settings.http_host, ports.port)}, "
+                "the default address. To leave that port free, start vgd serve with "
+                f"VGD_HTTP_PORT={self._front.holder.port}."
+            )
+            return (text, False) if ports.has_main else None
+        port, role = ports.settings.http_port, ports.holder.role if ports.holder else ""
+        if ports.port and not ports.is_configured and ports.state.uses_default_port is False:
+            taken = f"Another server or program had port {port} first"
+            return f"{taken}, so this server's deployments answer on port {ports.port}.", False
+        if not ports.failure or role == "standby":
+            return None
+        if not ports.port:
+            return f"The server {ports.failure.partition(';')[0]}.", True
+        holder = {"run": "a running flow", "server": "another server"}.get(role, "another program")
+        text = (
+            f"Port {port} is in use by {holder}, so deployments answer on port {ports.port}. They "
+            f"also answer on port {port} as soon as it is free."
+        )
+        return text, ports.is_configured and not role
+
+    # requests
+
+    def _find(self, scope: Any) -> AsgiApp | None:
+        name = ""
+        if scope["path"].startswith("/@"):
+            name = scope["path"][2:].partition("/")[0]
+            name = name if name in self._declared else ""
+        if name:
+            prefix = qualified_prefix(name)
+            raw_path = b"/" + scope["raw_path"][1:].partition(b"/")[2]
+            path = scope["path"].removeprefix(prefix) or "/"
+            scope = {**scope, "path": path, "raw_path": raw_path, "root_path": prefix}
+        row = self._table.find(scope, name)
+        if row is None:
+            return None
+        return lambda _, receive, send: self._forward(row, scope, receive, send)
+
+    async def _forward(self, row: Row, scope: Any, receive: Receive, send: Send) -> None:
+        name, loop = row.deployment, asyncio.get_running_loop()
+        deadline = loop.time() + WAIT_S
+        while True:
+            news = self._news
+            for copy in self._candidates(row, scope):
+                if (worker := self._workers.get(copy.address)) is not None:
+                    with contextlib.suppress(UnreachableError):
+                        return await worker.tunnel.forward(copy.id, scope, receive, send)
+            if (old := self._old_worker_of(name)) is not None:
+                return await refuse(scope, send, 502, _too_old(old))
+            is_coming = any(copy.phase not in ("failed", "stopped") for copy in self._copies(name))
+            if not is_coming or loop.time() >= deadline or not self._table.find(scope, name):
+                return await refuse(scope, send, 503, f'The deployment "{name}" is not running.')
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(news.wait(), deadline - loop.time())
+
+    def _candidates(self, row: Row, scope: Any) -> list[Copy]:
+        """Return the replicas that serve a route, in the order in which to try them."""
+        name, claim = row.deployment, row.route.claim
+        copies = [copy for copy in self._copies(name) if claim in self._served(copy)]
+        if not copies:  # a dashboard may serve its path as part of a shorter prefix
+            takes = (c for c in self._copies(name) if any(r.takes(scope) for r in self._served(c)))
+            copies = list(takes)
+        if len(copies) < 2:
+            return copies
+        if claim.kind == "app":  # pages and MCP have sessions, so a caller stays with one replica
+            turn = zlib.crc32(str((scope.get("client") or ("",))[0]).encode())
+        else:
+            turn = next(self._turns.setdefault(name, itertools.count()))
+        first = turn % len(copies)
+        return copies[first:] + copies[:first]
+
+
+def _url_of(route: Route, base: str) -> dict[str, str]:
+    is_page = route.kind in ("chat", "dashboard")
+    url = base + route.claim.path + ("/" if is_page else "")
+    return {
+        "node": route.node,
+        "name": route.name,
+        "kind": route.kind,
+        "method": "GET" if is_page else route.claim.method,
+        "url": url.replace("http", "ws", 1) if route.kind == "websocket" else url,
+    }
+
+
+def _too_old(link: Link) -> str:
+    return (
+        f"The worker {link.card.name} runs an older release, so its routes answer only on its own "
+        "HTTP port (1880 by default). Upgrade the worker to reach them at the server's address."
+    )
+
+
+__all__ = ("CHECK_S", "WAIT_S", "Addresses", "Gateway")

@@ -1,0 +1,271 @@
+"""How a new machine becomes a member: by a token that is used once.
+
+The token holds a secret and the fingerprint of the authority. The machine first asks for the
+authority's certificate and compares; only then, on a second connection, it shows the secret, so
+that nobody in between learns it. Its private key never leaves it.
+
+The same door renews the certificate of a worker that was away (`Authority.renew_absent`).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import contextlib
+import hashlib
+import logging
+import ssl
+from collections.abc import AsyncIterator, Callable
+from pathlib import Path
+from typing import Any
+
+from cryptography import x509
+from cryptography.hazmat.primitives.hashes import SHA256
+
+from vgd_kernel.features.deployments.channel import Channel
+from vgd_kernel.features.mesh.settings import MeshSettings, own_address
+from vgd_kernel.model.errors import PeerError, PlatformError, VgdError
+from vgd_kernel.services.cluster.addresses import host_of
+from vgd_kernel.services.private_files import write_private
+from vgd_kernel.services.security.authority import SECRET_BYTES, Authority, RevokedError
+from vgd_kernel.services.security.certificates import key_to_pem, make_request, new_key, to_pem
+from vgd_kernel.services.security.identity import DOORS, KEY, Identity, keep_identity
+from vgd_kernel.services.security.names import Peer
+
+LIMIT_S = 10.0
+"""Time for one connection, at either end."""
+
+SCHEDULER = "scheduler"
+"""File in the folder of an identity: where its cluster is."""
+
+_JOINED_BY = "invitation.sha256"
+
+logger = logging.getLogger(__name__)
+
+
+class Door:
+    """Lets in who has a token."""
+
+    def __init__(
+        self, authority: Authority, identity: Identity, scheduler: Callable[[], str]
+    ) -> None:
+        """Prepare.
+
+        Args:
+            authority: Made the tokens.
+            identity: Who the server is.
+            scheduler: Gives the address that new workers join; empty before it is known.
+        """
+        self._authority = authority
+        self._identity = identity
+        self._scheduler = scheduler
+
+    @contextlib.asynccontextmanager
+    async def open(self, host: str, port: int) -> AsyncIterator[int]:
+        """Listen while the block runs; give the port.
+
+        Raises:
+            OSError: The port is taken.
+        """
+        context = self._identity.open_context()
+        async with await asyncio.start_server(self._serve, host, port, ssl=context) as door:
+            yield door.sockets[0].getsockname()[1]
+
+    async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        channel = Channel(reader, writer)
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(LIMIT_S):
+                channel.write({"authority": to_pem(self._authority.certificate).decode()})
+                request = await channel.read()
+                if request is not None:
+                    channel.write(await self._answer(request, writer))
+        await channel.close()
+
+    async def _answer(
+        self, request: dict[str, Any], writer: asyncio.StreamWriter
+    ) -> dict[str, Any]:
+        scheduler = self._scheduler()
+        if not scheduler:
+            return {"error": "the cluster is starting; try again in a few seconds"}
+        try:
+            answer = await asyncio.to_thread(self._certify, request)
+        except RevokedError as error:
+            logger.warning("%s cannot return: %s", writer.get_extra_info("peername")[0], error)
+            return {"is_revoked": True, "revoked": self._authority.revoked.decode()}
+        except (VgdError, ValueError) as error:
+            logger.warning("%s cannot join: %s", writer.get_extra_info("peername")[0], error)
+            return {"error": str(error)}
+        return {
+            "certificate": answer.decode(),
+            "revoked": self._authority.revoked.decode(),
+            "scheduler": scheduler,
+        }
+
+    def _certify(self, request: dict[str, Any]) -> bytes:
+        asked = str(request.get("request", "")).encode()
+        if "renew" in request:
+            certificate = self._authority.renew_absent(str(request["renew"]).encode(), asked)
+        else:
+            secret = base64.b64decode(str(request.get("secret", "")))
+            certificate = self._authority.redeem(secret, asked)
+        self._authority.wait_until_shared()  # else the next leader would take the token again
+        return certificate
+
+
+async def join(
+    invitation: str, folder: Path, *, mesh: MeshSettings | None = None, host: str = ""
+) -> Identity:
+    """Become a member; write the identity and the scheduler's address into a folder.
+
+    When an identity of the same authority is there, and is valid or came of this token, nothing is
+    asked: the same command line starts a worker again and again, also without a network.
+
+    Args:
+        invitation: ``TOKEN@HOST:PORT``, as `vgd ca token` prints it.
+        folder: Where the identity is kept; one of a worker or client that is there is replaced.
+        mesh: With mDNS in it, the token may come without an address.
+        host: Address of this machine on whose interface mDNS is asked; empty: the likely one.
+
+    Raises:
+        PeerError: The server is not there, is not the one of the token, or refuses.
+        PlatformError: The folder holds the identity of a server, or cannot be written.
+    """
+    token, _, address = invitation.partition("@")
+    is_sought = "@" not in invitation and mesh is not None and mesh.mdns
+    try:
+        data = base64.urlsafe_b64decode(token)
+        secret, fingerprint = data[:SECRET_BYTES], data[SECRET_BYTES:]
+        is_whole = len(fingerprint) == SHA256.digest_size and (is_sought or _port_of(address) > 0)
+    except ValueError:
+        is_whole = False
+    if not is_whole:
+        raise PeerError(
+            f"saw {invitation!r}; expected TOKEN@HOST:PORT, as `vgd ca token` prints it."
+        )
+    digest = hashlib.sha256(secret).hexdigest().encode()
+    if (folder / KEY).exists():
+        found = Identity(folder)
+        if found.role == "server":
+            raise PlatformError(
+                f"{folder} holds the identity of the {found.peer}; expected none, or a worker's. "
+                "Name another folder in VGD_IDENTITY."
+            )
+        is_same = (folder / _JOINED_BY).exists() and (folder / _JOINED_BY).read_bytes() == digest
+        if found.authority.fingerprint(SHA256()) == fingerprint and (is_same or not found.problem):
+            found.note_doors([address])
+            return found
+    if mesh is not None and is_sought:
+        address = await _find_door(fingerprint, host or own_address(mesh))
+    host, number = host_of(address), _port_of(address)
+    try:
+        async with asyncio.timeout(LIMIT_S):
+            root = await _ask_authority(host, number, fingerprint)
+            key = new_key()
+            request = to_pem(make_request(key)).decode()
+            answer = await _show(host, number, root, secret, request)
+    except (OSError, TimeoutError) as error:
+        raise PeerError(
+            f"no server lets machines join at {address}: {error or 'timeout'}; expected one with "
+            "VGD_LISTEN set. Is the port reachable from here?"
+        ) from None
+    try:
+        keep_identity(
+            folder,
+            key=key_to_pem(key),
+            certificate=answer["certificate"].encode(),
+            authority=to_pem(root),
+            revoked=answer["revoked"].encode(),
+        )
+        write_private(folder / SCHEDULER, answer["scheduler"].encode())
+        write_private(folder / _JOINED_BY, digest)
+        write_private(folder / DOORS, address.encode())
+    except OSError as error:
+        raise PlatformError(
+            f"{folder} cannot be written: {error.strerror}; expected a folder with free space that "
+            "this user can write to. Name another in VGD_IDENTITY; the token is used up."
+        ) from None
+    return Identity(folder)
+
+
+def _port_of(address: str) -> int:
+    port = int(address.rpartition(":")[2])
+    return port if port < 65536 else 0
+
+
+async def _find_door(fingerprint: bytes, host: str) -> str:
+    """Return where a server of an authority says that it lets machines join."""
+    doors, cause = [], "no server of this token announces itself on this network"
+    try:
+        from vgd_kernel.features.mesh.mdns import find_doors
+
+        doors = await find_doors(fingerprint, host)
+    except (ModuleNotFoundError, OSError) as error:
+        cause = f"mDNS cannot be used ({error})"
+    if not doors:
+        raise PeerError(f"{cause}; expected TOKEN@HOST:PORT then, as `vgd ca token` prints it.")
+    return doors[0]
+
+
+async def _ask_authority(host: str, port: int, fingerprint: bytes) -> x509.Certificate:
+    """Return the authority's certificate when it is the one that the token names."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE  # what comes is compared with the token
+    async with _connected(host, port, context) as (channel, _):
+        hello = await channel.read()
+    found = None
+    with contextlib.suppress(ValueError, TypeError, KeyError):
+        found = x509.load_pem_x509_certificate((hello or {})["authority"].encode())
+    if found is None or found.fingerprint(SHA256()) != fingerprint:
+        raise PeerError(
+            f"{host}:{port} is not the server that made the token; nothing was sent to it. Look at "
+            "the address: somebody may stand in between."
+        )
+    return found
+
+
+async def _show(
+    host: str, port: int, root: x509.Certificate, secret: bytes, request: str
+) -> dict[str, Any]:
+    """Show the secret to a server that the authority vouches for; return its answer."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.load_verify_locations(cadata=to_pem(root).decode())
+    secret_text = base64.b64encode(secret).decode()
+    return await ask_door(host, port, context, {"secret": secret_text, "request": request})
+
+
+async def ask_door(
+    host: str, port: int, context: ssl.SSLContext, request: dict[str, Any]
+) -> dict[str, Any]:
+    """Return a door's answer; the context checks that the authority vouches for the server.
+
+    Raises:
+        PeerError: It is no server, or refuses.
+        OSError: Nobody is there, or TLS failed.
+    """
+    async with _connected(host, port, context) as (channel, certificate):
+        peer = Peer.from_tls(certificate)
+        if peer is None or peer.role != "server":
+            raise PeerError(f"at {host}:{port} is the {peer}; expected a server of the authority")
+        await channel.read()
+        channel.write(request)
+        answer = await channel.read()
+    if answer is None or "error" in answer:
+        raise PeerError(str((answer or {}).get("error", "the server broke off; try again")))
+    return answer
+
+
+@contextlib.asynccontextmanager
+async def _connected(
+    host: str, port: int, context: ssl.SSLContext
+) -> AsyncIterator[tuple[Channel, dict[str, Any]]]:
+    reader, writer = await asyncio.open_connection(host, port, ssl=context)
+    channel = Channel(reader, writer)
+    try:
+        yield channel, writer.get_extra_info("ssl_object").getpeercert() or {}
+    finally:
+        await channel.drop()
+
+
+__all__ = ("SCHEDULER", "Door", "ask_door", "join")

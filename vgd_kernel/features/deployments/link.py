@@ -1,0 +1,270 @@
+"""The server's end of a link to a worker: requests, pushes, and the moment it is lost."""
+
+from __future__ import annotations
+
+import asyncio
+import ssl
+from collections.abc import Callable
+from importlib.metadata import version
+from typing import TYPE_CHECKING, Any, Self
+
+from vgd_kernel.features.deployments.channel import Channel
+from vgd_kernel.features.deployments.errors import WorkerRefusedError
+from vgd_kernel.features.deployments.pulse import listen_to_pulse
+from vgd_kernel.model import errors
+from vgd_kernel.model.errors import FlowError, VgdError, WorkerLostError
+from vgd_kernel.services.cluster.addresses import is_local
+from vgd_kernel.services.cluster.card import PROTOCOL, WorkerCard
+from vgd_kernel.services.network.tunnel import Streams, open_tunnel
+from vgd_kernel.services.security.reasons import JOIN, tls_reason
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.security.identity import Identity
+    from vgd_kernel.services.security.names import Peer
+
+CONNECT_LIMIT_S = 2.0
+"""Time for a worker to take a connection and show its card."""
+
+LONGEST_CONNECT_S = 15.0
+"""The most that patience makes of it: a worker that is back after a cut waits for the next try."""
+
+REQUEST_LIMIT_S = 30.0
+"""Time for an answer; a flow of 25,000 nodes starts in a few seconds."""
+
+OnPush = Callable[[dict[str, Any]], None]
+
+
+class Link:
+    """An open link.
+
+    Attributes:
+        card: The worker at the other end.
+        hosted: What ran there when the link was opened (see ``FlowHost.hosted``).
+        modules: Python modules that are installed there.
+        packages: Versions of its npm packages of community nodes, by name.
+        peer: Name in the worker's certificate; None without TLS.
+        local_host: The address from which the server reaches it.
+        doom: Why it will be lost soon, when that is known before.
+    """
+
+    def __init__(
+        self,
+        channel: Channel,
+        card: WorkerCard,
+        hosted: list[dict[str, Any]],
+        *,
+        context: ssl.SSLContext | None = None,
+        peer: Peer | None = None,
+    ) -> None:
+        """Wrap an open channel; see `connect`."""
+        self.card = card
+        self.hosted = hosted
+        self.modules: frozenset[str] = frozenset()
+        self.packages: dict[str, str] = {}
+        self.peer = peer
+        self.local_host = channel.local_host
+        self.doom = ""
+        self._context = context
+        self._channel = channel
+        self._waiting: dict[int, asyncio.Future[Any]] = {}
+        self._last_id = 0
+        self._lost = False
+
+    @classmethod
+    async def connect(
+        cls, card: WorkerCard, identity: Identity | None = None, *, patience_s: float = 0.0
+    ) -> Self:
+        """Open a link.
+
+        Args:
+            card: Where the worker is.
+            identity: Who we are; without one only workers of this machine are spoken to.
+            patience_s: How long a worker may be silent; it has as long to answer, within limits.
+
+        Raises:
+            WorkerLostError: Nobody listens there, or it is another worker.
+            WorkerRefusedError: One side does not believe the other.
+        """
+        _check_protocol(card)
+        context, peer, curve_key = _context_for(card, identity), None, b""
+        limit_s = max(CONNECT_LIMIT_S, min(patience_s, LONGEST_CONNECT_S))
+        try:
+            async with asyncio.timeout(limit_s):
+                reader, writer = await asyncio.open_connection(card.host, card.port, ssl=context)
+                channel = Channel(reader, writer)
+                if context is not None and identity is not None:
+                    peer, curve_key = identity.watch(writer)
+                    _check_name(card, peer, channel)
+                hello = await _greet(channel, card.token)
+        except ssl.SSLError as error:
+            raise WorkerRefusedError(
+                f"the worker {card.name} at {card.address} is refused: {tls_reason(error)}. {JOIN}"
+            ) from None
+        except (OSError, TimeoutError) as error:
+            raise WorkerLostError(
+                f"the worker {card.name} does not answer at {card.address}: {error or 'timeout'}; "
+                "expected its flow host there. Is the port reachable from the server?"
+            ) from None
+        if hello is None:
+            await channel.drop()
+            raise WorkerLostError(
+                f"{card.address} closed the connection; expected the worker {card.name}. It has "
+                "probably ended and something else uses its port; else its log says why."
+            )
+        found = WorkerCard.from_json(hello["card"])
+        if curve_key not in (b"", found.wires_key.encode()):
+            await channel.drop()
+            raise WorkerRefusedError(
+                f"the worker {card.name} shows another key for messages than its certificate; "
+                f"expected the same. {JOIN}"
+            )
+        link = cls(channel, found, hello["hosted"], context=context, peer=peer)
+        link.modules = frozenset(hello["modules"])
+        link.packages = hello.get("packages", {})
+        return link
+
+    async def run(self, on_push: OnPush, *, silent_after_s: float) -> str:
+        """Read until the link is lost; return why. Requests work while this runs."""
+        reading = asyncio.ensure_future(self._read(on_push))
+        pulse = asyncio.ensure_future(
+            listen_to_pulse(
+                self.card.host,
+                self.card.pulse_port,
+                silent_after_s=silent_after_s,
+                context=self._context,
+            )
+        )
+        try:
+            done, _ = await asyncio.wait({reading, pulse}, return_when=asyncio.FIRST_COMPLETED)
+            self._channel.write({"op": "lost"})  # should it hear us still: this is no end of ours
+            return self.doom or done.pop().result()
+        finally:
+            for task in (reading, pulse):
+                task.cancel()
+            self.abort()
+            await asyncio.gather(reading, pulse, return_exceptions=True)
+            await self._channel.drop()
+
+    async def _read(self, on_push: OnPush) -> str:
+        while (data := await self._channel.read()) is not None:
+            if "push" in data:
+                on_push(data)
+                continue
+            future = self._waiting.pop(data.get("id", 0), None)
+            if future is None or future.done():
+                continue
+            if "error" in data:
+                future.set_exception(_rebuild(data["error"]))
+            else:
+                future.set_result(data.get("result"))
+        return "its connection closed"
+
+    async def request(self, op: str, **fields: Any) -> Any:
+        """Ask the worker and return its answer.
+
+        Raises:
+            WorkerLostError: It went away, or did not answer in time.
+            VgdError: What the worker raised.
+        """
+        if self._lost:
+            raise self._lost_error()
+        self._last_id += 1
+        future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
+        self._waiting[self._last_id] = future
+        id = self._last_id
+        try:
+            self._channel.write({"id": id, "op": op, **fields})
+            async with asyncio.timeout(REQUEST_LIMIT_S):
+                return await future
+        except TimeoutError:
+            raise WorkerLostError(
+                f"the worker {self.card.name} did not answer {op!r} within {REQUEST_LIMIT_S:g} s; "
+                "expected an answer. A node may block its event loop."
+            ) from None
+        finally:
+            self._waiting.pop(id, None)
+
+    def notify(self, op: str, **fields: Any) -> None:
+        """Send a request whose answer is of no interest, ahead of all later ones."""
+        self._channel.write({"op": op, **fields})
+
+    async def open_tunnel(self) -> Streams:
+        """Open a connection for HTTP requests, secured like the link itself.
+
+        Raises:
+            OSError: The worker does not answer.
+        """
+        async with asyncio.timeout(LONGEST_CONNECT_S):
+            return await open_tunnel(self.card.host, self.card.port, self.card.token, self._context)
+
+    def abort(self) -> None:
+        """Close at once; open requests fail."""
+        self._lost = True
+        self._channel.abort()
+        for future in self._waiting.values():
+            if not future.done():
+                future.set_exception(self._lost_error())
+
+    def _lost_error(self) -> WorkerLostError:
+        return WorkerLostError(
+            f"the worker {self.card.name} went away; its deployments are being moved. Try again."
+        )
+
+
+def _check_protocol(card: WorkerCard) -> None:
+    if card.protocol != PROTOCOL:
+        age, outdated = ("old", "worker") if card.protocol < PROTOCOL else ("new", "server")
+        raise WorkerRefusedError(
+            f"the worker {card.name} runs VisualGridDev {card.version or 'of an unknown version'} "
+            f"(protocol {card.protocol}), which is too {age} for this server "
+            f"({version('visualgriddev')}, protocol {PROTOCOL}). A server accepts workers of its "
+            f"own release and the previous one. Upgrade the {outdated}."
+        )
+
+
+def _context_for(card: WorkerCard, identity: Identity | None) -> ssl.SSLContext | None:
+    if card.secure and identity is not None:
+        return identity.client_context("worker")
+    if card.secure:
+        raise WorkerRefusedError(
+            f"the worker {card.name} has an identity, and this server has none; expected one of "
+            "the same authority. Run `vgd ca init` here, and let the worker join again."
+        )
+    if not is_local(card.host):
+        raise WorkerRefusedError(
+            f"the worker {card.name} at {card.address} has no identity; expected one, since it is "
+            f"on another machine. {JOIN}"
+        )
+    return None
+
+
+def _check_name(card: WorkerCard, peer: Peer, channel: Channel) -> None:
+    if peer.name == card.name:
+        return
+    channel.abort()
+    raise WorkerRefusedError(
+        f"at {card.address} is the {peer}; expected the worker {card.name}, as its card says. "
+        "Leave out --name, or issue an identity for that name."
+    )
+
+
+async def _greet(channel: Channel, token: str) -> dict[str, Any] | None:
+    """Show the token and return the worker's hello, None when it does not want us."""
+    try:
+        channel.write({"token": token})
+        return await channel.read()
+    except asyncio.CancelledError:
+        channel.abort()
+        raise
+
+
+def _rebuild(error: dict[str, Any]) -> VgdError:
+    """Return the error that a worker described, of the same class where a text makes one."""
+    found = getattr(errors, str(error.get("kind")), None)
+    text = str(error.get("text"))
+    if isinstance(found, type) and issubclass(found, VgdError) and "__init__" not in vars(found):
+        return found(text)
+    return FlowError(text)
+
+
+__all__ = ("CONNECT_LIMIT_S", "REQUEST_LIMIT_S", "Link", "OnPush")

@@ -1,0 +1,50 @@
+"""Which Python modules a flow needs, and which a worker has: compared before a flow is placed."""
+
+from __future__ import annotations
+
+import contextlib
+import pkgutil
+import sys
+from collections.abc import Collection
+from functools import cache
+from importlib.metadata import entry_points
+from pathlib import Path
+
+from vgd_kernel.features.deployments.packages import NODEJS, as_modules, needed_packages
+from vgd_kernel.features.deployments.type_names import OVERRIDES, needs_overrides
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.registry import GROUP, installed
+
+
+def needed_modules(entries: Collection[Entry], *, bring_packages: bool = False) -> frozenset[str]:
+    """Return the modules of node packages, and what their nodes import when they start.
+
+    Types that are not installed here need nothing: they are left out while the rest runs.
+    Community nodes need Node.js, and their packages unless these are brought along.
+    """
+    registry = installed()
+    classes = [registry.get(type_name) for type_name in {entry["type"] for entry in entries}]
+    packages = needed_packages(entries)
+    foreign = as_modules(() if bring_packages else packages) | ({NODEJS} if packages else set())
+    foreign |= {OVERRIDES} if needs_overrides(entries) else set()
+    return foreign.union(
+        name.partition(".")[0]
+        for cls in classes
+        if cls is not None
+        for name in (cls.__module__, *cls.spec.modules)
+    )
+
+
+@cache
+def installed_modules() -> tuple[str, ...]:
+    """Return the names of the modules that can be imported here; nothing is imported for it."""
+    packages = {point.module for point in entry_points(group=GROUP)}
+    found = {name.partition(".")[0] for name in (*sys.modules, *packages)} | {OVERRIDES}
+    for folder in sys.path:  # pkgutil leaves out namespace packages, such as langgraph
+        with contextlib.suppress(OSError):
+            paths = Path(folder).iterdir() if folder.endswith("-packages") else ()
+            found.update(path.name for path in paths if path.name.isidentifier())
+    return tuple(sorted(found.union(module.name for module in pkgutil.iter_modules())))
+
+
+__all__ = ("installed_modules", "needed_modules")

@@ -1,0 +1,89 @@
+"""The npm packages of community nodes: which a worker has, and bringing it those that it lacks.
+
+By default a part of a flow waits for a worker that has its packages, and the reason names what is
+missing. With ``bring_packages`` in its placement the worker installs them from npm first, in the
+server's versions, without install scripts and within its own ``palette_allow``.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterable, Mapping
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.guests import Guest, GuestTypes
+from vgd_kernel.model.registry import installed
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.link import Link
+
+NODEJS = "Node.js"
+"""Stands among the modules of a worker that can run community nodes."""
+
+POLL_S = 2.0
+"""An installation may take minutes and a request must not: the worker answers after so long."""
+
+
+def needed_packages(entries: Iterable[Entry]) -> dict[str, str]:
+    """Return the version of each package that some entries are of, as it is installed here."""
+    classes = map(installed().get, {entry["type"] for entry in entries})
+    origins = (cls.origin for cls in classes if cls is not None and issubclass(cls, Guest))
+    return {origin.name: origin.version for origin in origins}
+
+
+def as_modules(packages: Iterable[str]) -> frozenset[str]:
+    """Return what stands for packages where the planner compares modules."""
+    return frozenset(f"npm package {name}" for name in packages)
+
+
+class Stock:
+    """A worker's side: what it has, and what is being installed."""
+
+    def __init__(self, guests: Callable[[], GuestTypes] = lambda: installed().guests) -> None:
+        """Take what finds the worker's community nodes."""
+        self._guests = guests
+        self._installing: dict[tuple[str, str], asyncio.Future[None]] = {}
+
+    def versions(self) -> Mapping[str, str]:
+        """Return the version of each package."""
+        return self._guests().versions()
+
+    def modules(self) -> list[str]:
+        """Return Node.js, if it is here, as a module."""
+        return [NODEJS] if self._guests().can_run() else []
+
+    async def bring(self, packages: Mapping[str, str]) -> dict[str, Any]:
+        """Go on installing what is missing; return whether all is there, and what is being done.
+
+        Raises:
+            VgdError: A package cannot be installed, or is not allowed here.
+        """
+        for name, version in packages.items():
+            key = name, version
+            if key not in self._installing and self.versions().get(name) != version:
+                work = asyncio.to_thread(self._guests().bring, name, version)
+                self._installing[key] = asyncio.ensure_future(work)
+            if (installing := self._installing.get(key)) is not None:
+                await asyncio.wait([installing], timeout=POLL_S)
+                if not installing.done():
+                    return {"done": False, "progress": f"installing {name}@{version}"}
+                self._installing.pop(key, None)
+                installing.result()
+        return {"done": True, "progress": ""}
+
+
+async def bring_packages(link: Link, flow: list[Entry], note: Callable[[str], None]) -> None:
+    """Have a worker install the packages of a flow; ``note`` hears what takes long.
+
+    Raises:
+        VgdError: The worker cannot, may not, or is lost.
+    """
+    packages, last = await asyncio.to_thread(needed_packages, flow), ""
+    while packages and not (answer := await link.request("bring", packages=packages))["done"]:
+        if answer["progress"] != last:
+            last = answer["progress"]
+            note(f"{link.card.name} is {last}")
+
+
+__all__ = ("NODEJS", "Stock", "as_modules", "bring_packages", "needed_packages")

@@ -1,0 +1,103 @@
+r"""Lets the workers of any Dask cluster host flows, as `vgd worker` does.
+
+    dask worker tcp://127.0.0.1:8786 --no-nanny --memory-limit 0 \
+        --preload vgd_kernel.services.cluster.preload --label site=plant-1
+
+A server whose ``VGD_SCHEDULER`` names the same scheduler finds them. Labels, resources (Dask's own
+``--resources``) and everything that flows can do are the same. But Dask owns the process, and so
+this is lost against `vgd worker`:
+
+- When the scheduler ends, Dask ends the worker and all its flows with it. They start again from
+  their last state when a worker comes to the next scheduler; until then they stand still.
+- With a nanny, flows end whenever it restarts the process: above 95 % of ``--memory-limit``, by
+  ``Client.restart()``, at the end of ``--lifetime``.
+- ``Client.retire_workers`` and adaptive clusters end workers without draining them of flows.
+
+On other machines the worker needs an identity, as always (`vgd ca`, ``VGD_IDENTITY``), and Dask's
+connections the same authority. Where there is none it stays a plain Dask worker; its log says why.
+
+This module is a surface: it joins the parts as a command does, and lies here because its address is
+what people write.
+"""
+
+from __future__ import annotations
+
+import logging
+from contextlib import AsyncExitStack
+from pathlib import Path
+from typing import Any
+
+import click
+
+from vgd_kernel.app import deployment_services
+from vgd_kernel.cli.pairs import read_pairs
+from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows, settled
+from vgd_kernel.model.registry import installed
+from vgd_kernel.model.services import HeavyWork
+from vgd_kernel.services.cluster.membership import CARD_KEY
+from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.services.security.identity import Identity
+from vgd_kernel.settings import identity_folder, process_environment, read_settings
+
+logger = logging.getLogger(__name__)
+
+_open: dict[str, AsyncExitStack] = {}
+"""What each Dask worker of this process has to close, by the worker's id."""
+
+
+@click.command()
+@click.option("--label", multiple=True, metavar="KEY=VALUE", help="What deployments can ask for.")
+async def dask_setup(worker: Any, label: tuple[str, ...]) -> None:
+    """Host flows in a Dask worker; called by Dask before it registers with the scheduler.
+
+    Args:
+        worker: The `distributed.Worker`.
+        label: Labels as ``key=value``.
+    """
+    folder = identity_folder(read_settings(Path.cwd()))
+    identity = Identity(folder) if folder.exists() else None
+    options = settled(
+        WorkerOptions(
+            scheduler=worker.scheduler.address,
+            labels=read_pairs(list(label)),
+            resources=worker.state.total_resources,
+            identity=identity,
+        )
+    )
+    stack, tasks = AsyncExitStack(), TaskSet("Dask worker")
+
+    def shut_down() -> None:
+        tasks.spawn(_close(worker))
+
+    services = deployment_services()
+    heavy = services[HeavyWork].in_cluster(lambda: worker.scheduler.address, worker.security)
+    endpoint = await stack.enter_async_context(
+        host_flows(
+            options,
+            installed(),
+            {**services, HeavyWork: heavy},
+            process_environment(),
+            on_shutdown=shut_down,
+            on_scheduler=_stay,
+        )
+    )
+    worker.startup_information[CARD_KEY] = lambda _: endpoint.card.to_json()
+    _open[worker.id] = stack
+
+
+async def dask_teardown(worker: Any) -> None:
+    """Stop the flows; called by Dask when the worker closes."""
+    stack = _open.pop(worker.id, None)
+    if stack is not None:
+        await stack.aclose()
+
+
+async def _close(worker: Any) -> None:
+    await worker.close(reason="vgd-shutdown")
+
+
+def _stay(scheduler: str) -> None:
+    logger.warning("the server uses %s now; a worker of `dask worker` cannot move there", scheduler)
+
+
+__all__ = ("dask_setup", "dask_teardown")

@@ -1,0 +1,289 @@
+"""The course of one rollout: a pure machine that is shown how things are, about every second.
+
+    starting      the new revision starts: beside the old one, or in its place
+    judging       it has its share of the messages, step by step, and is compared
+    waiting       the time is up without an answer; judging goes on until there is one
+    handing over  it has won, and gets all messages; the old copies finish what they have
+    updating      the old copies, now without messages, take the new revision in place
+    returning     the messages go back to these copies; the canary finishes what it has
+    over
+
+A revision that loses goes to *returning* from wherever it is. One that was switched in place needs
+no way back and is *over* with its verdict. Time is the sum of the steps that the driver reports, so
+a clock that jumps, a stopped deployment or a server that is away neither shorten nor end anything.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+from pydantic import BaseModel, Field
+
+from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
+from vgd_kernel.features.deployments.rollouts.judge import Check, Trial
+from vgd_kernel.features.deployments.rollouts.model import RolloutPlan, span_text
+
+START_LIMIT_S = 120.0
+"""A revision that does not run by then finds no worker."""
+
+RECALL_AFTER_S = 45.0
+"""A canary that has not handled its messages by then hangs: longer than a handler may take."""
+
+DRAIN_LIMIT_S = 600.0
+"""Longest wait for the messages that a canary's nodes hold for a time, as *delay* does."""
+
+Phase = Literal["starting", "judging", "waiting", "handing over", "updating", "returning", "over"]
+
+Ruling = Literal["judging", "passed", "too little traffic", "accepted", "aborted", "rolled back"]
+
+
+@dataclass(frozen=True, slots=True)
+class Look:
+    """How a deployment is, a step after the last look.
+
+    Attributes:
+        passed_s: Time since then.
+        is_ready: Every copy runs the revision that it is to run.
+        obstacle: Why not, when that is known.
+        trouble: What has gone wrong with the new revision, apart from its figures.
+        old: What the old revision did meanwhile; None when it does not run.
+        new: What the new one did; None when a copy did not answer.
+        failures: Why expressions of the new revision fail, by goal.
+        is_shifted: All slots are where they are to be.
+        is_drained: The canary holds no message.
+    """
+
+    passed_s: float
+    is_ready: bool = True
+    obstacle: str = ""
+    trouble: str = ""
+    old: Counts | None = None
+    new: Counts | None = None
+    failures: Mapping[str, str] = field(default_factory=dict)
+    is_shifted: bool = False
+    is_drained: bool = False
+
+
+class Course(BaseModel):
+    """A rollout in progress, as it is kept in the store.
+
+    Attributes:
+        plan: What was asked for; its key is the one that counts.
+        base: The revision that ran before.
+        sources: Ids of the nodes behind which the messages are divided; none: switched in place.
+        note: Why it is not split, or what splitting costs.
+        known_problems: Nodes that the old revision had to leave out, too.
+        phase: See the module.
+        phase_s: Time in this phase.
+        trial: The evidence.
+        checks: What it says.
+        ruling: The verdict.
+        reason: Why, as part of a sentence.
+        obstacle: What the present phase waits for.
+        is_recalled: What the canary has not acknowledged goes to the other copies.
+        calm_looks: Looks in a row at which the canary held nothing.
+    """
+
+    plan: RolloutPlan
+    base: int
+    sources: tuple[str, ...] = ()
+    note: str = ""
+    known_problems: tuple[str, ...] = ()
+    phase: Phase = "starting"
+    phase_s: float = 0.0
+    trial: Trial = Field(default_factory=Trial)
+    checks: list[Check] = Field(default_factory=list)
+    ruling: Ruling = "judging"
+    reason: str = ""
+    obstacle: str = ""
+    is_recalled: bool = False
+    calm_looks: int = 0
+
+    @property
+    def judged_s(self) -> float:
+        """Time for which the new revision was compared."""
+        return self.trial.judged_s
+
+    @property
+    def goes_back(self) -> bool:
+        """Whether the old revision is to run in the end."""
+        return self.ruling in ("aborted", "rolled back")
+
+    @property
+    def is_updated(self) -> bool:
+        """Whether the copies that had the old revision are to run the new one now."""
+        return self.phase in ("updating", "returning") and not self.goes_back
+
+    @property
+    def progress(self) -> float:
+        """Share of the time of judging that is over, from 0 to 1."""
+        if self.ruling != "judging" or self.judged_s >= self.plan.duration_s:
+            return 1.0
+        return self.judged_s / self.plan.duration_s
+
+    @property
+    def share(self) -> int:
+        """Percentage of the messages that the canary is to get."""
+        if not self.sources or self.phase in ("starting", "returning", "over"):
+            return 0
+        if self.phase in ("handing over", "updating"):
+            return 100
+        shares = self.plan.shares
+        return shares[min(int(self.progress * len(shares)), len(shares) - 1)]
+
+    def step(self, look: Look, goals: Sequence[Goal]) -> None:
+        """Go on by one look."""
+        self.phase_s += look.passed_s
+        self.obstacle = "" if look.is_ready else look.obstacle
+        if self.phase == "returning":
+            self._return(look)
+        elif look.trouble:
+            self.is_recalled = True
+            self._rule("rolled back", look.trouble)
+        elif self.phase == "starting":
+            self._start(look)
+            if look.is_ready and not self.sources:  # it has had messages since it started
+                self._judge(look, goals)
+        elif self.phase in ("judging", "waiting"):
+            self._judge(look, goals)
+        elif self.phase == "handing over" and look.is_shifted:
+            self._enter("updating")
+        elif self.phase == "updating" and look.is_ready:
+            self._enter("returning")
+
+    def finish(self, who: str) -> None:
+        """Keep the new revision, as a person says; asked again, wait for no held messages."""
+        if self.ruling == "judging":
+            if self.phase == "starting":
+                self.sources = ()  # there is no canary to hand over to
+            self._rule("accepted", f"{who} finished the rollout")
+        elif self.phase == "returning":
+            self.phase_s = DRAIN_LIMIT_S
+
+    def abort(self, who: str) -> None:
+        """Go back to the old revision, as a person says; asked again, as in `finish`."""
+        if self.goes_back:
+            self.phase_s = DRAIN_LIMIT_S
+        else:
+            self._rule("aborted", f"{who} aborted the rollout")
+
+    def roll_back(self, reason: str) -> None:
+        """Go back as in `abort`, but count the new revision as failed."""
+        if not self.goes_back:
+            self._rule("rolled back", reason)
+
+    def _start(self, look: Look) -> None:
+        why = look.obstacle or "it did not start"
+        if look.is_ready:
+            self._enter("judging")
+        elif self.phase_s > START_LIMIT_S and self.sources:
+            self.sources, self.note = (), f"Switched in place: the canary found no place ({why})."
+            self._enter("starting")
+        elif self.phase_s > START_LIMIT_S:
+            self._rule("rolled back", f"it did not run within {START_LIMIT_S:g} s ({why})")
+
+    def _judge(self, look: Look, goals: Sequence[Goal]) -> None:
+        if look.new is None:
+            return
+        self.trial.failures = dict(look.failures)
+        self.trial.add(goals, look.old, look.new, look.passed_s)
+        is_over = self.judged_s >= self.plan.duration_s
+        is_keyed = bool(self.sources and self.plan.key)
+        self.checks = self.trial.checks(goals, is_keyed=is_keyed, is_over=is_over)
+        open_checks = self._saying("too little traffic", "no data")
+        is_test = self.plan.strategy == "ab" and bool(self.sources)
+        if worse := self._saying("worse"):
+            self._rule("rolled back", worse)
+        elif is_test and not open_checks and (better := self._saying("better")):
+            self._rule("passed", better)
+        elif is_over and not open_checks and not is_test:
+            self._rule("passed", self._saying("passed", "better"))
+        elif is_over and not self.sources:
+            self._rule("too little traffic", open_checks)
+        elif is_over and self.phase == "judging":
+            self._enter("waiting")
+
+    def _return(self, look: Look) -> None:
+        if look.trouble or (self.phase_s > RECALL_AFTER_S and not look.is_shifted):
+            self.is_recalled = True
+        self.calm_looks = self.calm_looks + 1 if look.is_shifted and look.is_drained else 0
+        # twice: between two partitions a message is in neither
+        is_late = self.phase_s > DRAIN_LIMIT_S
+        if self.calm_looks >= 2 or (is_late and (look.is_shifted or not look.is_ready)):
+            self._enter("over")
+
+    def _saying(self, *verdicts: str) -> str:
+        return "; ".join(check.text for check in self.checks if check.verdict in verdicts)
+
+    def _rule(self, ruling: Ruling, reason: str) -> None:
+        self.ruling, self.reason = ruling, reason
+        if not self.sources:
+            self._enter("over")
+        else:
+            self._enter("returning" if self.goes_back else "handing over")
+
+    def _enter(self, phase: Phase) -> None:
+        self.phase, self.phase_s, self.calm_looks = phase, 0.0, 0
+
+    def verdict_text(self, revision: int) -> str:
+        """Return the sentence that the history keeps."""
+        messages = f"{self.trial.new_messages:,.0f} messages"
+        after = f"after {span_text(self.judged_s)} and {messages}"
+        match self.ruling:
+            case "rolled back":
+                return f"Revision {revision} was rolled back {after}: {self.reason}."
+            case "passed":
+                return f"Revision {revision} passed {after}: {self.reason}."
+            case "too little traffic":
+                return (
+                    f"Revision {revision} stays, but {messages} in {span_text(self.judged_s)} "
+                    f"were too little traffic to judge it: {self.reason}."
+                )
+            case _:
+                return f"Revision {revision}: {self.reason} {after}."
+
+    def text(self, revision: int) -> str:
+        """Return one sentence on what goes on."""
+        share = f"{self.share} % of the messages" if self.sources else "all messages"
+        match self.phase:
+            case "starting":
+                text = f"Revision {revision} is starting."
+            case "judging":
+                left = span_text(max(0.0, self.plan.duration_s - self.judged_s))
+                text = f"Revision {revision} gets {share} and is judged for {left} more."
+            case "waiting":
+                why = self._saying("no data") or (
+                    "too little traffic"
+                    if self._saying("too little traffic")
+                    else "neither is better"
+                )
+                text = (
+                    f"Revision {revision} gets {share}, and there is no answer yet: {why}. "
+                    "Wait, or finish or abort the rollout."
+                )
+            case "handing over" | "updating":
+                text = f"Revision {revision} is taking over."
+            case "returning":
+                text = f"{self.verdict_text(revision)} The canary is finishing its messages."
+            case "over":
+                text = self.verdict_text(revision)
+        return f"{text} Waiting: {self.obstacle}" if self.obstacle else text
+
+    def to_json(self, revision: int) -> dict[str, Any]:
+        """Return the rollout as ``openapi.yaml`` describes it."""
+        return {
+            "revision": revision,
+            "base": self.base,
+            "strategy": self.plan.strategy,
+            "phase": self.phase,
+            "share": self.share if self.sources else 100,
+            "progress": self.progress,
+            "text": self.text(revision),
+            "note": self.note,
+            "checks": [check.model_dump() for check in self.checks],
+        }
+
+
+__all__ = ("DRAIN_LIMIT_S", "RECALL_AFTER_S", "START_LIMIT_S", "Course", "Look", "Phase", "Ruling")

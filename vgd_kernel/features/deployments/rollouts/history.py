@@ -1,0 +1,163 @@
+"""The outcomes of all revisions: kept in memory, written to the store, and timed."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from typing import Any
+
+from vgd_kernel.features.deployments.rollouts.outcomes import DAY_S, Outcome, figures
+from vgd_kernel.features.deployments.store.outcomes import OutcomeTable
+
+
+@dataclass(slots=True)
+class _Watch:
+    """How a deployment has been since ``at_s`` (monotonic); ``down_s``: of the open incident."""
+
+    at_s: float
+    counts: bool = False
+    is_up: bool = False
+    is_degraded: bool = False
+    is_healthy: bool = True
+    down_s: float = 0.0
+
+
+class History:
+    """Knows how every revision did. All calls on one loop."""
+
+    def __init__(self, table: OutcomeTable, clock: Callable[[], float]) -> None:
+        """Know nothing yet; ``clock`` gives wall-clock seconds, which only date things."""
+        self._table = table
+        self._clock = clock
+        self._outcomes: dict[str, list[Outcome]] = {}
+        self._watches: dict[str, _Watch] = {}
+        self._unwritten: dict[tuple[str, int], Outcome] = {}
+        self._writing = asyncio.Lock()
+
+    async def load(self) -> None:
+        """Read the store."""
+        self._outcomes = await asyncio.to_thread(self._read)
+
+    def _read(self) -> dict[str, list[Outcome]]:
+        outcomes: dict[str, list[Outcome]] = {}
+        for name, number, owner, created, body in self._table.all():
+            plain = Outcome(flow=name, revision=number, created=created, owner=owner)
+            earlier = outcomes.setdefault(name, [])
+            if earlier:  # the server may have ended between the rollback and the note of it
+                earlier[-1].course = None
+            earlier.append(Outcome.model_validate_json(body) if body else plain)
+        return outcomes
+
+    def of(self, name: str) -> list[Outcome]:
+        """Return the outcomes of a deployment, oldest first; none of one that is not there."""
+        return self._outcomes.get(name, [])
+
+    def newest(self) -> list[Outcome]:
+        """Return the outcome of each deployment's newest revision."""
+        return [outcomes[-1] for outcomes in self._outcomes.values()]
+
+    def append(self, outcome: Outcome) -> None:
+        """Take the outcome of a revision that is in the store now."""
+        self._spend(outcome.flow)
+        self._outcomes.setdefault(outcome.flow, []).append(outcome)
+
+    def forget(self, name: str) -> None:
+        """Drop a deployment that was removed."""
+        self._outcomes.pop(name, None)
+        self._watches.pop(name, None)
+        self._unwritten = {key: o for key, o in self._unwritten.items() if key[0] != name}
+
+    def watch(
+        self,
+        name: str,
+        *,
+        is_wanted: bool,
+        is_up: bool,
+        has_failed: bool,
+        is_healthy: bool,
+        is_degraded: bool = False,
+    ) -> None:
+        """Take note of how a deployment is now; the time until now counts as it was before."""
+        watch = self._spend(name)
+        if watch.down_s and (is_up or not is_wanted):
+            if is_up:  # a flow that is stopped instead has not recovered
+                self.of(name)[-1].recover(self._clock(), watch.down_s)
+            watch.down_s = 0.0
+        # the way from a start to the first message is no outage
+        watch.counts = is_wanted and (watch.counts or is_up or is_degraded or has_failed)
+        watch.is_up, watch.is_degraded, watch.is_healthy = is_up, is_degraded, is_healthy
+
+    def is_up(self, name: str) -> bool:
+        """Tell whether a deployment was up at the last `watch`."""
+        return name in self._watches and self._watches[name].is_up
+
+    def end_failed(self, outcome: Outcome) -> None:
+        """Count the life of a failed revision as an incident, unless its outage is one."""
+        if not self._spend(outcome.flow).down_s and not outcome.incidents:
+            outcome.recover(self._clock(), outcome.watched_s)
+        self.touch(outcome)
+
+    def _spend(self, name: str) -> _Watch:
+        now_s = time.monotonic()
+        watch = self._watches.setdefault(name, _Watch(now_s))
+        seconds, watch.at_s = now_s - watch.at_s, now_s
+        if watch.counts:
+            outcome = self.of(name)[-1]
+            outcome.spend(
+                self._clock(),
+                seconds,
+                is_up=watch.is_up,
+                is_healthy=watch.is_healthy,
+                is_degraded=watch.is_degraded,
+            )
+            watch.down_s += 0.0 if watch.is_up else seconds
+            self.touch(outcome)
+        return watch
+
+    def touch(self, outcome: Outcome) -> None:
+        """Have an outcome written at the next `write_all`."""
+        self._unwritten[outcome.flow, outcome.revision] = outcome
+
+    async def write(self, outcomes: Iterable[Outcome]) -> None:
+        """Write outcomes now.
+
+        Raises:
+            UnwritableError: The store cannot be written.
+        """
+        async with self._writing:
+            bodies = [(o.flow, o.revision, o.model_dump_json()) for o in outcomes]
+            if bodies:
+                await asyncio.to_thread(self._table.put, bodies)
+
+    async def write_all(self) -> None:
+        """Write all that has changed, in one transaction; raises as `write` does."""
+        unwritten, self._unwritten = self._unwritten, {}
+        try:
+            await self.write(unwritten.values())
+        except BaseException:
+            self._unwritten = unwritten | self._unwritten
+            raise
+
+    def to_json(self, name: str, days: float) -> dict[str, Any]:
+        """Return all revisions of a deployment, and its figures of the last days."""
+        self._spend(name)
+        return {
+            "revisions": [outcome.to_json() for outcome in self.of(name)],
+            "figures": figures(self.of(name), self._clock(), days),
+        }
+
+    def overview(self, days: float) -> dict[str, Any]:
+        """Return the revisions and figures of all deployments in the last days."""
+        now = self._clock()
+        everything = [outcome for outcomes in self._outcomes.values() for outcome in outcomes]
+        recent = [o for o in everything if max(o.created, o.ended or 0) >= now - days * DAY_S]
+        return {
+            "revisions": [o.to_json() for o in sorted(recent, key=lambda o: o.created)],
+            "figures": figures(everything, now, days),
+            "flows": {name: figures(self.of(name), now, days) for name in sorted(self._outcomes)},
+        }
+
+
+__all__ = ("History",)

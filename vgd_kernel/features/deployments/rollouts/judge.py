@@ -1,0 +1,324 @@
+"""The judge: is a revision worse than the one before, or than its limits? No I/O, no clock.
+
+A check is *worse* when its e-value passes the number of checks over `ALPHA`. It is *passed* only
+when there was enough traffic to have seen a clear difference; until then the answer is *too little
+traffic*, and *no data* when messages came but none gave a value.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from typing import Literal
+
+from pydantic import BaseModel, Field
+
+from vgd_kernel.features.deployments.rollouts.evidence import (
+    NO_EVIDENCE,
+    Tally,
+    add_events,
+    most_events,
+    of_events,
+    of_means,
+)
+from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
+
+ALPHA = 0.01
+"""Share of rollouts without a difference that may be rolled back."""
+
+LEAST_EVENTS = 5
+"""Fewer errors than these undo no revision, however clean the old one was."""
+
+LEAST_VALUES = 10
+"""A variance of fewer values is a guess."""
+
+CLEAR_FACTOR, CLEAR_RATE = 3.0, 0.01
+"""A revision passes when both three times the events and 1 % of the messages are not plausible
+any more, whichever is more: with no errors at all that takes 460 messages."""
+
+LEAST_CPU_MS = 0.1
+"""Handlers that run less often find colder caches; smaller differences come from that."""
+
+MOST_SWING = 4.0
+"""In place there is nothing to tell a bad revision from a bad time, so it may be as bad as the old
+one was at its worst; but an outage in the time before must not excuse everything."""
+
+LUCK, LUCK_LASTS_S = 1.4, 20.0
+"""A worker has bad moments of its own, which much traffic proves as surely as a bad revision. So a
+moderate difference has to last: beyond the tolerance it must be e**`LUCK` (4) times at first,
+and that exponent falls with the root of the time."""
+
+_CERTAIN = 1e12
+"""A limit is compared like a revision of which so many messages were seen."""
+
+Verdict = Literal["worse", "better", "passed", "too little traffic", "no data"]
+
+
+class Check(BaseModel):
+    """What one fitness function says; ``old`` and ``new`` are in ``unit``, None when unknown."""
+
+    name: str
+    measure: str
+    verdict: Verdict
+    old: float | None
+    new: float | None
+    unit: str
+    evidence: float
+    text: str
+
+
+class Comparison(BaseModel):
+    """Two revisions by one goal, slice by slice.
+
+    Attributes:
+        old: All that was seen of the one.
+        new: And of the other.
+        more: Log likelihood ratios that the new one has more events.
+        fewer: And that it has fewer.
+        difference: Weighted sum of the differences of the means.
+        weight: Sum of these weights.
+    """
+
+    old: Tally = Tally()
+    new: Tally = Tally()
+    more: tuple[float, ...] = NO_EVIDENCE
+    fewer: tuple[float, ...] = NO_EVIDENCE
+    difference: float = 0.0
+    weight: float = 0.0
+
+    def add(self, goal: Goal, old: Tally, new: Tally, tolerance: float) -> Comparison:
+        """Take one more slice, and return itself."""
+        self.old, self.new = self.old.plus(old), self.new.plus(new)
+        if goal.counts_events:
+            self.more = add_events(self.more, old, new, tolerance)
+            self.fewer = add_events(self.fewer, new, old, 0.0)
+        if old.count > 0 and new.count > 0:
+            weight = old.count * new.count / (old.count + new.count)
+            self.difference += weight * (new.mean - old.mean)
+            self.weight += weight
+        return self
+
+    def evidence(self, goal: Goal, tolerance: float) -> tuple[float, float]:
+        """Return the e-values that the new revision is worse, and that it is better."""
+        if goal.counts_events:
+            worse = of_events(self.more) if self.new.sum >= LEAST_EVENTS else 0.0
+            return worse, of_events(self.fewer)
+        if min(self.old.count, self.new.count) < LEAST_VALUES or not self.weight:
+            return 0.0, 0.0
+        excess = goal.sign * self.difference / self.weight
+        least = LEAST_CPU_MS if goal.measure == "cpu" else 0.0
+        margin = max(tolerance * abs(self.old.mean), least)
+        variance = self._variance()
+        return (
+            of_means(excess - margin, self.weight, variance),
+            of_means(-excess - least, self.weight, variance),
+        )
+
+    def is_enough(self, goal: Goal) -> bool:
+        """Tell whether a clear difference would have shown by now."""
+        if goal.counts_events:
+            clear = max(CLEAR_FACTOR * self.old.mean, CLEAR_RATE)
+            return most_events(self.new.sum) <= clear * self.new.count
+        if not self.old.count:  # there is only the limit
+            return self.new.count >= LEAST_VALUES
+        if min(self.old.count, self.new.count) < LEAST_VALUES or not self.weight:
+            return False
+        deviation = math.sqrt(self._variance())
+        most = goal.sign * self.difference / self.weight + 2.4 * deviation / math.sqrt(self.weight)
+        clear = max(2 * goal.tolerance * abs(self.old.mean), deviation / 10)
+        return most <= max(clear, LEAST_CPU_MS if goal.measure == "cpu" else 0.0, 1e-12)
+
+    def _variance(self) -> float:
+        # the larger one: a rare large value in a small sample must not look like certainty
+        return max(self.old.variance, self.new.variance, (self.old.mean / 100) ** 2, 1e-30)
+
+
+class Trial(BaseModel):
+    """All that is known of a new revision.
+
+    Attributes:
+        before: By goal, the old revision in the time before the rollout.
+        swings: By goal, how many times its mean the old revision had in its worst slice of that.
+        comparisons: By goal, both since then.
+        strangers: Goals whose values the old revision does not have, or computes otherwise.
+        messages_before: Messages that the old revision had before the rollout.
+        old_messages: And since.
+        new_messages: Those of the new one.
+        judged_s: For how long it has had them.
+        failures: By goal, why its expression fails in the new revision.
+    """
+
+    before: dict[str, Tally] = Field(default_factory=dict)
+    swings: dict[str, float] = Field(default_factory=dict)
+    comparisons: dict[str, Comparison] = Field(default_factory=dict)
+    strangers: set[str] = Field(default_factory=set)
+    messages_before: float = 0.0
+    old_messages: float = 0.0
+    new_messages: float = 0.0
+    judged_s: float = 0.0
+    failures: dict[str, str] = Field(default_factory=dict)
+
+    @classmethod
+    def begin(cls, goals: Sequence[Goal], former: Sequence[Goal], past: Sequence[Counts]) -> Trial:
+        """Return a trial of the new goals, given those of the old revision and its last slices."""
+        known = {(goal.id, goal.expression) for goal in former}
+        strangers = {
+            goal.id
+            for goal in goals
+            if goal.measure == "memory"  # what has run for longer has gathered more
+            or (goal.measure == "value" and (goal.id, goal.expression) not in known)
+        }
+        return cls(
+            before={goal.id: goal.total(past) for goal in goals if goal.id not in strangers},
+            swings={goal.id: _swing(goal, past) for goal in goals if goal.counts_events},
+            strangers=strangers,
+            messages_before=sum(counts.get("messages", 0) for counts in past),
+        )
+
+    def add(self, goals: Sequence[Goal], old: Counts | None, new: Counts, seconds: float) -> None:
+        """Take one slice; without ``old`` the new revision is compared with the time before."""
+        self.judged_s += seconds
+        self.new_messages += new.get("messages", 0)
+        self.old_messages += (old or {}).get("messages", 0)
+        for goal in goals:
+            comparison = self.comparisons.setdefault(goal.id, Comparison())
+            if old is None:
+                before, since = self.before.get(goal.id, Tally()), goal.observe(new)
+                tolerance = (1 + goal.tolerance) * self.swings.get(goal.id, 1.0) - 1
+                self.comparisons[goal.id] = Comparison().add(
+                    goal, before, comparison.new.plus(since), tolerance
+                )
+            else:
+                beside = Tally() if goal.id in self.strangers else goal.observe(old)
+                comparison.add(goal, beside, goal.observe(new), goal.tolerance)
+
+    def checks(self, goals: Sequence[Goal], *, is_keyed: bool, is_over: bool) -> list[Check]:
+        """Return what each goal says now.
+
+        Args:
+            goals: Those of the new revision.
+            is_keyed: The revisions get different keys.
+            is_over: The time is up: values that have not come will not come.
+        """
+        threshold = len(goals) / ALPHA
+        return [self._check(goal, threshold, is_keyed, is_over) for goal in goals]
+
+    def _check(self, goal: Goal, threshold: float, is_keyed: bool, is_over: bool) -> Check:
+        comparison = self.comparisons.get(goal.id, Comparison())
+        old, new = comparison.old, comparison.new
+        worse, better = comparison.evidence(goal, goal.tolerance)
+        if goal.measure == "errors" and not new.count and new.sum:
+            return _check(goal, "no data", old, new, 0, f"{new.sum:,.0f} errors and no messages")
+        if not new.count:
+            return self._without_values(goal, old, threshold if is_over else math.inf)
+        has_moved = is_keyed and self._has_moved(goal, old, new)
+        change = f"{goal.show(new.mean)} against {goal.show(old.mean)} in the old revision"
+        is_clear = not self._may_be_luck(goal, old, new)
+        if worse >= threshold and is_clear and not has_moved:
+            return _check(goal, "worse", old, new, worse, change)
+        over = over_limit(goal, new)
+        was_within = not old.count or not _is_beyond(goal, old.mean)
+        if over >= threshold and was_within and not has_moved:
+            return _check(goal, "worse", old, new, over, _beyond(goal, new))
+        text = change if old.count else goal.show(new.mean)
+        if better >= threshold and not self._may_be_luck(goal, new, old):
+            return _check(goal, "better", old, new, better, text)
+        if comparison.is_enough(goal):
+            return _check(goal, "passed", old, new, worse, text)
+        return _check(goal, "too little traffic", old, new, worse, text)
+
+    def _without_values(self, goal: Goal, old: Tally, threshold: float) -> Check:
+        """Return the check of a goal that has nothing; worse when values were to be expected."""
+        if goal.measure != "value" or not self.new_messages:
+            return _check(goal, "too little traffic", old, Tally(), 0.0, "no messages yet")
+        failure = self.failures.get(goal.id)
+        why = f"the expression fails ({failure})" if failure else "no message gave a value"
+        had = Tally(self.old_messages or self.messages_before, old.count)
+        vanished = of_events(add_events(NO_EVIDENCE, Tally(self.new_messages), had, 1.0))
+        if vanished >= threshold:
+            why += f", while the old revision had {old.count:,.0f} values"
+        return _check(
+            goal, "worse" if vanished >= threshold else "no data", old, Tally(), vanished, why
+        )
+
+    def _may_be_luck(self, goal: Goal, fewer: Tally, more: Tally) -> bool:
+        luck = math.exp(LUCK / math.sqrt(max(1.0, self.judged_s / LUCK_LASTS_S)))
+        return goal.counts_events and more.mean < (1 + goal.tolerance) * luck * fewer.mean
+
+    def _has_moved(self, goal: Goal, old: Tally, new: Tally) -> bool:
+        """Tell whether a difference came with the keys: both together are as they were before."""
+        before = self.before.get(goal.id, Tally())
+        if before.count < LEAST_VALUES or not old.count:
+            return False
+        both = old.plus(new)
+        blamed = goal.sign * (new.mean - old.mean) * new.count
+        return goal.sign * (both.mean - before.mean) * both.count < blamed / 2
+
+
+def over_limit(goal: Goal, tally: Tally) -> float:
+    """Return the e-value that observations break the limit of a goal; 0 when it has none."""
+    worst = goal.worst_mean
+    if worst is None:
+        return 0.0
+    limit = Tally(_CERTAIN, worst * _CERTAIN)
+    return Comparison().add(goal, limit, tally, 0.0).evidence(goal, 0.0)[0]
+
+
+def health(
+    goals: Sequence[Goal], past: Sequence[Counts], failures: Mapping[str, str]
+) -> list[Check]:
+    """Return what the goals with a limit say of the last slices of a running flow."""
+    checks = []
+    has_messages = any(counts.get("messages") for counts in past)
+    for goal in goals:
+        tally = goal.total(past)
+        over = over_limit(goal, tally)
+        verdict: Verdict
+        if not tally.count and goal.measure == "value" and has_messages:
+            failure = failures.get(goal.id)
+            verdict = "no data"
+            text = f"the expression fails ({failure})" if failure else "no message gave a value"
+        elif goal.limit is None:
+            continue
+        elif over >= len(goals) / ALPHA:
+            verdict, text = "worse", _beyond(goal, tally)
+        elif tally.count < LEAST_VALUES:
+            verdict, text = "too little traffic", "too few messages to tell"
+        else:
+            verdict, text = "passed", goal.show(tally.mean)
+        checks.append(_check(goal, verdict, Tally(), tally, over, text))
+    return checks
+
+
+def _swing(goal: Goal, past: Sequence[Counts]) -> float:
+    mean = goal.total(past).mean
+    tallies = [tally for tally in map(goal.observe, past) if tally.count and tally.sum]
+    # less one deviation: a slice of few messages is high by chance
+    highest = max(((t.sum - math.sqrt(t.sum)) / t.count / mean for t in tallies), default=1.0)
+    return min(max(1.0, highest), MOST_SWING)
+
+
+def _is_beyond(goal: Goal, mean: float) -> bool:
+    return goal.worst_mean is not None and goal.sign * (mean - goal.worst_mean) > 0
+
+
+def _beyond(goal: Goal, tally: Tally) -> str:
+    return f"{goal.show(tally.mean)} against a limit of {goal.show(goal.worst_mean or 0.0)}"
+
+
+def _check(
+    goal: Goal, verdict: Verdict, old: Tally, new: Tally, evidence: float, text: str
+) -> Check:
+    return Check(
+        name=goal.name,
+        measure=goal.measure,
+        verdict=verdict,
+        old=goal.figure(old),
+        new=goal.figure(new),
+        unit=goal.unit,
+        evidence=evidence,
+        text=f"{goal.name}: {text}",
+    )
+
+
+__all__ = ("ALPHA", "Check", "Comparison", "Trial", "Verdict", "health", "over_limit")

@@ -1,0 +1,79 @@
+"""What a rollout is shown of its deployment: the copies and a reading, as one `Look`. Pure."""
+
+from __future__ import annotations
+
+from vgd_kernel.features.deployments.copies import Copy, Item, is_canary
+from vgd_kernel.features.deployments.rollouts.course import Course, Look
+from vgd_kernel.features.deployments.rollouts.readings import Reading
+from vgd_kernel.model.shifting import SLOTS, Split
+
+LOSSES_IN_PLACE = 2
+"""Workers that may die under a revision before it is blamed; a canary is given up at the first."""
+
+
+def split_of(course: Course | None, revision: int) -> Split | None:
+    """Return how the messages are to be divided now; None when there is no canary."""
+    if course is None or not course.sources or course.phase == "over":
+        return None
+    return Split(
+        revision if course.is_updated else course.base,
+        course.sources,
+        course.plan.key,
+        round(course.share * SLOTS / 100),
+        course.is_recalled,
+    )
+
+
+def left_out(copy: Copy) -> dict[str, str]:
+    """Return why nodes of a copy do not run, by their ids."""
+    failed = {
+        fault.node: str(fault).rstrip(".")
+        for fault in copy.faults
+        if fault.kind in ("left-out", "not-started")
+    }
+    return failed | {
+        str(problem["node"]): f'the node "{problem.get("name") or problem["node"]}" does not run: '
+        f"{problem['seen']}"
+        for problem in copy.problems
+        if problem["severity"] == "error"
+    }
+
+
+def look_at(item: Item, course: Course, reading: Reading, passed_s: float) -> Look:
+    """Return how a deployment is."""
+    copies, split = list(item.wanted()), split_of(course, item.revision)
+    # on the way back only the canary matters: the other copies are the ones that stay
+    on_trial = [
+        copy
+        for copy in copies
+        if item.revision_of(copy) == item.revision
+        and (course.phase != "returning" or is_canary(copy.id))
+    ]
+    troubles = (_trouble(copy, course, item.revision) for copy in on_trial)
+    slots = split.slots if split else 0
+    return Look(
+        passed_s,
+        is_ready=all(c.phase == "running" and c.runs == item.revision_of(c) for c in copies),
+        obstacle=item.reason,
+        trouble=next(filter(None, troubles), ""),
+        old=reading.stable if split else None,
+        new=reading.canary if split else reading.stable,
+        failures=reading.failures,
+        is_shifted=reading.shifts is not None
+        and all(shift["slots"] == slots and not shift["is_moving"] for shift in reading.shifts),
+        is_drained=reading.is_drained,
+    )
+
+
+def _trouble(copy: Copy, course: Course, revision: int) -> str:
+    if copy.phase == "failed" or copy.refused == revision:
+        return f"it cannot run: {copy.reason}".rstrip(".")
+    if course.sources and is_canary(copy.id) and (copy.losses or copy.phase == "missing"):
+        return "the worker of the canary was lost"
+    if len(copy.losses) >= LOSSES_IN_PLACE:
+        return f"{len(copy.losses)} workers were lost under it"
+    problems = left_out(copy) if copy.runs == revision else {}
+    return next((text for id, text in problems.items() if id not in course.known_problems), "")
+
+
+__all__ = ("LOSSES_IN_PLACE", "left_out", "look_at", "split_of")

@@ -1,0 +1,169 @@
+"""How each revision did, and the figures that follow from it. No I/O, no clock.
+
+The figures are those of DORA. A *deployment* is a revision that is no rollback; it has *failed*
+when it could not run or was rolled back. An *incident* is a time in which a flow that had run did
+not, or the life of a failed revision; MTTR is their mean length. *Availability* is the share of the
+watched time in which every partition had a running replica that was not degraded. Time in which a
+flow is stopped, or no server watches, does not count.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Any, Literal
+
+from pydantic import BaseModel, Field
+
+from vgd_kernel.features.deployments.rollouts.course import Course, Ruling
+from vgd_kernel.features.deployments.rollouts.judge import Check
+from vgd_kernel.features.deployments.rollouts.model import Strategy
+
+DAY_S = 86_400
+
+MOST_DAYS = 400
+"""Days that a revision keeps its times for; as long as the time series are kept."""
+
+MOST_INCIDENTS = 1000
+"""Of one revision; the oldest are forgotten."""
+
+
+class Day(BaseModel):
+    """Seconds of one day (UTC) in which a revision was watched, was down, and broke a limit.
+
+    ``degraded_s`` is the part of ``down_s`` in which it ran with nodes that did not work.
+    """
+
+    watched_s: float = 0.0
+    down_s: float = 0.0
+    degraded_s: float = 0.0
+    unhealthy_s: float = 0.0
+
+
+class Outcome(BaseModel):
+    """What the history knows of one revision.
+
+    Attributes:
+        flow: Name of the deployment.
+        revision: Its number.
+        created: Seconds since the epoch.
+        owner: Who deployed it.
+        strategy: How.
+        verdict: How it did.
+        text: Why, for people.
+        ended: When the verdict fell; None while there is none.
+        checks: What the fitness functions said last.
+        restores: The revision that it puts back; None when it is no rollback.
+        stage: What it was promoted to; empty when it was not.
+        promoted_from: Deployment and revision that it came from, as ``plant@3``.
+        days: Its times, by the number of the day.
+        incidents: When each ended, and how many seconds it took.
+        course: Its rollout, while that is in progress.
+    """
+
+    flow: str
+    revision: int
+    created: float
+    owner: str = ""
+    strategy: Strategy = "at-once"
+    verdict: Ruling | Literal["not judged", "failed"] = "not judged"
+    text: str = ""
+    ended: float | None = None
+    checks: list[Check] = Field(default_factory=list)
+    restores: int | None = None
+    stage: str = ""
+    promoted_from: str = ""
+    days: dict[int, Day] = Field(default_factory=dict)
+    incidents: list[tuple[float, float]] = Field(default_factory=list)
+    course: Course | None = None
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether it counts as a failed change."""
+        return self.verdict in ("rolled back", "failed")
+
+    @property
+    def watched_s(self) -> float:
+        """For how long it was the newest revision and was to run."""
+        return sum(day.watched_s for day in self.days.values())
+
+    def spend(
+        self,
+        now: float,
+        seconds: float,
+        *,
+        is_up: bool,
+        is_healthy: bool,
+        is_degraded: bool = False,
+    ) -> None:
+        """Count time in which it was to run."""
+        day = self.days.setdefault(int(now // DAY_S), Day())
+        day.watched_s += seconds
+        day.down_s += 0.0 if is_up else seconds
+        day.degraded_s += seconds if is_degraded else 0.0
+        day.unhealthy_s += 0.0 if is_healthy else seconds
+        if len(self.days) > MOST_DAYS:
+            del self.days[min(self.days)]
+
+    def recover(self, now: float, seconds: float) -> None:
+        """Count an incident that has ended."""
+        self.incidents = [*self.incidents[1 - MOST_INCIDENTS :], (now, seconds)]
+
+    def to_json(self) -> dict[str, Any]:
+        """Return it as ``openapi.yaml`` describes it."""
+        days, watched_s = self.days.values(), self.watched_s
+        return {
+            **self.model_dump(exclude={"days", "incidents", "course"}),
+            "failed": self.has_failed,
+            "availability": _rest(sum(day.down_s for day in days), watched_s),
+            "healthy": _rest(sum(day.unhealthy_s for day in days), watched_s),
+        }
+
+
+def _rest(part_s: float, whole_s: float) -> float | None:
+    return 1 - part_s / whole_s if whole_s else None
+
+
+def figures(outcomes: Iterable[Outcome], now: float, days: float) -> dict[str, Any]:
+    """Return the figures of the last days; None for one that has nothing to rest on."""
+    listed = list(outcomes)
+    since = now - days * DAY_S
+    changes = [o for o in listed if o.created >= since and o.restores is None]
+    failed = sum(outcome.has_failed for outcome in changes)
+    repairs = [seconds for o in listed for ended, seconds in o.incidents if ended >= since]
+    times = [day for o in listed for number, day in o.days.items() if number >= since // DAY_S]
+    # a flow of yesterday is not deployed once a month
+    age_days = (now - min((outcome.created for outcome in listed), default=now)) / DAY_S
+    watched_s = sum(day.watched_s for day in times)
+    return {
+        "days": days,
+        "deployments": len(changes),
+        "deployments_per_day": len(changes) / min(days, max(1.0, age_days)),
+        "failed": failed,
+        "change_failure_rate": failed / len(changes) if changes else None,
+        "incidents": len(repairs),
+        "mttr_s": sum(repairs) / len(repairs) if repairs else None,
+        "availability": _rest(sum(day.down_s for day in times), watched_s),
+        "healthy": _rest(sum(day.unhealthy_s for day in times), watched_s),
+    }
+
+
+def last_good(outcomes: Sequence[Outcome]) -> int | None:
+    """Return the newest earlier revision that ran, did not fail, and differs from the newest.
+
+    One that was degraded all the time is taken only when there is no other.
+    """
+
+    def origin(outcome: Outcome) -> int:
+        while outcome.restores is not None:
+            outcome = outcomes[outcome.restores - 1]
+        return outcome.revision
+
+    shunned = {origin(o) for o in outcomes if o.has_failed or o.verdict == "aborted"}
+    shunned.add(origin(outcomes[-1]))
+    earlier = [outcome for outcome in reversed(outcomes) if origin(outcome) not in shunned]
+    up = (o for o in earlier if any(day.watched_s > day.down_s for day in o.days.values()))
+    degraded = (o for o in earlier if any(day.degraded_s for day in o.days.values()))
+    return next((outcome.revision for outcome in (*up, *degraded)), None)
+
+
+__all__ = ("DAY_S", "MOST_DAYS", "Day", "Outcome", "figures", "last_good")

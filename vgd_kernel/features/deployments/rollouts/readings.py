@@ -1,0 +1,147 @@
+"""Asks the copies of one deployment what they have done, and keeps the last minutes of that."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections import Counter, deque
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.features.deployments.control.catalogue import Known
+from vgd_kernel.features.deployments.copies import Copy, is_canary
+from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
+from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.shifting import is_shift
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.control.controller import Controller
+
+PAST_S = 600.0
+"""Health is judged over this time, and a revision that is switched in place compared with it."""
+
+ANSWER_LIMIT_S = 3.0
+"""A copy that takes longer is asked again at the next look; its counts are not lost."""
+
+Json = dict[str, Any]
+
+logger = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class Reading:
+    """What the copies answered at one look.
+
+    Attributes:
+        stable: What the copies with the sources did since the last look; None when any copy did
+            not answer.
+        canary: Likewise of the canary.
+        shifts: Where the slots of each shift are; None when a copy that has some did not answer.
+        failures: Why fitness expressions of the newest revision fail, by node.
+        is_drained: No running copy of the canary holds a message.
+    """
+
+    stable: Counts | None = None
+    canary: Counts | None = None
+    shifts: Sequence[Json] | None = None
+    failures: dict[str, str] = field(default_factory=dict)
+    is_drained: bool = False
+
+
+class Readings:
+    """Turns the counters of a deployment's copies into slices of time.
+
+    Attributes:
+        failures: Of the last reading.
+    """
+
+    def __init__(self, controller: Controller) -> None:
+        """Ask over the links of a controller."""
+        self.failures: dict[str, str] = {}
+        self._controller = controller
+        self._marks: dict[str, tuple[int, Counts]] = {}  # epoch and counts, by copy
+        self._past: deque[tuple[float, int, Counts]] = deque()  # time, revision, slice
+        self._lock = asyncio.Lock()
+
+    def past(self, revision: int) -> list[Counts]:
+        """Return the slices of a revision in the last `PAST_S`, without those of a canary."""
+        since_s = time.monotonic() - PAST_S
+        return [counts for at_s, of, counts in self._past if of == revision and at_s > since_s]
+
+    async def read(self, known: Known, goals: Sequence[Goal]) -> Reading:
+        """Ask all copies."""
+        async with self._lock:
+            item = self._controller.machine.items.get(known.row.name)
+            copies = list(item.wanted()) if item is not None else []
+            args = {
+                "crossed": [id for c in known.crossings if not is_shift(c) for id in c.targets],
+                "memory": any(goal.measure == "memory" for goal in goals),
+            }
+            epochs = [copy.epoch for copy in copies]
+            asked = await asyncio.gather(*(self._ask(copy, args) for copy in copies))
+            answers = {
+                copy.id: answer
+                for copy, epoch, answer in zip(copies, epochs, asked, strict=True)
+                if answer is not None and copy.epoch == epoch
+            }
+            return self._reading(known, copies, answers, has_memory=bool(args["memory"]))
+
+    async def _ask(self, copy: Copy, args: Json) -> Json | None:
+        link = self._controller.links.get(copy.address)
+        if link is None or copy.phase != "running":
+            return None
+        try:
+            async with asyncio.timeout(ANSWER_LIMIT_S):
+                return dict(
+                    await link.request("ask", name=copy.id, question="run.fitness", args=args)
+                )
+        except (VgdError, TimeoutError) as error:
+            logger.debug("%s does not tell how it does: %r", copy.id, error)
+            return None
+
+    def _reading(
+        self, known: Known, copies: Sequence[Copy], answers: dict[str, Json], *, has_memory: bool
+    ) -> Reading:
+        canaries = [copy for copy in copies if known.split and is_canary(copy.id)]
+        stables = [copy for copy in copies if copy not in canaries]
+        self.failures = {
+            id: text
+            for copy in canaries or stables
+            for id, text in answers.get(copy.id, {}).get("failures", {}).items()
+            if text
+        }
+        shifts = None
+        if stables and all(copy.id in answers for copy in stables):
+            shifts = [shift for copy in stables for shift in answers[copy.id]["shifts"]]
+        is_drained = all(
+            answers[c.id]["is_idle"] if c.id in answers else not c.is_placed for c in canaries
+        )
+        if shifts is None or len(answers) < len(copies):
+            return Reading(None, None, shifts, self.failures, is_drained)
+        stable, canary = (self._slice(arm, answers, has_memory) for arm in (stables, canaries))
+        self._marks = {copy.id: (copy.epoch, answers[copy.id]["counts"]) for copy in copies}
+        now_s = time.monotonic()
+        if len(revisions := {copy.runs for copy in stables}) == 1:
+            self._past.append((now_s, revisions.pop(), stable))
+        while self._past and self._past[0][0] < now_s - PAST_S:
+            self._past.popleft()
+        return Reading(stable, canary, shifts, self.failures, is_drained)
+
+    def _slice(self, copies: Sequence[Copy], answers: dict[str, Json], has_memory: bool) -> Counts:
+        """Return what copies did since the last look; each counts from 0 in a new epoch."""
+        counts: Counter[str] = Counter()
+        for copy in copies:
+            answer = answers[copy.id]
+            epoch, before = self._marks.get(copy.id, (0, {}))
+            if epoch == copy.epoch:
+                counts.update(answer["counts"])
+                counts.subtract(before)
+            elif answer["counted_s"] <= PAST_S:  # else it ran long before this server came
+                counts.update(answer["counts"])
+            counts["bytes"] += answer["bytes"]
+        return {key: n for key, n in counts.items() if n or (key == "bytes" and has_memory)}
+
+
+__all__ = ("ANSWER_LIMIT_S", "PAST_S", "Reading", "Readings")

@@ -1,0 +1,341 @@
+"""Drives rollouts: adds revisions, shows each `Course` how things are, and does what it says.
+
+What a course has decided is written to the store before the copies are told, and the copies are
+arranged from the course alone. So a server that starts goes on where the one before has ended.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import sqlite3
+import time
+from collections.abc import Awaitable, Callable
+from dataclasses import replace
+from typing import Any
+
+from vgd_kernel.features.deployments.copies import copy_id, is_canary, partition_of
+from vgd_kernel.features.deployments.errors import DeploymentStateError
+from vgd_kernel.features.deployments.rollouts.course import Course
+from vgd_kernel.features.deployments.rollouts.goals import goals_of
+from vgd_kernel.features.deployments.rollouts.judge import Trial
+from vgd_kernel.features.deployments.rollouts.looking import left_out, look_at, split_of
+from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
+from vgd_kernel.features.deployments.rollouts.outcomes import Outcome
+from vgd_kernel.features.deployments.rollouts.splitting import Splitting, splitting
+from vgd_kernel.features.deployments.rollouts.watching import Watching
+from vgd_kernel.model.registry import installed
+from vgd_kernel.model.shifting import canary_partition
+from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.services.store import Revision
+
+LOOK_EVERY_S = 1.0
+"""How often a rollout is judged."""
+
+LONGEST_STEP_S = 5.0
+"""Of a longer pause between two looks only so much counts: nobody was judging."""
+
+WRITE_COURSE_EVERY_S = 10.0
+"""So much of a rollout's evidence may be lost with a server; no decision is."""
+
+WRITE_TIMES_EVERY_S = 300.0
+"""And so much of the time that deployments were up."""
+
+logger = logging.getLogger(__name__)
+
+
+class Rollouts(Watching):
+    """Adds the revisions of deployments, and sees each rollout to its end.
+
+    Attributes:
+        arrange: Reads a deployment from the store again and tells the controller.
+        show: Tells those who watch a deployment how it is.
+    """
+
+    arrange: Callable[[str], Awaitable[object]]
+    show: Callable[[str], None]
+
+    async def load(self) -> None:
+        """Take up the rollouts of before; to be called before the catalogue is read."""
+        await self._history.load()
+        self._resumed = {outcome.flow for outcome in self._history.newest() if outcome.course}
+        for outcome in self._history.newest():
+            self._divide(outcome)
+
+    async def run(self) -> None:
+        """Look at the deployments until cancelled."""
+        tasks, written_s = TaskSet("rollouts"), time.monotonic()
+        try:
+            while True:
+                await asyncio.sleep(LOOK_EVERY_S)
+                for outcome in self._history.newest():
+                    self.notice(outcome.flow)
+                    followed = self._follow(outcome.flow)
+                    if not followed.is_busy and (outcome.course or self._is_due(outcome)):
+                        followed.is_busy = True
+                        tasks.spawn(self._look(outcome))
+                if time.monotonic() - written_s > WRITE_TIMES_EVERY_S:
+                    written_s = time.monotonic()
+                    tasks.spawn(self.write())
+        finally:
+            await tasks.close()
+
+    async def write(self) -> None:
+        """Write what is only known here."""
+        try:
+            await self._history.write_all()
+        except sqlite3.Error as error:
+            logger.warning("the history of the deployments is written later: %s", error)
+
+    # -- what people ask -----------------------------------------------------------------------
+
+    def changing(self, name: str) -> asyncio.Lock:
+        """Return the lock that is held while a deployment is changed."""
+        return self._follow(name).lock
+
+    def refuse_during(self, name: str) -> None:
+        """Refuse a change while a rollout is in progress.
+
+        Raises:
+            DeploymentStateError: One is.
+        """
+        if rollout := self.rollout(name):
+            raise DeploymentStateError(
+                f'"{name}" is in the middle of a rollout; expected it to be over first. '
+                f"{rollout['text']} `vgd rollout finish {name}` or `vgd rollout abort {name}` "
+                "ends it."
+            )
+
+    async def add(self, draft: Revision, plan: RolloutPlan, **facts: Any) -> None:
+        """Write a new revision with its rollout; the caller holds the lock and arranges the copies.
+
+        Args:
+            draft: The revision; its number and time are given here.
+            plan: How it is to take over.
+            facts: Further fields of its `Outcome`.
+        """
+        name, before = draft.deployment, self.outcome(draft.deployment)
+        revision = replace(
+            draft, number=before.revision + 1 if before else 1, created=self._clock()
+        )
+        outcome = Outcome(
+            flow=name,
+            revision=revision.number,
+            created=revision.created,
+            owner=revision.owner,
+            **{"stage": before.stage if before else "", **facts},
+        )
+        if plan.strategy != "at-once" and before is None:
+            outcome.text = "The first revision starts at once: there is nothing to compare it with."
+        elif plan.strategy != "at-once":
+            outcome.strategy, outcome.verdict = plan.strategy, "judging"
+            outcome.course = await self._begin(revision, plan)
+        if before is not None:
+            await self._history.write([outcome])
+        await asyncio.to_thread(
+            self._store.deployments.put,
+            name,
+            flow=revision.flow,
+            placement=revision.placement,
+            environment=revision.environment,
+            owner=revision.owner,
+            now=revision.created,
+            strict=revision.strict,
+            origin=revision.origin,
+        )
+        self._history.append(outcome)
+        self._divide(outcome)
+        followed = self._follow(name)
+        followed.checks, followed.looked_s = [], time.monotonic()
+        if before is None and (facts or outcome.text):
+            await self._history.write([outcome])
+        if outcome.course is not None and outcome.course.note:
+            self._note(name, outcome.course.note, "warn")
+
+    async def roll_back(self, old: Revision, owner: str, reason: str) -> None:
+        """Go back to a revision, and count the one that is left as failed; as in `add`.
+
+        Raises:
+            DeploymentStateError: A rollout is in progress that began from another revision.
+        """
+        outcome = self._history.of(old.deployment)[-1]
+        reason = reason.rstrip(".") or f"{owner or 'somebody'} went back to revision {old.number}"
+        if outcome.course is not None and outcome.course.base == old.number:
+            await self._decide(outcome, lambda course: course.roll_back(reason))
+            return
+        self.refuse_during(old.deployment)
+        await self._restore(old, owner)
+        if old.number != outcome.revision:
+            outcome.verdict, outcome.ended = "rolled back", self._clock()
+            outcome.text = f"Revision {outcome.revision} was rolled back: {reason}."
+            self._history.end_failed(outcome)
+            await self._history.write([outcome])
+
+    async def end(self, name: str, *, keep: bool, who: str) -> None:
+        """Finish or abort a rollout; the caller holds the lock.
+
+        Raises:
+            DeploymentStateError: None is in progress.
+        """
+        outcome = self.outcome(name)
+        if outcome is None or outcome.course is None:
+            raise DeploymentStateError(
+                f'"{name}" has no rollout in progress; expected one. Its history says how the last '
+                "one ended; to undo a revision, roll back."
+            )
+        who = who or "somebody"
+        await self._decide(
+            outcome, lambda course: course.finish(who) if keep else course.abort(who)
+        )
+
+    def forget(self, name: str) -> None:
+        """Drop a deployment that was removed."""
+        self._history.forget(name)
+        self._followed.pop(name, None)
+        self._resumed.discard(name)
+
+    # -- the course ----------------------------------------------------------------------------
+
+    async def _begin(self, new: Revision, plan: RolloutPlan) -> Course:
+        """Return the course of a revision that is about to be added."""
+        name = new.deployment
+        known, item = self._catalogue.get(name), self._controller.machine.items.get(name)
+        copies = list(item.wanted()) if item is not None else []
+        # the newest revision may have been refused, and an older one have gone on
+        base = min((c.runs for c in copies if c.phase == "running"), default=known.row.revision)
+        old = await asyncio.to_thread(self._store.deployments.revision, name, base)
+        assert old is not None, f"{name}: what runs is in the store"
+        former, goals = await asyncio.to_thread(lambda: (goals_of(old.flow), goals_of(new.flow)))
+        readings = self._follow(name).readings
+        await readings.read(known, former)
+        division = Splitting()
+        if plan.splits and any(copy.phase in ("stopped", "failed") for copy in copies):
+            division = Splitting(note=f"Switched in place: revision {base} does not run.")
+        elif plan.splits:
+            when_alone = self._controller.machine.when_alone
+            pinned = {partition_of(copy.id) for copy in copies if when_alone(copy) == "here"}
+            division = await asyncio.to_thread(splitting, old, new, plan.key, installed(), pinned)
+        for copy in copies if division.sources else ():
+            twin = copy_id(name, canary_partition(new.number, partition_of(copy.id)), copy.replica)
+            await asyncio.to_thread(self._store.outcomes.seed_copy, twin, copy.id)
+        return Course(
+            plan=plan.model_copy(update={"key": division.key}),
+            base=base,
+            sources=division.sources,
+            note=division.note,
+            known_problems=tuple(id for copy in copies for id in left_out(copy)),
+            trial=Trial.begin(goals, former, readings.past(base)),
+        )
+
+    async def _look(self, outcome: Outcome) -> None:
+        followed = self._follow(outcome.flow)
+        try:
+            if outcome.course is None:
+                await self._examine(outcome)
+                return
+            async with followed.lock:
+                if self.outcome(outcome.flow) is outcome and outcome.course is not None:
+                    await self._step(outcome, outcome.course)
+        except sqlite3.Error as error:
+            logger.warning("the rollout of %s waits for the store: %s", outcome.flow, error)
+        finally:
+            followed.is_busy = False
+
+    async def _step(self, outcome: Outcome, course: Course) -> None:
+        name = outcome.flow
+        followed, known = self._follow(name), self._catalogue.get(name)
+        now_s = time.monotonic()
+        passed_s, followed.looked_s = min(now_s - followed.looked_s, LONGEST_STEP_S), now_s
+        item = self._controller.machine.items.get(name)
+        if item is None or known.row.desired != "running" or course.phase == "over":
+            await self._decide(outcome, lambda course: None)
+            return
+        goals = await self._goals(name, outcome.revision)
+        reading = await followed.readings.read(known, goals)
+        if name in self._resumed and reading.stable is not None:
+            self._resumed.remove(name)  # the server before may have counted some of this
+            reading = replace(reading, stable=None, canary=None)
+        look = look_at(item, course, reading, passed_s)
+        await self._decide(outcome, lambda course: course.step(look, goals))
+
+    async def _decide(self, outcome: Outcome, change: Callable[[Course], None]) -> None:
+        """Change a course, write it down, and then bring the deployment in line with it."""
+        name, before = outcome.flow, outcome.course
+        assert before is not None, f"{name}: a rollout is in progress"
+        course = before.model_copy(deep=True)
+        change(course)
+        is_stopped = self._catalogue.get(name).row.desired != "running"
+        if is_stopped and course.ruling != "judging":
+            course.phase = "over"  # there are no messages to hand over
+        fields: dict[str, Any] = {"course": course, "checks": course.checks}
+        if course.ruling != before.ruling:
+            text = course.verdict_text(outcome.revision)
+            fields |= {"verdict": course.ruling, "text": text, "ended": self._clock()}
+        split = split_of(course, outcome.revision)
+        beats = (int(each.judged_s / WRITE_COURSE_EVERY_S) for each in (before, course))
+        is_news = (course.phase, course.ruling) != (before.phase, before.ruling)
+        if is_news or split != self._catalogue.splits.get(name) or len(set(beats)) > 1:
+            await self._history.write([outcome.model_copy(update=fields)])
+        for field, value in fields.items():
+            setattr(outcome, field, value)
+        self._history.touch(outcome)
+        self._tell(outcome, before, course)
+        if course.phase == "over":
+            await self._conclude(outcome, course, is_stopped=is_stopped)
+        elif split != self._catalogue.splits.get(name):
+            self._divide(outcome)
+            await self.arrange(name)
+        self.show(name)
+
+    def _tell(self, outcome: Outcome, before: Course, course: Course) -> None:
+        has_stepped = (course.phase, course.share) != (before.phase, before.share)
+        if course.ruling != before.ruling:
+            self._note(outcome.flow, outcome.text, "warn" if outcome.has_failed else "info")
+        elif course.note != before.note:
+            self._note(outcome.flow, course.note, "warn")
+        elif course.ruling == "judging" and has_stepped:
+            self._note(outcome.flow, course.text(outcome.revision))
+
+    async def _conclude(self, outcome: Outcome, course: Course, *, is_stopped: bool) -> None:
+        """End a rollout: the revision that stays is the newest, and there is no canary."""
+        name = outcome.flow
+        item = self._controller.machine.items.get(name)
+        canaries = [
+            id for id in (item.copies if item and course.plan.splits else ()) if is_canary(id)
+        ]
+        if course.goes_back:
+            old = await asyncio.to_thread(self._store.deployments.revision, name, course.base)
+            assert old is not None, f"{name}: revisions are never removed"
+            await self._restore(old, outcome.owner)
+            number = outcome.revision + 1
+            outcome.text += f" Revision {old.number} runs again, as revision {number}."
+        if outcome.has_failed:
+            self._history.end_failed(outcome)
+        if course.note:
+            outcome.text += f" {course.note}"
+        self._catalogue.splits.pop(name, None)
+        try:
+            if course.goes_back and is_stopped:
+                set_desired = self._store.deployments.set_desired
+                await asyncio.to_thread(set_desired, name, "stopped", now=self._clock())
+            await self.arrange(name)
+        finally:
+            outcome.course = None
+        await self._history.write([outcome])
+        if canaries:
+            await asyncio.to_thread(self._store.outcomes.forget_copies, canaries)
+
+    async def _restore(self, old: Revision, owner: str) -> None:
+        text = f"A rollback to revision {old.number}."
+        draft = replace(old, owner=owner, origin=old.origin.dated(old.created))
+        await self.add(draft, RolloutPlan(), restores=old.number, text=text)
+
+    def _divide(self, outcome: Outcome) -> None:
+        """Tell the catalogue whether a deployment has a canary."""
+        if split := split_of(outcome.course, outcome.revision):
+            self._catalogue.splits[outcome.flow] = split
+        else:
+            self._catalogue.splits.pop(outcome.flow, None)
+
+
+__all__ = ("LOOK_EVERY_S", "Rollouts")

@@ -1,0 +1,171 @@
+"""Whether two revisions of a flow can run side by side, and why not. Pure."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+
+from vgd_kernel.engine.differences import differences
+from vgd_kernel.engine.references import References
+from vgd_kernel.features.deployments.homes import is_answering, is_node, with_ends_marked
+from vgd_kernel.model.checks.cuts import contexts_of
+from vgd_kernel.model.errors import NodeConfigError
+from vgd_kernel.model.expand import LISTENERS, expand
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.partitions import Cut, cut
+from vgd_kernel.model.registry import Registry, has_type
+from vgd_kernel.model.wiring import wires_of
+from vgd_kernel.services.store import Revision
+
+_NO_SOURCES = LISTENERS | {"comment", "link in", "tool"}
+"""Nodes without an input whose messages come from inside the flow, if they have any."""
+
+_CONVERSING = frozenset({"ask a person", "chat in", "langgraph", "offer"})
+"""What these nodes have open lives in one copy, and would end with the canary."""
+
+_REMEMBERING = frozenset({"agent", "batch", "chat", "delay", "join", "rbe", "sort", "trigger"})
+
+_OWN_CONTEXT = re.compile(r"\b(?:context|state)\s*(?:\.\s*\w|\[)")
+"""In the code of a function or python node."""
+
+STATE_STAYS = (
+    "State does not move with a key: the canary begins with a copy of the contexts, and what it "
+    "changes ends with it."
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Splitting:
+    """How a rollout divides the messages.
+
+    Attributes:
+        sources: Ids of the nodes behind which it does; none when the flow cannot be split.
+        key: Property of ``msg`` that decides; empty: messages go in turn.
+        note: Why it cannot be split, or what splitting costs.
+    """
+
+    sources: tuple[str, ...] = ()
+    key: str = ""
+    note: str = ""
+
+
+def splitting(
+    old: Revision, new: Revision, key: str, registry: Registry, pinned: Collection[str] = ()
+) -> Splitting:
+    """Return how messages can be divided between two revisions.
+
+    Args:
+        old: The one that runs.
+        new: The canary.
+        key: What the person named; empty: the partition key of the flow counts.
+        registry: The node types.
+        pinned: Names of the partitions that belong to one machine, whose hardware they may drive.
+    """
+    before, after = cut(old.flow, old.placement), cut(new.flow, new.placement)
+    keys = {part.placement.partition_key for part in after.partitions} - {""}
+    key = key or (keys.pop() if len(keys) == 1 else "")
+    flows = _running(old.flow), _running(new.flow)
+    sources = [{id for id, e in flow.items() if _is_source(e, registry)} for flow in flows]
+    remembering = next((e for flow in flows for e in flow.values() if _remembers(e)), None)
+    reasons = [
+        *_unlike_placements(before, after, sources[0] & sources[1]),
+        *_unlike_sources(old, new, {**flows[0], **flows[1]}, *sources),
+        *_single_nodes(new, flows[1], sources[1]),
+        *(
+            f"{_called(entry)} belongs to one machine and must not run twice there; if it may, set "
+            '"When alone" in its placement'
+            for part in after.partitions
+            if part.name in pinned
+            for entry in part.entries
+            if entry["id"] in flows[1] and entry["id"] not in sources[1]
+        ),
+    ]
+    if remembering is not None and not key:
+        reasons.append(
+            f"{_called(remembering)} remembers earlier messages, so all that belong together must "
+            "reach one revision; name a key, such as topic"
+        )
+    if not any(True for id in sources[1] for _ in wires_of(flows[1][id])):
+        reasons.append("the flow has no wired source, such as an inject or mqtt in node")
+    if reasons:
+        return Splitting(note=f"Switched in place: {reasons[0]}.")
+    return Splitting(tuple(sorted(sources[1])), key, STATE_STAYS if remembering else "")
+
+
+def _running(entries: list[Entry]) -> dict[str, Entry]:
+    """Return the nodes that run, those in subflow instances included."""
+    flow = expand(with_ends_marked(entries))
+    off = {id for id, container in flow.containers.items() if container.disabled}
+    return {
+        id: entry
+        for id, entry in flow.nodes.items()
+        if is_node(entry) and not entry.get("d") and entry.get("z") not in off
+    }
+
+
+def _is_source(entry: Entry, registry: Registry) -> bool:
+    kind = None if has_type(entry, *_NO_SOURCES) else registry.get(entry["type"])
+    if kind is not None and not kind.spec.config:
+        with suppress(NodeConfigError):  # it is left out of the run
+            return kind.load(entry).is_source()
+    return False
+
+
+def _remembers(entry: Entry) -> bool:
+    code = json.dumps([entry.get("func"), entry.get("code")])
+    return has_type(entry, *_REMEMBERING) or bool(contexts_of(entry) or _OWN_CONTEXT.search(code))
+
+
+def _unlike_placements(before: Cut, after: Cut, sources: set[str]) -> Iterator[str]:
+    def layout(whole: Cut) -> dict[str, object]:
+        return {
+            part.name: (part.placement.model_dump(), sources & {e["id"] for e in part.entries})
+            for part in whole.partitions
+        }
+
+    if layout(before) != layout(after):
+        yield "the placement has changed"
+
+
+def _unlike_sources(
+    old: Revision, new: Revision, nodes: Mapping[str, Entry], before: set[str], after: set[str]
+) -> Iterator[str]:
+    """Yield why the sources cannot serve both revisions."""
+    if old.environment != new.environment:
+        yield "the environment has changed, which restarts the sources"
+    was, now = ({entry["id"]: entry for entry in revision.flow} for revision in (old, new))
+    changes = differences(was, now, References(was), "nodes")
+    for id in sorted(before | after):
+        restarts = (
+            changes.everything or id in changes.nodes or nodes[id].get("z") in changes.containers
+        )
+        if restarts or (id in before) != (id in after):
+            yield f"{_called(nodes[id])} has changed, and both revisions would share this source"
+
+
+def _single_nodes(new: Revision, nodes: Mapping[str, Entry], sources: set[str]) -> Iterator[str]:
+    """Yield which nodes cannot stand in two revisions, or not apart from the sources."""
+    drawn = {entry["id"] for entry in new.flow}
+    fed = {target for entry in nodes.values() for _, target in wires_of(entry)}
+    for id, entry in nodes.items():
+        listens = (entry["type"], entry.get("beserver")) == ("tcp out", "server") or (
+            entry["type"] == "udp out" and entry.get("outport")
+        )
+        if has_type(entry, *_CONVERSING):
+            yield f"{_called(entry)} keeps conversations open, which live in one copy"
+        elif is_answering(entry) or listens:
+            yield f"{_called(entry)} uses connections that only one revision can have"
+        elif id in sources and id not in drawn:
+            yield f"{_called(entry)} is a source inside a subflow"
+        elif id in sources and id in fed:
+            yield f"{_called(entry)} both receives messages and sends by itself"
+
+
+def _called(entry: Entry) -> str:
+    return f'the {entry["type"]} node "{entry.get("name") or entry["id"]}"'
+
+
+__all__ = ("STATE_STAYS", "Splitting", "splitting")

@@ -1,0 +1,227 @@
+"""Stages: one flow as several deployments, each with its own values, secrets and placement.
+
+Any deployment is a test stage. Promoting ``plant`` to *production* gives its flow to the deployment
+``plant.production``, which keeps its environment and placement from revision to revision as every
+deployment does. No secret travels with the flow: a node's secrets in a stage are those kept under
+``NODE@plant.production``, and a promotion is refused while one is missing.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import re
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.features.deployments.errors import DeploymentStateError
+from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.registry import Registry, installed
+from vgd_kernel.model.revisions.difference import differences
+from vgd_kernel.model.secretless import secrets_of, without_secrets
+from vgd_kernel.services.secrets import SecretStore
+from vgd_kernel.services.store import Revision
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.control.deployments import Deployments
+
+STAGE_RULE = re.compile(r"[a-z][a-z0-9-]{0,19}")
+
+TEST = "test"
+"""The stage of a deployment that was not promoted; ``plant.test`` becomes ``plant.production``."""
+
+
+@dataclass(frozen=True, slots=True)
+class Promotion:
+    """A revision as it would run in a stage.
+
+    Attributes:
+        source: The revision.
+        stage: Name of the stage.
+        target: Name of the deployment of that stage.
+        present: Its newest revision; None before the first promotion.
+        flow: What it gets.
+        placement: Where it runs then.
+        environment: With which values.
+        obstacles: Why it cannot be promoted, each as a sentence.
+        verdict: How the revision did where it is.
+    """
+
+    source: Revision
+    stage: str
+    target: str
+    present: Revision | None
+    flow: list[Entry]
+    placement: Placement
+    environment: Mapping[str, str]
+    obstacles: tuple[str, ...]
+    verdict: str
+
+    def to_json(self) -> dict[str, Any]:
+        """Return what differs, as ``openapi.yaml`` describes it; of values only their names."""
+        before = for_stage(self.present.flow, self.target, installed()) if self.present else []
+        changes = [change for change in differences(before, self.flow) if change.kind != "moved"]
+        tested = self.source.environment
+        return {
+            "source": self.source.deployment,
+            "revision": self.source.number,
+            "verdict": self.verdict,
+            "stage": self.stage,
+            "target": self.target,
+            "target_revision": self.present.number if self.present else None,
+            "changes": [str(change) for change in changes],
+            "values": {
+                name: _standing(tested.get(name), self.environment.get(name))
+                for name in sorted({*tested, *self.environment})
+            },
+            "secrets": {
+                entry["vgd"]["secretsOf"]: names
+                for entry in self.flow
+                if (names := _secrets(entry))
+            },
+            "placement": {
+                "source": self.source.placement.model_dump(exclude_defaults=True),
+                "target": self.placement.model_dump(exclude_defaults=True),
+            },
+            "obstacles": list(self.obstacles),
+        }
+
+
+def _standing(tested: str | None, staged: str | None) -> str:
+    if tested is None or staged is None:
+        return "missing" if staged is None else "only here"
+    return "same" if tested == staged else "differs"
+
+
+def for_stage(entries: Iterable[Entry], target: str, registry: Registry) -> list[Entry]:
+    """Return a flow without secrets, whose nodes name those of a stage's deployment."""
+    staged = []
+    for entry in entries:
+        names = sorted({*_secrets(entry), *secrets_of(entry)})
+        if not names:
+            staged.append(entry)
+            continue
+        plain = without_secrets(entry, registry)
+        plain["vgd"] = {
+            **entry.get("vgd", {}),
+            "secrets": names,
+            "secretsOf": f"{entry['id']}@{target}",
+        }
+        if isinstance(rows := entry.get("env"), list):
+            plain["env"] = [
+                {**row, "value": ""}
+                if isinstance(row, Mapping) and row.get("type") == "cred"
+                else row
+                for row in rows
+            ]
+        staged.append(plain)
+    return staged
+
+
+def _secrets(entry: Entry) -> list[str]:
+    own = entry.get("vgd")
+    names = own.get("secrets") if isinstance(own, Mapping) else None
+    return [str(name) for name in names] if isinstance(names, list) else []
+
+
+async def prepare(
+    deployments: Deployments,
+    secrets: SecretStore,
+    name: str,
+    stage: str,
+    *,
+    placement: Placement | None = None,
+    environment: Mapping[str, str] | None = None,
+) -> Promotion:
+    """Return what promoting the newest revision of a deployment would do.
+
+    Args:
+        deployments: The service.
+        secrets: Where the stage's secrets are kept.
+        name: The deployment.
+        stage: Where it is to go.
+        placement: Of the stage, from now on; as before when absent.
+        environment: Values of the stage to set; its others stay.
+
+    Raises:
+        FlowError: The stage's name cannot be used, or there is no such deployment.
+    """
+    source = await deployments.revision(name, deployments.describe(name)["revision"])
+    outcome = deployments.rollouts.outcome(name)
+    assert outcome is not None, f"{name}: every revision has an outcome"
+    target = f"{name.removesuffix(f'.{outcome.stage or TEST}')}.{stage}"
+    if not STAGE_RULE.fullmatch(stage) or target == name:
+        raise FlowError(
+            f'"{name}" cannot be promoted to {stage[:40]!r}; expected another stage, named by up '
+            "to 20 small letters, digits or hyphens, such as production."
+        )
+    staged = deployments.rollouts.outcome(target)
+    present = await deployments.revision(target, staged.revision) if staged else None
+    values = {**(present.environment if present else {}), **(environment or {})}
+    flow = await asyncio.to_thread(for_stage, source.flow, target, installed())
+    text = json.dumps(flow)
+    obstacles = [
+        *(f'"{each}" is in the middle of a rollout. Finish or abort it first.'
+          for each in (name, target) if deployments.rollouts.in_progress(each)),
+        *([f"{outcome.text} Deploy one that runs."] if outcome.has_failed else ()),
+        *(f"The flow uses the value {key}, which {stage} does not have. Give it with the promotion."
+          for key in sorted(source.environment.keys() - values.keys()) if key in text),
+        *(f'The node "{problem.name or problem.node}" has {problem.seen}. Set it with '
+          f"`vgd secret set {problem.node}@{target} NAME`."
+          for problem in await asyncio.to_thread(secrets.missing, flow)),
+    ]  # fmt: skip
+    placement = placement or (present.placement if present else Placement())
+    return Promotion(
+        source, stage, target, present, flow, placement, values, tuple(obstacles), outcome.verdict
+    )
+
+
+async def promote(
+    deployments: Deployments,
+    promotion: Promotion,
+    *,
+    plan: RolloutPlan,
+    owner: str,
+    revision: int | None,
+) -> dict[str, Any]:
+    """Carry out a promotion, and return the stage's deployment.
+
+    Args:
+        deployments: The service.
+        promotion: See `prepare`.
+        plan: How the revision takes over in the stage.
+        owner: Who promotes.
+        revision: The one whose differences were shown; any when None.
+
+    Raises:
+        DeploymentStateError: Something stands in the way.
+    """
+    source = promotion.source
+    if revision not in (None, source.number):
+        raise DeploymentStateError(
+            f'"{source.deployment}" is at revision {source.number} now; expected {revision}, which '
+            "was shown. Look at the differences again."
+        )
+    if promotion.obstacles:
+        raise DeploymentStateError(
+            f'"{source.deployment}" was not promoted to {promotion.stage}. '
+            + " ".join(promotion.obstacles)
+        )
+    return await deployments.put(
+        promotion.target,
+        promotion.flow,
+        placement=promotion.placement,
+        environment=promotion.environment,
+        owner=owner,
+        strict=source.strict,
+        origin=source.origin if source.origin.folder else None,
+        rollout=plan,
+        facts={"stage": promotion.stage, "promoted_from": f"{source.deployment}@{source.number}"},
+    )
+
+
+__all__ = ("STAGE_RULE", "Promotion", "for_stage", "prepare", "promote")

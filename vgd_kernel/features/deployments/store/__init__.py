@@ -1,0 +1,1 @@
+"""This feature's tables in the server's store."""

@@ -1,0 +1,231 @@
+"""Deployments and their revisions, as rows."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+from vgd_kernel.features.deployments.origin import Origin
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.placement import Placement
+from vgd_kernel.services.store.database import Database
+
+Desired = Literal["running", "stopped"]
+
+_DEPLOYMENTS = (
+    "SELECT name, revision, desired, owner, created, updated, epoch, replicas FROM deployment"
+)
+_REVISIONS = (
+    "SELECT deployment, number, flow, labels, environment, owner, created, strict, placement, "
+    "origin FROM revision"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Revision:
+    """One immutable version of what a deployment runs.
+
+    Attributes:
+        deployment: Name of the deployment.
+        number: 1, 2, ...
+        flow: Entries of the flow document. The paths in its notebook nodes follow their files.
+        placement: What the flow asks of its workers, around what its parts say.
+        environment: Environment variables that the flow sees.
+        owner: Who made it.
+        created: Seconds since the epoch.
+        strict: Nothing is started when anything is wrong.
+        origin: Its source file and folder. Unlike the other fields, it changes when they move.
+    """
+
+    deployment: str
+    number: int
+    flow: list[Entry]
+    placement: Placement
+    environment: Mapping[str, str]
+    owner: str
+    created: float
+    strict: bool = False
+    origin: Origin = field(default_factory=Origin)
+
+
+@dataclass(frozen=True, slots=True)
+class Deployment:
+    """A flow that is to be kept running, or was.
+
+    Attributes:
+        name: Unique, readable.
+        revision: Number of the newest revision, the one that runs.
+        desired: What the user wants.
+        owner: Who made it.
+        created: Seconds since the epoch.
+        updated: Time of the last change that a person made.
+        first_epoch: Epochs of its copies are above this.
+        replicas: Number of copies by partition, where it was scaled.
+    """
+
+    name: str
+    revision: int
+    desired: Desired
+    owner: str
+    created: float
+    updated: float
+    first_epoch: int
+    replicas: Mapping[str, int]
+
+
+class DeploymentTable:
+    """Reads and writes deployments; every method is one transaction."""
+
+    def __init__(self, database: Database) -> None:
+        """Use an open database."""
+        self._database = database
+
+    def all(self) -> list[Deployment]:
+        """Return all deployments by name."""
+        return [_deployment(row) for row in self._database.read(f"{_DEPLOYMENTS} ORDER BY name")]
+
+    def get(self, name: str) -> Deployment | None:
+        """Return one deployment, None when there is none."""
+        rows = self._database.read(f"{_DEPLOYMENTS} WHERE name = ?", (name,))
+        return _deployment(rows[0]) if rows else None
+
+    def put(
+        self,
+        name: str,
+        *,
+        flow: list[Entry],
+        placement: Placement,
+        environment: Mapping[str, str],
+        owner: str,
+        now: float,
+        strict: bool = False,
+        origin: Origin | None = None,
+    ) -> Revision:
+        """Add a revision (the first one makes the deployment) and want it running."""
+        origin = origin or Origin()
+        with self._database.transaction() as connection:
+            row = connection.execute(
+                "SELECT max(number) FROM revision WHERE deployment = ?", (name,)
+            ).fetchone()
+            number = (row[0] or 0) + 1
+            connection.execute(
+                "INSERT INTO deployment (name, revision, desired, owner, created, updated, epoch) "
+                "VALUES (?, ?, 'running', ?, ?, ?, ?) ON CONFLICT (name) DO UPDATE SET "
+                "revision = excluded.revision, desired = 'running', updated = excluded.updated",
+                # the first epoch comes from the clock: a run of a removed namesake is always older
+                (name, number, owner, now, now, int(now * 1000)),
+            )
+            connection.execute(
+                "INSERT INTO revision (deployment, number, flow, labels, environment, placement, "
+                "owner, created, strict, origin) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                (name, number, json.dumps(flow), json.dumps(placement.labels),
+                 json.dumps(dict(environment)),
+                 placement.model_dump_json(exclude={"labels"}, exclude_unset=True),
+                 owner, now, strict, json.dumps(origin.to_json())),
+            )  # fmt: skip
+        return Revision(name, number, flow, placement, environment, owner, now, strict, origin)
+
+    def change_origins(self, change: Callable[[Origin], Origin]) -> dict[str, list[int]]:
+        """Apply a function to the origin of every revision.
+
+        Returns:
+            For each deployment that changed, the revisions whose relative paths now differ.
+        """
+        rows = self._database.read(
+            "SELECT deployment, number, origin FROM revision WHERE origin != '{}'"
+        )
+        changed: dict[str, list[int]] = {}
+        updates = []
+        for name, number, text in rows:
+            before = Origin.from_json(json.loads(text))
+            if (after := change(before)) != before:
+                updates.append((json.dumps(after.to_json()), name, number))
+                changed.setdefault(name, []).extend(() if after.runs_like(before) else (number,))
+        if updates:
+            with self._database.transaction() as connection:
+                for update in updates:
+                    connection.execute(
+                        "UPDATE revision SET origin = ? WHERE deployment = ? AND number = ?", update
+                    )
+        return changed
+
+    def change_flows(
+        self, node_type: str, change: Callable[[Revision], list[Entry]]
+    ) -> dict[str, list[int]]:
+        """Replace the flow of each revision with a type of node, when files that it names move.
+
+        Returns:
+            For each deployment that changed, the revisions that did.
+        """
+        rows = self._database.read(f"{_REVISIONS} WHERE instr(flow, ?)", (json.dumps(node_type),))
+        changed: dict[str, list[int]] = {}
+        updates = []
+        for revision in map(_revision, rows):
+            if (flow := change(revision)) != revision.flow:
+                updates.append((json.dumps(flow), revision.deployment, revision.number))
+                changed.setdefault(revision.deployment, []).append(revision.number)
+        if updates:
+            with self._database.transaction() as connection:
+                for update in updates:
+                    connection.execute(
+                        "UPDATE revision SET flow = ? WHERE deployment = ? AND number = ?", update
+                    )
+        return changed
+
+    def revisions(self, name: str) -> list[Revision]:
+        """Return the revisions of a deployment, oldest first."""
+        rows = self._database.read(
+            f"{_REVISIONS} WHERE deployment = ? ORDER BY number",
+            (name,),
+        )
+        return [_revision(row) for row in rows]
+
+    def revision(self, name: str, number: int) -> Revision | None:
+        """Return one revision, None when there is none."""
+        rows = self._database.read(
+            f"{_REVISIONS} WHERE deployment = ? AND number = ?",
+            (name, number),
+        )
+        return _revision(rows[0]) if rows else None
+
+    def set_desired(self, name: str, desired: Desired, *, now: float) -> None:
+        """Write down what the user wants."""
+        with self._database.transaction() as connection:
+            connection.execute(
+                "UPDATE deployment SET desired = ?, updated = ? WHERE name = ?",
+                (desired, now, name),
+            )
+
+    def set_replicas(self, name: str, replicas: Mapping[str, int], *, now: float) -> None:
+        """Write down how many copies of its partitions there are to be."""
+        with self._database.transaction() as connection:
+            connection.execute(
+                "UPDATE deployment SET replicas = ?, updated = ? WHERE name = ?",
+                (json.dumps(dict(replicas)), now, name),
+            )
+
+    def remove(self, name: str) -> None:
+        """Forget a deployment with its revisions and its journal."""
+        with self._database.transaction() as connection:
+            connection.execute("DELETE FROM deployment WHERE name = ?", (name,))
+
+
+def _deployment(row: tuple[Any, ...]) -> Deployment:
+    name, revision, desired, owner, created, updated, first_epoch, replicas = row
+    return Deployment(
+        name, revision, desired, owner, created, updated, first_epoch, json.loads(replicas)
+    )
+
+
+def _revision(row: tuple[Any, ...]) -> Revision:
+    name, number, flow, labels, environment, owner, created, strict, placement, origin = row
+    asked = Placement(labels=json.loads(labels), **json.loads(placement))
+    return Revision(
+        name, number, json.loads(flow), asked, json.loads(environment), owner, created,
+        bool(strict), Origin.from_json(json.loads(origin)),
+    )  # fmt: skip
+
+
+__all__ = ("Deployment", "DeploymentTable", "Desired", "Revision")

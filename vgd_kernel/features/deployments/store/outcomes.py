@@ -1,0 +1,66 @@
+"""How each revision did, as rows; `vgd_kernel.features.deployments.rollouts.outcomes` knows their JSON."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from vgd_kernel.services.store.database import Database
+
+
+class OutcomeRow(NamedTuple):
+    """A revision with its outcome; ``body`` is empty for one of before outcomes were kept."""
+
+    deployment: str
+    number: int
+    owner: str
+    created: float
+    body: str
+
+
+class OutcomeTable:
+    """Reads and writes outcomes; every method is one transaction."""
+
+    def __init__(self, database: Database) -> None:
+        """Use an open database."""
+        self._database = database
+
+    def all(self) -> list[OutcomeRow]:
+        """Return a row for every revision, oldest first."""
+        rows = self._database.read(
+            "SELECT deployment, number, owner, created, coalesce(body, '') FROM revision "
+            "LEFT JOIN outcome USING (deployment, number) ORDER BY deployment, number"
+        )
+        return [OutcomeRow(*row) for row in rows]
+
+    def put(self, bodies: Iterable[tuple[str, int, str]]) -> None:
+        """Write outcomes, by deployment and revision; none for a deployment that is not there.
+
+        The revision may come later: so none is ever without the plan of its rollout.
+        """
+        with self._database.transaction() as connection:
+            connection.executemany(
+                "INSERT OR REPLACE INTO outcome SELECT name, ?, ? FROM deployment WHERE name = ?",
+                [(number, body, name) for name, number, body in bodies],
+            )
+
+    def seed_copy(self, copy: str, model: str) -> None:
+        """Give a copy that is yet to start the kept contexts of another; no node states."""
+        with self._database.transaction() as connection:
+            connection.execute(
+                "INSERT OR IGNORE INTO copy SELECT ?, deployment, epoch, '' FROM copy WHERE id = ?",
+                (copy, model),
+            )
+            connection.execute(
+                "INSERT OR REPLACE INTO copy_state SELECT ?, store, scope, key, value "
+                "FROM copy_state WHERE copy = ? AND store NOT IN (?, ?)",
+                (copy, model, b":state", b":entry"),
+            )
+
+    def forget_copies(self, copies: Iterable[str]) -> None:
+        """Forget copies that never run again, with their state."""
+        with self._database.transaction() as connection:
+            connection.executemany("DELETE FROM copy WHERE id = ?", [(id,) for id in copies])
+
+
+__all__ = ("OutcomeRow", "OutcomeTable")

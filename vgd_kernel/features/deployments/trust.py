@@ -1,0 +1,171 @@
+"""What a server does so that its workers stay believed, while everything runs.
+
+Over the links that it has anyway it hands out revocation lists and new certificates: a worker is
+never asked to come and fetch them, and needs no further open port. Only one that was away until its
+certificate expired comes to a door (`vgd_kernel.features.deployments.worker.returning`).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable, Collection, Iterable
+from pathlib import Path
+from typing import Self
+from weakref import WeakKeyDictionary
+
+from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.model.errors import PlatformError, VgdError
+from vgd_kernel.services.security.authority import Authority
+from vgd_kernel.services.security.certificates import to_pem
+from vgd_kernel.services.security.identity import KEY, Identity
+
+EVERY_S = 1.0
+"""How often the server looks for a new revocation list; reading it costs 20 us."""
+
+TELL_LIMIT_S = 2.0
+"""A revoked worker that does not take the news in this time is cut off without."""
+
+logger = logging.getLogger(__name__)
+
+
+class Trust:
+    """Keeps identities of a cluster up to date.
+
+    Attributes:
+        identity: Who the server is.
+        authority: Makes certificates; None when it lies on another machine: then certificates are
+            renewed by hand, and revocation lists taken from the folder of the identity.
+        door: Where this server renews certificates. The authority knows only the door that opened
+            last, which may be that of another folder's server.
+        doors: Returns where the servers renew certificates, for workers to remember.
+    """
+
+    def __init__(
+        self,
+        identity: Identity,
+        authority: Authority | None,
+        *,
+        clock: Callable[[], float] = time.time,
+    ) -> None:
+        """Begin with what is there."""
+        self.identity = identity
+        self.authority = authority
+        self.door = ""
+        self.doors: Callable[[], list[str]] = lambda: [self.door] if self.door else []
+        self._doors: list[str] = []
+        self._clock = clock
+        self._spread = b""
+        self._told: WeakKeyDictionary[Link, bytes] = WeakKeyDictionary()
+        self._due_s: WeakKeyDictionary[Link, float] = WeakKeyDictionary()
+
+    @classmethod
+    def open(cls, identity_folder: Path, authority_folder: Path) -> Self | None:
+        """Read what is in the folders; None when this machine has no identity.
+
+        Raises:
+            PlatformError: There is one that is damaged.
+        """
+        if not (identity_folder / KEY).exists():
+            return None
+        identity = Identity(identity_folder)
+        authority = Authority(authority_folder) if (authority_folder / KEY).exists() else None
+        if authority is not None and authority.certificate != identity.authority:
+            authority = None
+        return cls(identity, authority)
+
+    def require(self) -> None:
+        """Refuse to be used when nobody would believe this server; renew what can be renewed.
+
+        Raises:
+            PlatformError: Says what to do.
+        """
+        self._renew_own()
+        self.identity.require("server")
+
+    def identity_for(self, worker: str, folder: Path) -> Path:
+        """Make an identity for an own worker; return its folder.
+
+        Raises:
+            PlatformError: The authority lies on another machine.
+        """
+        if self.authority is None:
+            raise PlatformError(
+                "own workers need certificates, and the authority is on another machine; expected "
+                "it here. Set VGD_WORKERS=0, and start workers by `vgd worker --identity FOLDER`."
+            )
+        return self.authority.issue(worker, "worker", folder / worker).folder
+
+    async def run(self, links: Callable[[], Iterable[Link]]) -> None:
+        """Look again and again, until cancelled."""
+        while True:
+            try:
+                await self.look(tuple(links()))
+            except (VgdError, OSError) as error:
+                logger.warning("certificates cannot be looked after: %s", error)
+            await asyncio.sleep(EVERY_S)
+
+    async def look(self, links: Collection[Link]) -> None:
+        """Spread the revocation list, cut off who is on it, renew what is half over."""
+        if self.authority is None:
+            self.identity.refresh()
+            revoked = to_pem(self.identity.revoked)
+        else:
+            revoked = await asyncio.to_thread(lambda authority: authority.revoked, self.authority)
+        if (doors := await asyncio.to_thread(self.doors)) != self._doors:
+            self._doors = doors
+            self._told.clear()
+        secure = [link for link in links if link.peer is not None]
+        news = [link for link in secure if self._told.get(link) != revoked]
+        if news or revoked != self._spread:
+            names = self.authority.barred() if self.authority is not None else frozenset()
+            doomed = [link for link in secure if link.peer and link.peer.name in names]
+            for link in doomed:
+                link.doom = "its certificate was revoked"
+            keys = [link.card.wires_key for link in doomed]
+            await asyncio.gather(*(self._tell(link, revoked, keys) for link in news))
+            self.identity.take(revoked=revoked)
+            self.identity.cut(names)
+            self._spread = revoked
+        self._renew_own()
+        now_s = self._clock()
+        await asyncio.gather(
+            *(self._renew(link) for link in secure if self._due_s.get(link, 0.0) <= now_s)
+        )
+
+    async def _tell(self, link: Link, revoked: bytes, barred: list[str]) -> None:
+        self._told[link] = revoked
+        try:
+            async with asyncio.timeout(TELL_LIMIT_S):
+                await link.request(
+                    "trust", revoked=revoked.decode(), barred=barred, doors=self._doors
+                )
+        except (VgdError, TimeoutError) as error:
+            logger.info("%s did not take the revocation list: %s", link.card.name, error)
+
+    async def _renew(self, link: Link) -> None:
+        """Renew a worker's certificate when it is time; note when to ask again."""
+        if self.authority is None or link.peer is None:
+            return
+        self._due_s[link] = self._clock() + 60.0  # when it fails, in a minute
+        try:
+            answer = await link.request("certify")
+            if answer["due_s"] <= self._clock():
+                certificate = await asyncio.to_thread(
+                    self.authority.renew, answer["request"].encode(), link.peer
+                )
+                await link.request("trust", certificate=certificate.decode())
+                logger.info("the certificate of the %s is renewed", link.peer)
+            else:
+                self._due_s[link] = answer["due_s"]
+        except VgdError as error:
+            logger.warning("the certificate of the %s is not renewed: %s", link.peer, error)
+
+    def _renew_own(self) -> None:
+        own = self.identity
+        if self.authority is not None and own.due_s <= self._clock() and not own.is_revoked:
+            own.take(certificate=self.authority.renew(own.request(), own.peer))
+
+
+__all__ = ("EVERY_S", "TELL_LIMIT_S", "Trust")

@@ -1,0 +1,110 @@
+"""How workers are: load, memory, latency, and how much their copies handle."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+import psutil  # type: ignore[import-untyped]  # it has no types
+
+from vgd_kernel.features.deployments.condition import faults_of
+from vgd_kernel.features.deployments.lease import LEASE_S
+from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.faults import Fault
+
+BEAT_S = 1.0
+"""How often a worker is asked, and its lease renewed."""
+
+logger = logging.getLogger(__name__)
+
+
+class OwnVitals:
+    """What a worker tells of itself."""
+
+    def __init__(self) -> None:
+        """Begin to measure."""
+        self._process = psutil.Process()
+        self._at, self._busy_s = time.monotonic(), time.process_time()
+
+    def read(self) -> dict[str, float]:
+        """Return the load since the last call (1: one core is busy) and the memory in bytes."""
+        at, busy_s = time.monotonic(), time.process_time()
+        load = (busy_s - self._busy_s) / max(at - self._at, 1e-3)
+        self._at, self._busy_s = at, busy_s
+        return {"load": load, "memory_bytes": float(self._process.memory_info().rss)}
+
+
+@dataclass(frozen=True, slots=True)
+class Vitals:
+    """What the server knows of a worker.
+
+    Attributes:
+        load: Busy cores of its process, over the last second.
+        memory_bytes: Memory that its process has.
+        latency_s: Time from a question to its answer.
+        rates: Messages that each copy handled per second.
+        queued: Messages that wait in each copy.
+        heard_s: Monotonic time of the answer.
+        packages: Versions of its npm packages, which may be installed while it runs.
+        faults: The epoch of each copy, and its nodes that do not work.
+    """
+
+    load: float = 0.0
+    memory_bytes: float = 0.0
+    latency_s: float = 0.0
+    rates: Mapping[str, float] = field(default_factory=dict)
+    queued: Mapping[str, int] = field(default_factory=dict)
+    heard_s: float = 0.0
+    packages: Mapping[str, str] = field(default_factory=dict)
+    faults: Mapping[str, tuple[int, tuple[Fault, ...]]] = field(default_factory=dict)
+
+
+async def keep_beating(
+    link: Link, free: Callable[[], Collection[str]], tell: Callable[[Vitals], None]
+) -> None:
+    """Ask a worker how it is and renew its lease, again and again, until cancelled.
+
+    Args:
+        link: To the worker.
+        free: Returns the copies there that may go on in any case, as others of their kind run.
+        tell: Called with every answer.
+    """
+    since: float | None = None
+    handled: Mapping[str, int] = {}
+    last_s = time.monotonic()
+    while True:
+        asked_s = time.monotonic()
+        try:
+            answer: dict[str, Any] = await link.request("beat", since=since, free=list(free()))
+        except VgdError as error:  # it may only be busy
+            logger.debug("%s does not tell how it is: %s", link.card.name, error)
+            await asyncio.sleep(BEAT_S)
+            continue
+        now_s = time.monotonic()
+        since = float(answer["clock"])
+        passed_s, last_s = max(now_s - last_s, 1e-3), now_s
+        counts = {copy: int(of["handled"]) for copy, of in answer["copies"].items()}
+        reports = answer.get("faults", {})
+        tell(
+            Vitals(
+                load=answer["load"],
+                memory_bytes=answer["memory_bytes"],
+                latency_s=now_s - asked_s,
+                rates={c: max(0, n - handled.get(c, n)) / passed_s for c, n in counts.items()},
+                queued={copy: int(of["queued"]) for copy, of in answer["copies"].items()},
+                heard_s=now_s,
+                packages=answer.get("packages", {}),
+                faults={c: (of["epoch"], faults_of(of)) for c, of in reports.items()},
+            )
+        )
+        handled = counts
+        # a worker that was busy for long has let its lease run out: renew it at once
+        await asyncio.sleep(0.0 if now_s - asked_s > LEASE_S / 2 else BEAT_S)
+
+
+__all__ = ("BEAT_S", "OwnVitals", "Vitals", "keep_beating")

@@ -1,0 +1,106 @@
+"""What a worker does for itself: it reports how it is, and looks for a server when none speaks."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.features.deployments.worker.endpoint import Endpoint
+from vgd_kernel.features.deployments.worker.home import Home
+from vgd_kernel.features.deployments.worker.host import FlowHost
+from vgd_kernel.features.deployments.worker.self_report import SelfReport
+from vgd_kernel.services.cluster.membership import Membership
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.security.identity import Identity
+
+ALONE_AFTER_S = 3.0
+"""A server speaks every second; after this long without a word the worker is alone."""
+
+REPORT_S = 0.5
+"""How often the worker looks whether its report has changed."""
+
+KNOCK_S = (1.0, 30.0)
+"""First and longest pause between two rounds of the servers' doors."""
+
+logger = logging.getLogger(__name__)
+
+
+class Autonomy:
+    """The loops of a worker that need no server.
+
+    Attributes:
+        endpoint: Where servers reach the worker now; None between two addresses.
+        is_revoked: Whether a server has said that this worker is not welcome any more.
+        table_problems: Returns sentences about its tables, for the report.
+    """
+
+    def __init__(self, host: FlowHost, membership: Membership, identity: Identity | None) -> None:
+        """Look after a flow host."""
+        self.endpoint: Endpoint | None = None
+        self.is_revoked = False
+        self.table_problems: Callable[[], list[str]] = list
+        self._host = host
+        self._membership = membership
+        self._identity = identity
+        self._refusal = ""
+
+    @property
+    def is_alone(self) -> bool:
+        """Whether no server has spoken lately; a connection that is open proves nothing."""
+        heard = self.endpoint.heard if self.endpoint is not None else None
+        return heard is None or time.monotonic() - heard[1] > ALONE_AFTER_S
+
+    async def seek_servers(self, on_revoked: Callable[[], None]) -> None:
+        """Knock at the servers' doors whenever the worker is alone, until it is revoked."""
+        from vgd_kernel.features.deployments.worker.returning import knock
+
+        assert self._identity is not None
+        pause_s = KNOCK_S[0]
+        while not self.is_revoked:
+            await asyncio.sleep(pause_s)
+            if not self.is_alone:
+                pause_s, self._refusal = KNOCK_S[0], ""
+                continue
+            pause_s = min(2 * pause_s, KNOCK_S[1])
+            welcome = await knock(self._identity)
+            if welcome.problem not in ("", self._refusal):
+                logger.warning("%s", welcome.problem)
+            self._refusal, self.is_revoked = welcome.problem, welcome.is_revoked
+            if welcome.scheduler:
+                self._membership.move(welcome.scheduler)
+        on_revoked()
+
+    async def report(self, home: Home) -> None:
+        """Keep the report in the home up to date, and catch up on its files, until cancelled."""
+        file = await asyncio.to_thread(SelfReport, home.folder)
+        heard = file.before.get("heard")
+        while True:
+            await home.catch_up()
+            if (endpoint := self.endpoint) is not None:
+                if endpoint.heard is not None:
+                    server, at_s = endpoint.heard
+                    heard = {"server": server, "at": time.time() - (time.monotonic() - at_s)}
+                await asyncio.to_thread(file.write, self._facts(endpoint, home), {"heard": heard})
+            await asyncio.sleep(REPORT_S)
+
+    def _facts(self, endpoint: Endpoint, home: Home) -> dict[str, Any]:
+        identity = self._identity
+        expiry = identity.problem if identity else ""
+        problems = [*home.problems(), expiry, self._refusal, *self.table_problems()]
+        return {
+            "name": endpoint.card.name,
+            "address": endpoint.card.address,
+            "labels": dict(endpoint.card.labels),
+            "scheduler": self._membership.scheduler,
+            "is_alone": self.is_alone,
+            "certificate_until": identity and identity.certificate.not_valid_after_utc.timestamp(),
+            "flows": self._host.overview(),
+            "problems": list(dict.fromkeys(filter(None, problems))),
+        }
+
+
+__all__ = ("Autonomy",)

@@ -1,0 +1,349 @@
+"""The worker's end of a link: listens, checks the token, carries out what servers ask.
+
+A request is ``{"id", "op", ...}``, its answer ``{"id", "result"}`` or ``{"id", "error"}``.
+Without being asked the worker pushes ``{"push", "name", "epoch", ...}``, where ``push`` is one of
+``records``, ``frame`` and ``state``, and ``{"push": "routes", "routes"}`` to a server that has a
+gateway. A connection whose hello says ``tunnel`` carries HTTP requests instead.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hmac
+import logging
+import time
+from collections.abc import Callable
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.features.deployments.channel import Channel
+from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, Lease, boot_clock
+from vgd_kernel.features.deployments.modules import installed_modules
+from vgd_kernel.features.deployments.packages import Stock
+from vgd_kernel.features.deployments.states import from_rows
+from vgd_kernel.features.deployments.vitals import OwnVitals
+from vgd_kernel.features.deployments.worker.host import FlowHost
+from vgd_kernel.features.deployments.worker.hosted import Order
+from vgd_kernel.features.deployments.worker.hosted_wires import UNWIRED
+from vgd_kernel.features.deployments.worker.leaders import Leaders
+from vgd_kernel.features.deployments.worker.meshing import WorkerMesh
+from vgd_kernel.features.monitoring.readings import read_worker
+from vgd_kernel.features.serving.model import Predictions
+from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
+from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.services.network.tunnel import serve_tunnel
+from vgd_kernel.services.store import StateKey
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.mesh.node import Mesh
+    from vgd_kernel.features.mesh.settings import MeshSettings
+    from vgd_kernel.services.security.identity import Identity
+
+HELLO_LIMIT_S = 5.0
+"""A connection that does not say hello within this time is closed."""
+
+STALL_LIMIT_S = 10.0
+"""A server that takes no state for so long is cut off: the worker's own disk waits behind it."""
+
+logger = logging.getLogger(__name__)
+
+
+class Endpoint:
+    """Lets servers use a flow host."""
+
+    def __init__(
+        self,
+        host: FlowHost,
+        card: WorkerCard,
+        *,
+        on_shutdown: Callable[[], None],
+        on_scheduler: Callable[[str], None],
+        identity: Identity | None = None,
+        mesh: MeshSettings | None = None,
+        scheduler: str = "",
+    ) -> None:
+        """Serve a flow host.
+
+        Args:
+            host: Where the flows run.
+            card: Who this worker is; the port is filled in by `start`.
+            on_shutdown: Called when a server asks the worker to end.
+            on_scheduler: Called with an address when the Dask scheduler has moved.
+            identity: Who we are: only servers of its authority are listened to, by TLS.
+            mesh: Whether and how this worker joins the mesh; it does not when None.
+            scheduler: What it starts with, which says whose it is; empty: any server's.
+        """
+        self.card = card
+        self.silent_since = time.monotonic()
+        self.heard: tuple[str, float] | None = None  # the server that spoke last, and when
+        self._host = host
+        self._on_shutdown = on_shutdown
+        self._on_scheduler = on_scheduler
+        self._identity = identity
+        self._meshing = WorkerMesh(mesh, identity, host.exchange, on_scheduler, scheduler)
+        self._lease = Lease()
+        self._leaders = Leaders(identity.folder if identity else None, on_scheduler)
+        self._keeper: Channel | None = None  # who renewed the lease last
+        self._free: list[str] = []
+        self._stock = Stock()
+        self._vitals = OwnVitals()
+        self._states: dict[str, tuple[int, dict[StateKey, bytes]]] = {}  # for starts that come
+        self._tasks = TaskSet("endpoint")
+        self._channels: set[Channel] = set()
+        self._listener: asyncio.Server | None = None
+
+    async def start(self) -> None:
+        """Listen on a free port."""
+        context = None if self._identity is None else self._identity.server_context("server")
+        self._listener = await asyncio.start_server(self._accept, self.card.host, 0, ssl=context)
+        self.card = replace(self.card, port=self._listener.sockets[0].getsockname()[1])
+        self._tasks.spawn(self._mind_lease())
+        self._tasks.spawn(self._leaders.search(lambda: self.connected and not self._lease.is_out))
+        await self._meshing.start(self.card)
+
+    @property
+    def mesh(self) -> Mesh | None:
+        """This worker as a member of the mesh, once it has started; None when it is none."""
+        return self._meshing.mesh
+
+    async def _mind_lease(self) -> None:
+        """Let what must run once stand still while the lease is out."""
+        while True:
+            await asyncio.sleep(LEASE_CHECK_S)
+            self._host.hold(self._free, on=self._lease.is_out)
+
+    @property
+    def connected(self) -> bool:
+        """Whether a server is there now."""
+        return bool(self._channels)
+
+    async def close(self) -> None:
+        """Close every connection and stop listening."""
+        if self._listener is not None:
+            self._listener.close()
+        for channel in tuple(self._channels):
+            await channel.close()
+        await self._tasks.close()
+        await self._meshing.close()
+
+    def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        self._tasks.spawn(self._serve(reader, writer))
+
+    async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        server = str((writer.get_extra_info("peername") or [""])[0])
+        if self._identity is not None:
+            server = f"{self._identity.watch(writer)[0].name} at {server}"
+        channel = Channel(reader, writer)
+        try:
+            async with asyncio.timeout(HELLO_LIMIT_S):
+                hello = await channel.read()
+        except TimeoutError:
+            hello = None
+        token = str((hello or {}).get("token", ""))
+        if not hmac.compare_digest(token.encode(), self.card.token.encode()):
+            await channel.drop()
+            return
+        if hello is not None and hello.get("tunnel"):
+            http = self._host.http
+            await serve_tunnel((reader, writer), http.find if http else lambda replica: None)
+            return
+        self._channels.add(channel)
+        self._lease.connected()
+        self._keeper = channel
+        try:
+            modules = await asyncio.to_thread(installed_modules)  # looks through folders, once
+            modules += tuple(await asyncio.to_thread(self._stock.modules))
+            packages = await asyncio.to_thread(self._stock.versions)
+            await self._host.meet_server()
+            hello = {"card": self.card.to_json(), "hosted": self._host.hosted()}
+            channel.write({**hello, "modules": modules, "packages": packages})
+            while (request := await channel.read()) is not None:
+                self.heard = server, time.monotonic()
+                self._tasks.spawn(self._answer(channel, request))
+        finally:
+            self._channels.discard(channel)
+            if not self._leaders.leave(channel) and self._keeper is channel:
+                self._lease.closed()
+            self._host.leave(channel)
+            self.silent_since = time.monotonic()
+            await channel.drop()
+
+    async def _answer(self, channel: Channel, request: dict[str, Any]) -> None:
+        answer: dict[str, Any] = {"id": request.get("id")}
+        try:
+            answer["result"] = await self._carry_out(channel, request)
+        except VgdError as error:
+            answer["error"] = _describe(error)
+        except Exception as error:  # boundary: the server gets the error, the worker goes on
+            logger.exception("request %s failed", request.get("op"))
+            answer["error"] = {"kind": "PlatformError", "text": f"{type(error).__name__}: {error}"}
+        if self._host.http is not None:
+            self._host.http.flush()  # the server knows the routes of a flow when it has started
+        channel.write(answer)
+
+    async def _carry_out(self, channel: Channel, request: dict[str, Any]) -> Any:
+        name = str(request.get("name", ""))
+        match request.get("op"):
+            case "start":
+                order = Order(
+                    name,
+                    request["epoch"],
+                    request["revision"],
+                    request["flow"],
+                    request["environment"],
+                    state=self._take_state(name, request),
+                    state_interval_s=request.get("state_interval_s", 5.0),
+                    stores=request.get("stores", {}),
+                    strict=request.get("strict", False),
+                    wiring=request.get("wiring", UNWIRED),
+                    when_alone=request.get("when_alone", "once"),
+                    origin=request.get("origin", {}),
+                    is_local=request.get("is_local", False),
+                )
+                flow = await self._host.start(order, kind=request.get("kind", "nodes"))
+                epoch, seq = request.get("seen", (0, 0))
+                self._follow(channel, name, after=seq if epoch >= flow.since_epoch else 0)
+                self._follow_state(channel, name, version=0)
+                return flow.to_json()
+            case "gateway":
+                return self._follow_routes(channel, request["notice"])
+            case "bring":
+                return await self._stock.bring(request["packages"])
+            case "model":
+                return await self._host.service(Predictions).receive(request)
+            case "beat":
+                self._keeper = channel
+                self._leaders.hear(channel)
+                return self._beat(request["since"], request["free"])
+            case "leader":
+                term, schedulers = request["term"], request["schedulers"]
+                return self._leaders.greet(channel, term, schedulers, stays=self.card.embedded)
+            case "committed":
+                flow = self._host.get(name)
+                is_current = flow.order.epoch == request["epoch"]
+                return flow.state.confirm(request["version"]) if is_current else None
+            case "measure":
+                return read_worker(self._host)
+            case "cluster":
+                return self._meshing.belong(str(request["cluster"]))
+            case "mesh":
+                return self._meshing.report()
+            case "lost":
+                return self._lease.give_up()
+            case "stop":
+                return await self._host.stop(name, epoch=request.get("epoch"))
+            case "follow":
+                self._follow(channel, name, after=request["after"])
+                self._follow_state(channel, name, version=request.get("state_version", -1))
+                return None
+            case "state":  # goes before a start whose state is too much for one request
+                epoch, values = self._states.get(name, (0, {}))
+                values = values if epoch == request["epoch"] else {}
+                self._states[name] = request["epoch"], {**values, **_values(request["values"])}
+                return None
+            case "wire":
+                return self._host.wire(name, request["wiring"])
+            case "send":
+                return self._host.send(name, request["node"], request["msg"])
+            case "ask":
+                flow = self._host.get(name)
+                return await flow.inspection.questions.answer(request["question"], request["args"])
+            case "status":
+                return self._host.get(name).status()
+            case "watch":
+                return self._watch(channel, name, on=request["on"])
+            case "scheduler":
+                return self._on_scheduler(request["address"])
+            case "certify":
+                identity = self._trusted()
+                return {"request": identity.request().decode(), "due_s": identity.due_s}
+            case "trust":
+                return await self._trust(self._trusted(), request)
+            case "shutdown":
+                return self._on_shutdown()
+            case other:
+                raise VgdError(f"no operation {other!r}; the server and the worker differ in age")
+
+    def _beat(self, since: float | None, free: list[str]) -> dict[str, Any]:
+        """Renew the lease and tell how this worker is."""
+        if since is not None:
+            self._lease.renew(since)
+            self._free = free
+            self._host.hold(free, on=self._lease.is_out)
+        counts = {"copies": self._host.counts(), "packages": self._stock.versions()}
+        return {
+            **self._vitals.read(),
+            **counts,
+            "faults": self._host.faults(),
+            "clock": boot_clock(),
+        }
+
+    def _trusted(self) -> Identity:
+        if self._identity is None:
+            raise VgdError("this worker has no identity; expected a server that knows it")
+        return self._identity
+
+    async def _trust(self, identity: Identity, request: dict[str, Any]) -> None:
+        """Take a certificate or a revocation list; who is revoked has to end."""
+        if request.get("barred"):
+            await self._host.bar(request["barred"])
+        identity.take(
+            certificate=request.get("certificate", "").encode(),
+            revoked=request.get("revoked", "").encode(),
+        )
+        identity.note_doors(request.get("doors", ()))
+        if identity.is_revoked:
+            self._on_shutdown()
+
+    def _follow(self, channel: Channel, name: str, *, after: int) -> None:
+        flow = self._host.get(name)
+        push = {"push": "records", "name": name, "epoch": flow.order.epoch}
+        flow.follow(channel, lambda batch: channel.write({**push, "records": batch}), after=after)
+
+    def _follow_routes(self, channel: Channel, notice: dict[str, Any]) -> None:
+        def push(routes: dict[str, Any]) -> None:
+            channel.write({"push": "routes", "routes": routes})
+
+        if self._host.http is not None:
+            self._host.http.follow(channel, push, notice)
+
+    def _follow_state(self, channel: Channel, name: str, *, version: int) -> None:
+        flow = self._host.get(name)
+        push = {"push": "state", "name": name, "epoch": flow.order.epoch}
+
+        async def send(frame: dict[str, Any]) -> None:
+            try:
+                async with asyncio.timeout(STALL_LIMIT_S if self.card.home else None):
+                    await channel.send({**push, "state": frame})
+            except TimeoutError:
+                channel.abort()
+
+        self._tasks.spawn(flow.state.follow(channel, send, version=version))
+
+    def _take_state(self, name: str, request: dict[str, Any]) -> dict[StateKey, bytes]:
+        epoch, before = self._states.pop(name, (0, {}))
+        state = _values(request.get("state", ()))
+        return {**before, **state} if epoch == request["epoch"] else state
+
+    def _watch(self, channel: Channel, name: str, *, on: bool) -> None:
+        flow = self._host.get(name)
+        if not on:
+            flow.unwatch(channel)
+            return
+        push = {"push": "frame", "name": name, "epoch": flow.order.epoch}
+        flow.watch(channel, lambda frame: channel.write({**push, "frame": frame}))
+
+
+def _values(rows: Any) -> dict[StateKey, bytes]:
+    return {key: data for key, data in from_rows(rows).items() if data is not None}
+
+
+def _describe(error: VgdError) -> dict[str, Any]:
+    found: dict[str, Any] = {"kind": type(error).__name__, "text": str(error)}
+    if isinstance(error, (FlowInvalidError, NodeConfigError)):
+        found["problems"] = [problem.to_json() for problem in error.problems]
+    return found
+
+
+__all__ = ("HELLO_LIMIT_S", "Endpoint")

@@ -1,0 +1,156 @@
+"""The home of a worker: the folder where it keeps what it needs to go on after a reboot.
+
+    workers/CLUSTER/NAME/
+        lock             held by the process that lives here
+        status.json      what `vgd worker status` prints
+        address          where other workers last sent their messages
+        DIGEST.order     an order with its secrets and environment, encrypted
+        DIGEST.sqlite    the node states and contexts of that flow
+        DIGEST.behind    empty; there while a server has newer state, because this disk was full
+
+The key lies with the user's other secrets, outside the home. A disk that is full or damaged never
+stops a flow: the worker says what it could not keep or read, and goes on.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import hmac
+import itertools
+import json
+import re
+import secrets
+from pathlib import Path
+from typing import IO, Self
+
+from vgd_kernel.features.deployments.worker.order import Order
+from vgd_kernel.features.deployments.worker.saved_flow import ORDER_SUFFIX, SavedFlow
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.private_files import locked, write_private
+
+
+class Home:
+    """An open home.
+
+    Attributes:
+        folder: Where it is; its name is the worker's `WorkerCard.home`.
+    """
+
+    def __init__(self, folder: Path, key: bytes, lock: IO[bytes]) -> None:
+        """Take a folder whose lock is held; see `open`."""
+        self.folder = folder
+        self._key = key
+        self._lock = lock
+        self._flows: dict[Path, SavedFlow] = {}
+
+    @classmethod
+    def open(cls, folder: Path, key_file: Path) -> Self:
+        """Move in; next door (``NAME+2``) when another process lives there. Blocks.
+
+        Raises:
+            PlatformError: The folder or the key cannot be made.
+        """
+        try:
+            key = _read_key(key_file)
+            for number in itertools.count(1):
+                own = folder if number == 1 else folder.with_name(f"{folder.name}+{number}")
+                own.mkdir(parents=True, exist_ok=True, mode=0o700)
+                if (lock := _take(own / "lock")) is not None:
+                    break
+        except OSError as error:
+            raise PlatformError(
+                f"{error.filename or folder} cannot be written: {error.strerror}; expected a "
+                "folder with free space that this user can write to. Set VGD_STATE_DIR to one."
+            ) from None
+        assert lock is not None
+        return cls(own, key, lock)
+
+    def secret(self, purpose: str) -> bytes:
+        """Return 32 bytes that only this home knows, the same after a reboot."""
+        return hmac.digest(self._key, f"{self.folder.name}/{purpose}".encode(), "sha256")
+
+    @property
+    def address(self) -> tuple[str, int]:
+        """Host and port where other workers last sent their messages; empty and 0 when none did."""
+        with contextlib.suppress(OSError, ValueError, TypeError):
+            host, port = json.loads((self.folder / "address").read_bytes())
+            return str(host), int(port) % 65536
+        return "", 0
+
+    def note_address(self, host: str, port: int) -> None:
+        """Remember them; without that, others learn the next ones from a server."""
+        if (host, port) != self.address:
+            with contextlib.suppress(OSError):
+                write_private(self.folder / "address", json.dumps([host, port]).encode())
+
+    def flow(self, name: str) -> SavedFlow:
+        """Return the files of a copy, which need not be there."""
+        return self._flow_at(self.folder / f"{digest(name)}{ORDER_SUFFIX}")
+
+    def _flow_at(self, path: Path) -> SavedFlow:
+        if path not in self._flows:
+            self._flows[path] = SavedFlow(path, self.secret("orders"))
+        return self._flows[path]
+
+    def orders(self) -> list[Order]:
+        """Return the orders that can be read, each with its state. Blocks."""
+        paths = sorted(self.folder.glob(f"*{ORDER_SUFFIX}"))
+        return [order for path in paths if (order := self._flow_at(path).load()) is not None]
+
+    def problems(self) -> list[str]:
+        """Return what could not be written or read, in sentences."""
+        return [text for flow in self._flows.values() for text in flow.problems()]
+
+    async def catch_up(self) -> None:
+        """Try again to write what the disk has refused."""
+        for flow in tuple(self._flows.values()):
+            await flow.flush()
+
+    async def clear(self) -> None:
+        """Remove all orders, with their secrets and state."""
+        for flow in tuple(self._flows.values()):
+            await flow.remove()
+
+    def close(self) -> None:
+        """Move out; the files stay."""
+        for flow in self._flows.values():
+            flow.close()
+        self._lock.close()
+
+
+def home_folder(workers: Path, cluster: str, name: str) -> Path:
+    """Return where a worker lives; in another cluster it must not start the flows of this one."""
+    plain = re.sub(r"[^A-Za-z0-9_.-]|^\.", "_", name)[:63]
+    return workers / digest(cluster) / (name if plain == name else f"{plain}-{digest(name)}")
+
+
+def digest(text: str) -> str:
+    """Return a short name for a text that may not be the name of a file."""
+    return hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:16]
+
+
+def _read_key(path: Path) -> bytes:
+    if not path.exists():
+        with locked(path.with_suffix(".lock")):
+            if not path.exists():
+                write_private(path, secrets.token_hex(32).encode())
+    return path.read_bytes()
+
+
+def _take(path: Path) -> IO[bytes] | None:
+    """Hold a lock until it is closed or the process ends; None when another process has it."""
+    lock = path.open("ab")
+    try:
+        import fcntl
+
+        fcntl.lockf(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)  # unlike flock, children do not inherit it
+    except ImportError:
+        pass  # Windows has none: one worker for each name
+    except (BlockingIOError, PermissionError):
+        lock.close()
+        return None
+    return lock
+
+
+__all__ = ("Home", "digest", "home_folder")

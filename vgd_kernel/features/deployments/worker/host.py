@@ -1,0 +1,414 @@
+"""The flow host: the runs of one worker process, started and stopped by orders."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterable, Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.engine import RunOptions
+from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.features.deployments.folders import folder_on_worker
+from vgd_kernel.features.deployments.origin import Origin
+from vgd_kernel.features.deployments.worker.home import Home
+from vgd_kernel.features.deployments.worker.hosted import HostedFlow, Order
+from vgd_kernel.features.deployments.worker.hosted_http import WorkerHttp
+from vgd_kernel.model.confinement import TRUSTED, Policy
+from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
+from vgd_kernel.model.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.message import Message
+from vgd_kernel.model.network import HttpServer
+from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.wiring import STRUCTURAL_TYPES
+from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.services.confinement.entries import asked_by
+from vgd_kernel.services.wires import Exchange
+
+STOP_LIMIT_S = 5.0
+"""A run that takes longer to stop is left to itself; Node-RED waits 15 s for a node to close."""
+
+STRANGER_S = 3.0
+"""Whose key is unknown for so long is no worker that is faster than the server's word of it."""
+
+STRANGER_EVERY_S = 60.0
+"""How often deployments are told of strangers: anybody may knock, as often as he likes."""
+
+SERVER_FIRST_S = 6.0
+"""How long a flow whose saved state is behind a server's waits for that server after a reboot."""
+
+logger = logging.getLogger(__name__)
+
+
+class FlowHost:
+    """Runs flows for servers. It knows nothing of Dask, and goes on without any server.
+
+    Attributes:
+        exchange: Takes and sends messages of other workers, None without.
+        http: The HTTP routes of its flows; None when its services have no HTTP server.
+    """
+
+    def __init__(
+        self,
+        registry: Registry,
+        services: Mapping[type, Any],
+        environment: Mapping[str, str],
+        open_exchange: Callable[[Callable[[bytes], str | None]], Exchange] | None = None,
+        home: Home | None = None,
+    ) -> None:
+        """Host nothing yet.
+
+        Args:
+            registry: Node types of this worker.
+            services: What runs may ask for; protocol to implementation.
+            environment: The worker's own environment, seen by every flow.
+            open_exchange: Opens what takes and sends messages of other workers; it is given what
+                tells the name of a worker that may send, by its public key.
+            home: Keeps the flows that go on without a server; see `resume`.
+        """
+        self._registry = registry
+        self._services = services
+        self.http = WorkerHttp(services[HttpServer]) if HttpServer in services else None
+        self._environment = environment
+        self._home = home
+        self._saving = TaskSet("flow host")
+        self._belated = TaskSet("belated flows")
+        self._has_server = asyncio.Event()
+        self._flows: dict[str, HostedFlow] = {}
+        self._types: set[str] = set()
+        self._barred: set[str] = set()
+        self._strangers: asyncio.TimerHandle | None = None
+        self.exchange = None if open_exchange is None else open_exchange(self._sender)
+        self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
+
+    def service(self, protocol: type) -> Any:
+        """Return one of the services that runs here may ask for."""
+        return self._services[protocol]
+
+    def hosted(self) -> list[dict[str, Any]]:
+        """Return what runs here: name, epoch, revision and problems of each."""
+        flows = self._flows.values()
+        return [{**flow.to_json(), "when_alone": flow.order.when_alone} for flow in flows]
+
+    def overview(self) -> list[dict[str, Any]]:
+        """Return what runs here, for a person at the device."""
+        return [flow.overview() for flow in self._flows.values()]
+
+    async def resume(self) -> None:
+        """Start the flows that the home has kept, under the epochs that the server knows."""
+        if self._home is None:
+            return
+        orders = await asyncio.to_thread(self._home.orders)
+        await self._import_types(entry for order in orders for entry in order.flow)
+        behind = [order for order in orders if self._home.flow(order.name).is_behind]
+        for order in behind:
+            self._belated.spawn(self._resume_late(order))
+        await asyncio.gather(*(self._resume(order) for order in orders if order not in behind))
+
+    async def meet_server(self) -> None:
+        """Leave it to a server to start what has not started yet; `hosted` is final then."""
+        self._has_server.set()
+        await self._belated.wait(STOP_LIMIT_S)
+
+    async def _resume_late(self, order: Order) -> None:
+        with contextlib.suppress(TimeoutError):
+            await asyncio.wait_for(self._has_server.wait(), SERVER_FIRST_S)
+            return
+        await self._resume(order)
+        if (flow := self._flows.get(order.name)) is not None:
+            flow.warn(
+                "the disk was full before the reboot and no server answered, so the flow started "
+                "from older state than the server had, and that replaces the server's. Make room."
+            )
+
+    async def _resume(self, order: Order) -> None:
+        # Nobody is there to be refused: a node that cannot start must not stop the others.
+        order = replace(order, resumptions=order.resumptions + 1, strict=False)
+        try:
+            await self.start(replace(order, wiring=self._led_here(order.wiring)))
+        except VgdError as error:
+            assert self._home is not None
+            self._home.flow(order.name).damage = f"{order.name} cannot start again: {error}"
+            logger.error("%s cannot start again: %s", order.name, error)
+
+    def move(self, host: str) -> None:
+        """Take messages of other workers on another address of this machine."""
+        assert self.exchange is not None
+        self.exchange.move(host)
+        for name, flow in self._flows.items():
+            self.wire(name, self._led_here(flow.order.wiring))
+
+    def _led_here(self, wiring: Mapping[str, Any]) -> Mapping[str, Any]:
+        """Return a wiring whose ways to copies on this worker have its present address."""
+        if self.exchange is None:
+            return wiring
+        address, key = self.exchange.address, self.exchange.public_key.decode()
+
+        def led(peers: list[Any]) -> list[Any]:
+            return [[address, *peer[1:]] if peer and peer[1] == key else peer for peer in peers]
+
+        return {**wiring, "out": [{**out, "peers": led(out["peers"])} for out in wiring["out"]]}
+
+    def get(self, name: str) -> HostedFlow:
+        """Return the flow of a deployment.
+
+        Raises:
+            FlowError: It does not run here.
+        """
+        flow = self._flows.get(name)
+        if flow is None:
+            raise FlowError(
+                f'the deployment "{name}" is not running on this worker; expected one of '
+                f"{sorted(self._flows)}. Ask the server where it runs."
+            )
+        return flow
+
+    async def start(self, order: Order, *, kind: DeployKind = "nodes") -> HostedFlow:
+        """Run a flow, in place of an older epoch of the same deployment.
+
+        A run that is there takes the flow while it goes on, where it can (`HostedFlow.take`).
+
+        Args:
+            order: What to run.
+            kind: What a run that is there may restart.
+
+        Raises:
+            FlowError: The flow cannot be started, or a newer epoch of it runs here.
+        """
+        async with self._locks[order.name]:
+            await self._import_types(order.flow)
+            running = self._flows.get(order.name)
+            if running is not None and running.order.epoch == order.epoch:
+                return running
+            if running is not None and running.order.epoch > order.epoch:
+                raise FlowError(
+                    f'"{order.name}" runs here with epoch {running.order.epoch}; expected an epoch '
+                    f"above it, saw {order.epoch}. Another server may keep the same deployment."
+                )
+            origin = Origin.from_json(order.origin)
+            if self._services.get(Policy, TRUSTED).confined and Path(origin.folder).is_absolute():
+                origin = Origin(deployed_s=origin.deployed_s)  # it may not leave the root folder
+            folder = folder_on_worker(origin, Path.cwd(), is_local=order.is_local)
+            folder.deployed_s = origin.deployed_s
+            if running is not None and await self._taken(running, order, kind, folder):
+                await self._save(running)
+                return running
+            await self._stop(order.name)
+            if running is not None:  # its state is newer than what the server has
+                order = replace(order, state=await running.state.keeper.everything())
+            policy = self._services.get(Policy, TRUSTED).stricter(asked_by(order.flow))
+            options = RunOptions(
+                name=order.name,
+                services={**self._services, Policy: policy} if policy.confined else self._services,
+                environment={**policy.visible(self._environment), **order.environment},
+                folder=folder,
+            )
+            flow = self._flows[order.name] = await self._launch(order, options)
+            await self._save(flow)
+            logger.info("started %s, epoch %d", order.name, order.epoch)
+            return flow
+
+    async def _launch(self, order: Order, options: RunOptions) -> HostedFlow:
+        if self.http is not None:
+            services = {**options.services, HttpServer: self.http.open(order.name)}
+            options = replace(options, services=services)
+        saved = None if self._home is None else self._home.flow(order.name)
+        if saved is None or order.resumptions:  # what is resumed is on the disk already
+            return await HostedFlow.launch(order, self._registry, options, self.exchange, saved)
+        await (saved.remove() if order.when_alone == "once" else saved.begin(order.state))
+        try:
+            flow = await HostedFlow.launch(order, self._registry, options, self.exchange, saved)
+        except VgdError:
+            await saved.remove()
+            raise
+        for text in saved.problems():
+            flow.warn(text)
+        return flow
+
+    async def _save(self, flow: HostedFlow) -> None:
+        """Have a flow on the disk if it goes on without a server, and off the disk if not."""
+        if self._home is None:
+            return
+        saved = self._home.flow(flow.order.name)
+        saved.warn = flow.warn
+        if flow.order.when_alone == "once":
+            await saved.remove()
+            return
+        if not saved.is_saving:
+            await saved.begin({})
+            await saved.write(await flow.state.keeper.everything(), whole=True)
+        await saved.save(flow.order)
+
+    async def _import_types(self, flow: Iterable[Entry]) -> None:
+        """Import node types beside the loop: it takes up to a second, and other flows run here."""
+        types = {entry["type"] for entry in flow} - self._types - STRUCTURAL_TYPES
+        types = {type for type in types if not type.startswith(SUBFLOW_PREFIX)}
+        self._types |= types
+
+        def import_all() -> None:
+            for type in types:
+                with contextlib.suppress(PlatformError):  # the start of the flow tells of it
+                    self._registry.get(type)
+
+        if types:
+            await asyncio.to_thread(import_all)
+
+    async def _taken(
+        self, running: HostedFlow, order: Order, kind: DeployKind, folder: RunFolder
+    ) -> bool:
+        """Let a run take an order; False when it has to start anew."""
+        present = running.run.options.folder
+        assert present is not None, "every run of a host has a folder"
+        if not running.can_take(order) or not present.can_continue_as(folder):
+            return False
+        # The stable side of a canary keeps its modules. It is ordered again under its own revision,
+        # and after an abort under a new one that restores it.
+        is_restored = bool(folder.deployed_s) and folder.deployed_s == present.deployed_s
+        is_new = order.revision != running.order.revision and not is_restored
+        if is_new and present.modules is not None and present.modules.has_changed():
+            return False
+        before_s, present.deployed_s = present.deployed_s, folder.deployed_s
+        try:
+            await running.take(order, kind)
+        except Exception:  # the boundary of the engine: it is reported, and all begun anew
+            logger.exception("%s cannot be changed while it runs; it is started anew", order.name)
+            return False
+        if running.refused:
+            present.deployed_s = before_s
+        logger.info("%s is revision %d now", order.name, running.order.revision)
+        return True
+
+    async def stop(self, name: str, *, epoch: int | None = None) -> bool:
+        """Stop a flow; False when it does not run here, or runs with another epoch."""
+        async with self._locks[name]:
+            running = self._flows.get(name)
+            if running is None or epoch not in (None, running.order.epoch):
+                return False
+            if self._home is not None:
+                await self._home.flow(name).remove()
+            await self._stop(name)
+            return True
+
+    async def _stop(self, name: str) -> None:
+        flow = self._flows.pop(name, None)
+        if flow is None:
+            return
+        try:
+            async with asyncio.timeout(STOP_LIMIT_S):
+                await flow.stop()
+        except TimeoutError:
+            logger.warning("%s did not stop within %g s", name, STOP_LIMIT_S)
+        if self.http is not None:
+            self.http.forget(name)
+        logger.info("stopped %s, epoch %d", name, flow.order.epoch)
+
+    async def bar(self, keys: Iterable[str]) -> None:
+        """Take no more messages from workers with these keys; their connections are broken off."""
+        self._barred.update(keys)
+        if self.exchange is not None:
+            await self.exchange.readmit()
+
+    def _sender(self, key: bytes) -> str | None:
+        """Return the name of a worker that may send messages here."""
+        name = self._name_of(key.decode())
+        if name is None and self._strangers is None:
+            loop = asyncio.get_running_loop()
+            self._strangers = loop.call_later(STRANGER_S, self._tell_of_stranger, key.decode())
+        return name
+
+    def _name_of(self, key: str) -> str | None:
+        if key in self._barred:
+            return None
+        flows = (flow.wires for flow in self._flows.values() if flow.wires is not None)
+        return next((wires.senders[key] for wires in flows if key in wires.senders), None)
+
+    def _tell_of_stranger(self, key: str) -> None:
+        """Write into the logs of deployments that somebody tried to send them messages."""
+        self._strangers = None
+        if self._name_of(key) is not None:
+            return
+        loop = asyncio.get_running_loop()
+        self._strangers = loop.call_later(STRANGER_EVERY_S, self._forget_strangers)
+        for flow in self._flows.values():
+            if flow.wires is not None and flow.wires.senders:
+                flow.warn(
+                    f"somebody with the unknown key {key} tried to send messages here and was "
+                    "refused; expected one of the workers that run this deployment. The log of "
+                    "this worker has the address."
+                )
+
+    def _forget_strangers(self) -> None:
+        self._strangers = None
+
+    def wire(self, name: str, wiring: Mapping[str, Any]) -> None:
+        """Have the wires of a flow lead elsewhere."""
+        flow = self.get(name)
+        before = flow.order.wiring
+        flow.wire(wiring)
+        if self._home is not None and flow.order.wiring != before:
+            self._saving.spawn(self._save_wiring(name))
+
+    async def _save_wiring(self, name: str) -> None:
+        async with self._locks[name]:
+            if name in self._flows:
+                await self._save(self._flows[name])
+
+    def send(self, name: str, node: str, msg: Message) -> str:
+        """Hand a message to a node (id or name) of a flow; return the node's id."""
+        return self.get(name).send(node, msg)
+
+    def hold(self, free: Collection[str], *, on: bool) -> None:
+        """Let all flows stand still, or go on, but for some that are free to go on in any case."""
+        for name, flow in self._flows.items():
+            flow.hold(on=on and name not in free and flow.order.when_alone == "once")
+
+    def counts(self) -> dict[str, dict[str, int]]:
+        """Return how many messages each flow has handled, and how many wait."""
+        return {name: flow.counts() for name, flow in self._flows.items()}
+
+    def faults(self) -> dict[str, dict[str, Any]]:
+        """Return the epoch of each flow, and its nodes that do not work."""
+        return {
+            name: {"epoch": flow.order.epoch, "faults": flow.faults()}
+            for name, flow in self._flows.items()
+        }
+
+    def leave(self, key: object) -> None:
+        """Forget a server that went away; the flows go on."""
+        for flow in self._flows.values():
+            flow.leave(key)
+        if self.http is not None:
+            self.http.leave(key)
+
+    async def stop_leased(self) -> None:
+        """Stop the flows that may only run under a lease."""
+        for name, flow in tuple(self._flows.items()):
+            if flow.order.when_alone == "once":
+                await self.stop(name)
+
+    async def stop_all(self) -> None:
+        """Stop every flow; what the home has kept stays there."""
+        await self._belated.close()
+        await self._saving.wait(STOP_LIMIT_S)
+        for name in tuple(self._flows):
+            async with self._locks[name]:
+                await self._stop(name)
+
+    async def close(self) -> None:
+        """Stop everything."""
+        if self._strangers is not None:
+            self._strangers.cancel()
+        await self.stop_all()
+        if self.http is not None:
+            self.http.close()
+        if self.exchange is not None:
+            await self.exchange.close()
+
+
+__all__ = ("STOP_LIMIT_S", "FlowHost")

@@ -1,0 +1,308 @@
+"""One flow that a worker hosts: its run, and what it told so far."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from typing import Any, Self
+
+from vgd_kernel.engine import Run, RunOptions, start
+from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.engine.live import FRAMES_PER_SECOND, LiveFrames
+from vgd_kernel.features.deployments.states import HostedState
+from vgd_kernel.features.deployments.worker.hosted_wires import HostedWires
+from vgd_kernel.features.deployments.worker.order import Order
+from vgd_kernel.features.deployments.worker.recording import PushRecords, Recording
+from vgd_kernel.features.deployments.worker.saved_flow import SavedFlow
+from vgd_kernel.model.errors import FlowInvalidError, UnknownNodeError
+from vgd_kernel.model.events import LogRecord
+from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.model.graph import refuse
+from vgd_kernel.model.message import Message
+from vgd_kernel.model.registry import Registry
+from vgd_kernel.services.confinement.entries import asked_by
+from vgd_kernel.services.contexts.keeping import read_kept
+from vgd_kernel.services.inspection import Inspection
+from vgd_kernel.services.wires import Exchange
+
+PushFrame = Callable[[dict[str, Any]], None]
+
+MOST_FAULTS = 100
+"""Faults of one flow that a worker reports; they travel with every heartbeat."""
+
+
+class HostedFlow:
+    """A run with its records. All calls on the loop that started it.
+
+    Attributes:
+        order: What it runs.
+        since_epoch: Of the order that it was launched with; later ones changed it in place.
+        since_s: Wall-clock time of its launch.
+        is_resumed: Whether the worker launched it by itself, from its disk.
+        refused: Why the last order could not be taken; empty when it was.
+        document: What runs.
+        run: The run.
+        recording: What it has told so far.
+        wires: Its wires to other copies; None where there is no exchange.
+    """
+
+    def __init__(
+        self,
+        order: Order,
+        exchange: Exchange | None,
+        snapshot: Mapping[str, Any] | None = None,
+        saved: SavedFlow | None = None,
+    ) -> None:
+        """Begin to collect; see `launch`."""
+        self.order = order
+        self.wires = HostedWires(exchange, order.name, order.epoch) if exchange else None
+        self.since_epoch = order.epoch
+        self.since_s = time.time()
+        self.is_resumed = order.resumptions > 0
+        self.refused = ""
+        self.document = FlowDocument(order.flow)
+        self.run: Run
+        self.inspection = Inspection()
+        self.recording = Recording(order.first_number)
+        self.state = HostedState(
+            order.state,
+            interval_s=order.state_interval_s,
+            volatile=[name for name, kept in order.stores.items() if not kept],
+            tell=self.warn,
+            snapshot=snapshot,
+            first_version=order.first_number,
+            mirror=None if saved is None else saved.mirror,
+        )
+        self._is_held = False
+        self._watchers: dict[object, PushFrame] = {}
+        self._frames: LiveFrames | None = None
+        self._frame_handle: asyncio.TimerHandle | None = None
+
+    @classmethod
+    async def launch(
+        cls,
+        order: Order,
+        registry: Registry,
+        options: RunOptions,
+        exchange: Exchange | None = None,
+        saved: SavedFlow | None = None,
+    ) -> Self:
+        """Start the flow of an order.
+
+        Args:
+            order: What to run.
+            registry: Node types of this worker.
+            options: How to run it.
+            exchange: Takes and sends messages of other workers.
+            saved: Gets every change of its state.
+
+        Raises:
+            FlowError: It cannot be started at all.
+        """
+        hosted = cls(order, exchange, await asyncio.to_thread(read_kept, order.state), saved)
+        services = options.services
+        if hosted.wires is not None:
+            services = hosted.wires.wires.beside(services)
+            hosted.wires.lead(order.wiring)
+        try:
+            hosted.run = await start(
+                hosted.document,
+                registry,
+                replace(
+                    options,
+                    observer=hosted.recording.observe,
+                    strict=order.strict,
+                    services=services,
+                    keeper=hosted.state.keeper,
+                    context_stores=dict.fromkeys(order.stores),
+                    prepare=hosted._prepare,
+                ),
+            )
+        except BaseException:
+            if hosted.wires is not None:
+                hosted.wires.wires.close()
+            raise
+        if hosted.wires is not None:
+            hosted.wires.take(order.wiring, hosted.run)
+        return hosted
+
+    def _prepare(self, run: Run) -> None:
+        self.inspection.prepare(run)
+        if self.wires is not None:
+            self.wires.wires.prepare(run)
+
+    def wire(self, wiring: Mapping[str, Any]) -> None:
+        """Have the wires lead elsewhere."""
+        if self.wires is not None:
+            self.wires.lead(wiring)
+            self.wires.take(wiring, self.run)
+        # a wiring without ways out leaves those of before as they are
+        whole = {**wiring, "out": wiring["out"] or self.order.wiring["out"]}
+        self.order = replace(self.order, wiring=whole)
+
+    def can_take(self, order: Order) -> bool:
+        """Tell whether another order differs in what can be changed while the run goes on."""
+        if asked_by(self.order.flow) != asked_by(order.flow):
+            return False
+        mine = (self.order.environment, self.order.stores, self.order.state_interval_s)
+        return mine == (order.environment, order.stores, order.state_interval_s)
+
+    async def take(self, order: Order, kind: DeployKind) -> None:
+        """Run the flow of another order; only what it changes is restarted.
+
+        When it cannot be taken the present flow goes on, under the epoch of that order, and
+        `refused` says why.
+
+        Raises:
+            PlatformError: The run has stopped.
+        """
+        self.refused = ""
+        order = replace(order, resumptions=self.order.resumptions)  # its numbers go on
+        document = FlowDocument(order.flow)
+        if self.wires is not None:
+            self.wires.wires.renew(order.epoch)
+            self.wires.lead(order.wiring)
+        try:
+            await self.run.deploy(document, kind, strict=order.strict)
+            if order.strict:
+                await self._refuse_left_out()
+        except FlowInvalidError as error:
+            self.refused = str(error)
+            self.order = replace(self.order, epoch=order.epoch, when_alone=order.when_alone)
+        else:
+            self.order, self.document = order, document
+            if self.wires is not None:
+                self.wires.take(order.wiring, self.run)
+
+    async def _refuse_left_out(self) -> None:
+        """Go back to the flow of before when a node did not start."""
+        try:
+            refuse(self.run.problems, strict=True)
+        except FlowInvalidError:
+            await self.run.deploy(self.document, "nodes", strict=False)
+            raise
+
+    def counts(self) -> dict[str, int]:
+        """Return how many messages its nodes have handled, and how many wait."""
+        sent_away = 0 if self.wires is None else self.wires.wires.taken
+        return {"handled": self.run.handled - sent_away, "queued": self.run.queued}
+
+    def faults(self) -> list[dict[str, Any]]:
+        """Return the nodes that do not work as JSON, those that have failed first."""
+        faults = sorted(self.run.faults(), key=lambda fault: fault.kind == "starting")
+        return [fault.to_json() for fault in faults[:MOST_FAULTS]]
+
+    def hold(self, *, on: bool) -> None:
+        """Let the run stand still, or go on; what a person has paused stays as it is."""
+        if on and not self.run.debugger.paused:
+            self.run.debugger.pause()
+            self._is_held = True
+        elif self._is_held and not on:
+            self._is_held = False
+            self.run.debugger.unpause()
+
+    def to_json(self) -> dict[str, Any]:
+        """Return who this is, what was left out, and why the last order was not taken."""
+        return {
+            "name": self.order.name,
+            "epoch": self.order.epoch,
+            "revision": self.order.revision,
+            "problems": [problem.to_json() for problem in self.run.problems],
+            "faults": self.faults(),
+            "refused": self.refused,
+        }
+
+    def overview(self) -> dict[str, Any]:
+        """Return what a person at the device wants to know of it."""
+        return {
+            **self.to_json(),
+            "problems": [str(problem) for problem in self.run.problems],
+            "when_alone": self.order.when_alone,
+            "since": self.since_s,
+            "is_resumed": self.is_resumed,
+            "is_held": self._is_held,
+        }
+
+    def send(self, node: str, msg: Message) -> str:
+        """Hand a message to a node, given by id or name; return the id.
+
+        Raises:
+            UnknownNodeError: There is no such node, or it was left out.
+        """
+        id = str(self.document.find(node)["id"])
+        if reasons := self.run.reasons(id):
+            raise UnknownNodeError(f"the node was left out and takes no messages: {reasons[0]}")
+        self.run.inject(id, msg)
+        return id
+
+    def status(self) -> dict[str, Any]:
+        """Return counters and status of every node, as in a live frame."""
+        frames = self.inspection.frames()
+        whole = frames.next_frame(whole=True)
+        frames.close()
+        return whole or {"kind": "live", "nodes": {}, "events": []}
+
+    def follow(self, key: object, push: PushRecords, *, after: int) -> None:
+        """Hand over the kept records after a number, then every new batch, until `leave`."""
+        self.recording.follow(key, push, after=after)
+
+    def watch(self, key: object, push: PushFrame) -> None:
+        """Hand over live frames, the first one whole, until `unwatch`."""
+        push(self.status())
+        self._watchers[key] = push
+        if self._frames is None:
+            self._frames = self.inspection.frames()
+            self._frames.next_frame(whole=True)
+            self._next_frame_later()
+
+    def unwatch(self, key: object) -> None:
+        """End the live frames of one watcher."""
+        self._watchers.pop(key, None)
+        if not self._watchers and self._frames is not None:
+            self._frames.close()
+            self._frames = None
+            if self._frame_handle is not None:
+                self._frame_handle.cancel()
+
+    def leave(self, key: object) -> None:
+        """Forget a follower and watcher that went away."""
+        self.recording.leave(key)
+        self.state.leave(key)
+        self.unwatch(key)
+
+    async def stop(self) -> None:
+        """Stop the run and hand over its last records and frame."""
+        try:
+            await self.run.stop()
+            if self.wires is not None:
+                await self.wires.settle()
+                self.wires.wires.close()
+        finally:
+            self.recording.flush()
+            self._push_frame()
+            for key in tuple(self._watchers):
+                self.unwatch(key)
+
+    def warn(self, text: str) -> None:
+        """Write a line into the log of the deployment."""
+        self.recording.observe(LogRecord("warn", "", text, "", time.time()))
+
+    def _next_frame_later(self) -> None:
+        loop = asyncio.get_running_loop()
+        self._frame_handle = loop.call_later(1 / FRAMES_PER_SECOND, self._on_frame_time)
+
+    def _on_frame_time(self) -> None:
+        self._push_frame()
+        if self._frames is not None:
+            self._next_frame_later()
+
+    def _push_frame(self) -> None:
+        frame = self._frames.next_frame() if self._frames is not None else None
+        if frame is not None:
+            for push in tuple(self._watchers.values()):
+                push(frame)
+
+
+__all__ = ("HostedFlow", "Order")

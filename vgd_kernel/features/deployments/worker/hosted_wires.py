@@ -1,0 +1,90 @@
+"""The wires of one copy on its worker, laid as the server says (see `wiring`)."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from vgd_kernel.engine import Run
+from vgd_kernel.features.deployments.copies import deployment_of, replica_of
+from vgd_kernel.model.partitions import Crossing
+from vgd_kernel.services.wires import Exchange, Peer, RunWires
+from vgd_kernel.services.wires.lane import when_all
+
+Json = dict[str, Any]
+
+UNWIRED: Mapping[str, Any] = {"out": [], "in": [], "senders": {}}
+"""What a copy without wires to others is told."""
+
+SETTLE_LIMIT_S = 3.0
+"""A copy that is stopped waits so long until others have handled what it has sent."""
+
+logger = logging.getLogger(__name__)
+
+
+class HostedWires:
+    """The wires of one copy on its worker.
+
+    Attributes:
+        wires: What the run asks for its wires.
+        senders: Names of the workers that may send here, by their keys.
+    """
+
+    def __init__(self, exchange: Exchange, copy: str, epoch: int) -> None:
+        """Begin without wires.
+
+        Args:
+            exchange: Of the worker.
+            copy: Id of the copy.
+            epoch: Of its start.
+        """
+        self.wires = RunWires(exchange, deployment_of(copy), epoch=epoch, copy=replica_of(copy))
+        self.senders: Mapping[str, str] = {}
+        self._taken: dict[str, Crossing] = {}
+
+    def lead(self, wiring: Mapping[str, Any]) -> None:
+        """Lay the wires that begin here; before the nodes start that use them."""
+        self.senders = wiring["senders"]
+        for out in wiring["out"]:
+            peers = [peer and Peer(peer[0], peer[1].encode(), peer[2]) for peer in out["peers"]]
+            self.wires.lead(_crossing(out["crossing"]), peers, key=out["key"])
+            if "slots" in out:
+                self.wires.aim(out["crossing"]["id"], out["slots"], out["key"])
+
+    def take(self, wiring: Mapping[str, Any], run: Run) -> None:
+        """Take what comes over the wires that end here; when the nodes have started."""
+        self.wires.cut_unused()
+        wanted = {}
+        for data in wiring["in"]:
+            crossing = _crossing(data)
+            there = tuple(id for id in crossing.targets if run.plan_of(id) is not None)
+            if there:
+                wanted[crossing.id] = replace(crossing, targets=there)
+            else:
+                logger.warning("%s leads to no node that runs; its messages wait", crossing.id)
+        for id in self._taken.keys() - wanted.keys():
+            self.wires.leave(id)
+        for id, crossing in wanted.items():
+            if self._taken.get(id) != crossing:
+                self.wires.take(crossing)
+        self._taken = wanted
+
+    async def settle(self) -> None:
+        """Wait until the others have handled what was sent; for a while."""
+        settled = asyncio.Event()
+        waits = when_all((wire.when_settled for wire in self.wires.all()), settled.set)
+        if waits:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(SETTLE_LIMIT_S):
+                    await settled.wait()
+
+
+def _crossing(data: Json) -> Crossing:
+    return Crossing(**{**data, "targets": tuple(data["targets"])})
+
+
+__all__ = ("SETTLE_LIMIT_S", "UNWIRED", "HostedWires")

@@ -1,0 +1,173 @@
+"""What workers and the leading server do as members of the mesh."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import sys
+import time
+from collections.abc import AsyncIterator, Callable
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.features.deployments.worker.belonging import Belonging
+from vgd_kernel.features.mesh.opening import open_mesh
+from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.tasks import TaskSet
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.mesh.node import Mesh
+    from vgd_kernel.features.mesh.settings import MeshSettings
+    from vgd_kernel.services.cluster.directory import OnCards
+    from vgd_kernel.services.security.identity import Identity
+    from vgd_kernel.services.wires import Exchange
+
+CENSUS = "vgd_kernel.features.libp2p.census"
+"""Module that knows the libp2p peers of this process; not imported where no such node has run."""
+
+
+class WorkerMesh:
+    """Shows a worker's card to servers, follows the one that leads, and gives wires their detours.
+
+    Attributes:
+        mesh: The member; None before `start`, and when this worker is none.
+    """
+
+    def __init__(
+        self,
+        settings: MeshSettings | None,
+        identity: Identity | None,
+        exchange: Exchange | None,
+        on_scheduler: Callable[[str], None],
+        scheduler: str = "",
+    ) -> None:
+        """Prepare; ``on_scheduler`` is called with the Dask scheduler of each new leader.
+
+        With a ``scheduler`` the worker keeps to the cluster there; without, to the first it meets.
+        """
+        self._belonging = None if identity is None else Belonging(identity.folder, scheduler)
+        self.mesh: Mesh | None = None
+        self._settings = settings
+        self._identity = identity
+        self._exchange = exchange
+        self._on_scheduler = on_scheduler
+        self._scheduler = ""
+
+    async def start(self, card: WorkerCard) -> None:
+        """Join the mesh if the settings say so.
+
+        Raises:
+            PlatformError: They ask for it, and it cannot be had.
+        """
+        settings = self._settings
+        if settings is not None and card.embedded:  # the port in the settings is its server's
+            settings = settings.model_copy(update={"mesh_port": 0})
+        cluster = "" if self._belonging is None else self._belonging.cluster
+        mesh = self.mesh = await open_mesh(settings, self._identity, card.host, cluster=cluster)
+        if mesh is None:
+            return
+        if self._belonging is not None and self._belonging.cluster != cluster:
+            mesh.belong(self._belonging.cluster)  # a server has spoken meanwhile
+        from vgd_kernel.features.mesh.roster import id_of
+
+        async def show_card(*_: object) -> dict[str, Any]:
+            return card.to_json()
+
+        mesh.handle("card", show_card, roles=["server"])
+        mesh.subscribe(lambda: self._follow(mesh))
+        if (exchange := self._exchange) is not None:
+            mesh.announce(wires_port=int(exchange.address.rpartition(":")[2]))
+            mesh.scout.partners = lambda: [id_of(peer.public_key) for peer in exchange.links]
+            exchange.use_detours(mesh.detour)
+
+    def belong(self, cluster: str) -> None:
+        """Keep to the cluster of the server that has linked this worker."""
+        if self._belonging is not None:
+            self._belonging.note(cluster)
+        if self.mesh is not None:
+            self.mesh.belong(cluster)
+
+    def _follow(self, mesh: Mesh) -> None:
+        leader = mesh.leader()
+        if leader is not None and leader.greeting.scheduler not in ("", self._scheduler):
+            self._scheduler = leader.greeting.scheduler
+            if self._belonging is not None and leader.greeting.cluster:
+                self._belonging.note(leader.greeting.cluster, self._scheduler)
+            self._on_scheduler(self._scheduler)
+
+    def report(self) -> dict[str, Any]:
+        """Return whom this worker is connected to, and how well, for the server's picture."""
+        links = {} if self._exchange is None else self._exchange.links
+        peers = getattr(sys.modules.get(CENSUS), "libp2p_peers", list)
+        return {
+            "neighbours": [] if self.mesh is None else self.mesh.scout.measurements(),
+            "wires": [
+                {
+                    "key": peer.public_key.decode(),
+                    "delivered": link.delivered,
+                    "is_up": link.connected,
+                    "via": link.via,
+                }
+                for peer, link in links.items()
+            ],
+            "libp2p": peers(),
+        }
+
+    async def close(self) -> None:
+        """Leave the mesh; wires keep their direct paths."""
+        mesh, self.mesh = self.mesh, None
+        if mesh is not None:
+            if self._exchange is not None:
+                self._exchange.use_detours(None)
+            await mesh.close()
+
+
+@contextlib.asynccontextmanager
+async def leading(
+    settings: MeshSettings | None,
+    identity: Identity | None,
+    host: str,
+    door_port: int,
+    scheduler: str,
+    on_cards: OnCards,
+    cluster: str = "",
+) -> AsyncIterator[Mesh | None]:
+    """Be the server that leads while the block runs; its value is None where there is no mesh.
+
+    Args:
+        settings: Whether and how it joins the mesh.
+        identity: Who it is.
+        host: Where it listens.
+        door_port: Where new machines join by a token; 0 when nowhere.
+        scheduler: Address of its Dask scheduler.
+        on_cards: Called with the cards of the workers in the mesh, again and again.
+        cluster: Id of its cluster; members of another are left alone.
+
+    Raises:
+        PlatformError: The settings ask for the mesh, and it cannot be had.
+    """
+    reached_at = ""
+    if host in ("0.0.0.0", "::"):  # noqa: S104 - nothing is bound here
+        from vgd_kernel.features.deployments.worker.worker import (
+            local_address,  # it imports this module
+        )
+
+        reached_at = await asyncio.to_thread(local_address, scheduler)
+    mesh = await open_mesh(
+        settings, identity, host, door_port=door_port, reached_at=reached_at, cluster=cluster
+    )
+    if mesh is None:
+        yield None
+        return
+    from vgd_kernel.services.cluster.directory import MeshDirectory
+
+    tasks = TaskSet("leading server")
+    try:
+        mesh.announce(leads_since=time.time(), scheduler=scheduler)
+        tasks.spawn(MeshDirectory(mesh).run(on_cards))
+        yield mesh
+    finally:
+        await tasks.close()
+        await mesh.close()
+
+
+__all__ = ("WorkerMesh", "leading")

@@ -1,0 +1,77 @@
+"""How a worker that no server reaches finds its way back: it knocks at the servers' doors.
+
+A door asks for no valid certificate, so this works after the worker's has expired. The answer has a
+new certificate when one is due, the revocation list, and the scheduler that is to be joined now.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass
+
+from vgd_kernel.features.deployments.joining import LIMIT_S, ask_door
+from vgd_kernel.model.errors import PeerError
+from vgd_kernel.services.cluster.addresses import host_of
+from vgd_kernel.services.security.certificates import to_pem
+from vgd_kernel.services.security.identity import Identity
+from vgd_kernel.services.security.reasons import tls_reason
+
+
+@dataclass(frozen=True, slots=True)
+class Welcome:
+    """What came of knocking.
+
+    Attributes:
+        scheduler: Address to join; empty when no server has let us in.
+        is_revoked: The authority has taken this worker's certificates back.
+        problem: Why a server that answered was of no use; empty otherwise.
+    """
+
+    scheduler: str = ""
+    is_revoked: bool = False
+    problem: str = ""
+
+
+async def knock(identity: Identity) -> Welcome:
+    """Ask all known doors at once, and take the first useful answer into the identity."""
+    asking = [asyncio.ensure_future(_ask(identity, door)) for door in identity.doors]
+    problem = ""
+    try:
+        for answered in asyncio.as_completed(asking):
+            welcome = await answered
+            if welcome.scheduler or welcome.is_revoked:
+                return welcome
+            problem = welcome.problem or problem
+    finally:
+        for task in asking:
+            task.cancel()
+        await asyncio.gather(*asking, return_exceptions=True)
+    return Welcome(problem=problem)
+
+
+async def _ask(identity: Identity, door: str) -> Welcome:
+    request = {
+        "renew": to_pem(identity.certificate).decode(),
+        "request": identity.request().decode(),
+    }
+    try:
+        async with asyncio.timeout(LIMIT_S):
+            port = int(door.rpartition(":")[2])
+            answer = await ask_door(host_of(door), port, identity.client_context("server"), request)
+    except PeerError as error:
+        return Welcome(problem=f"the server at {door} refuses: {error}")
+    except (OSError, TimeoutError, ValueError) as error:
+        reason = tls_reason(error)
+        return Welcome(problem=reason and f"the server at {door} is not believed: {reason}")
+    is_revoked = bool(answer.get("is_revoked"))
+    try:
+        identity.take(
+            certificate=answer.get("certificate", "").encode(), revoked=answer["revoked"].encode()
+        )
+    except (OSError, PeerError) as error:
+        problem = f"what the server at {door} has sent cannot be kept in {identity.folder}: {error}"
+        return Welcome(is_revoked=is_revoked, problem=problem)
+    return Welcome(answer.get("scheduler", ""), is_revoked)
+
+
+__all__ = ("Welcome", "knock")

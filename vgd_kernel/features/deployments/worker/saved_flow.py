@@ -1,0 +1,216 @@
+"""One flow on a worker's disk: its order, encrypted by AES-GCM, and its state."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import json
+import logging
+import secrets
+import sqlite3
+from collections.abc import Callable, Mapping
+from dataclasses import fields, replace
+from pathlib import Path
+
+from vgd_kernel.features.deployments.worker.order import Order
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.contexts.value_file import ValueFile
+from vgd_kernel.services.durable import sync_folder
+from vgd_kernel.services.private_files import write_private
+from vgd_kernel.services.store import StateKey
+
+ORDER_SUFFIX = ".order"
+
+_HEAD = b"VGD order 1\n"
+_NONCE_BYTES = 12
+_FIELDS = tuple(field.name for field in fields(Order) if field.name != "state")
+_DISK_ERRORS = (OSError, sqlite3.Error, PlatformError)
+
+logger = logging.getLogger(__name__)
+
+
+class SavedFlow:
+    """Follows a run. What the disk refuses waits in memory for the next `flush`.
+
+    Attributes:
+        is_saving: Whether the flow is to be on the disk.
+        warn: Gets a sentence when the disk begins to refuse.
+        damage: What `load` could not read; empty when it could.
+    """
+
+    def __init__(self, path: Path, key: bytes) -> None:
+        """Take the file of the order; that of the state lies beside it."""
+        self.is_saving = False
+        self.warn: Callable[[str], None] = lambda text: None
+        self.damage = ""
+        self._path = path
+        self._state_path = path.with_suffix(".sqlite")
+        self._behind_path = path.with_suffix(".behind")
+        self._key = key
+        self._file: ValueFile | None = None
+        self._keys: set[StateKey] = set()
+        self._unwritten: dict[StateKey, bytes | None] = {}
+        self._unwritten_order: Order | None = None
+        self._refusal = ""
+        self._lock = asyncio.Lock()
+
+    def problems(self) -> list[str]:
+        """Return what could not be read or written, in sentences."""
+        return [text for text in (self.damage, self._refusal) if text]
+
+    def load(self) -> Order | None:
+        """Return the order with its state; None when it is damaged. Blocks.
+
+        A flow whose state is damaged does not start by itself: it would begin from nothing, and
+        that would replace the state that the server has.
+        """
+        what = "a flow"
+        try:
+            order = _unseal(self._path.read_bytes(), self._key)
+            what = order.name
+            if not self._state_path.stat().st_size:
+                raise ValueError(f"{self._state_path.name} is empty")
+            self._file = ValueFile(self._state_path)
+            state = self._file.load()
+        except (*_DISK_ERRORS, ValueError) as error:
+            self.close()
+            self.damage = (
+                f"{what} cannot start from {self._path}: {error}; expected the files that this "
+                "worker wrote. It starts when a server is reached, with the state that it has."
+            )
+            logger.error("%s", self.damage)
+            return None
+        self.is_saving, self._keys = True, set(state)
+        return replace(order, state=state)
+
+    async def begin(self, state: Mapping[StateKey, bytes]) -> None:
+        """Save this state in place of what is there, and the changes that follow."""
+        if not self.is_saving:  # what lies there is of another run, or damaged
+            await self.remove()
+        self.is_saving = True
+        await self.write(state, whole=True)
+
+    async def write(self, batch: Mapping[StateKey, bytes | None], *, whole: bool) -> None:
+        """Save changes of the state; ``whole``: all other values are no more."""
+        if not self.is_saving:
+            return
+        if whole:
+            self._unwritten = dict.fromkeys(self._keys)
+        self._unwritten.update(batch)
+        self._keys.update(batch)
+        await self.flush()
+
+    @property
+    def is_behind(self) -> bool:
+        """Whether a server got changes of the state that the disk refused."""
+        return self._behind_path.exists()
+
+    async def mirror(
+        self, batch: Mapping[StateKey, bytes | None], *, whole: bool, is_sent: bool
+    ) -> None:
+        """Do what `write` does; ``is_sent``: a server gets the batch next."""
+        await self.write(batch, whole=whole)
+        if is_sent and self._unwritten:
+            with contextlib.suppress(OSError):  # an empty file takes no block of a full disk
+                await asyncio.to_thread(self._behind_path.touch)
+
+    async def save(self, order: Order) -> None:
+        """Save the order."""
+        if self.is_saving:
+            self._unwritten_order = order
+            await self.flush()
+
+    async def flush(self) -> None:
+        """Write what waits, the state first."""
+        await asyncio.shield(self._flush())  # a write is never left half done
+
+    async def _flush(self) -> None:
+        async with self._lock:
+            values, order = dict(self._unwritten), self._unwritten_order
+            if not values and order is None:
+                return
+            try:
+                await asyncio.to_thread(self._write, values, order)
+            except _DISK_ERRORS as error:
+                self._refuse(error)
+                return
+            self._refusal = ""
+            if self._unwritten_order is order:
+                self._unwritten_order = None
+            for key, data in values.items():
+                if key in self._unwritten and self._unwritten[key] is data:
+                    del self._unwritten[key]
+                    if data is None:
+                        self._keys.discard(key)
+
+    def _write(self, values: Mapping[StateKey, bytes | None], order: Order | None) -> None:
+        self._file = self._file or ValueFile(self._state_path)
+        if values:
+            self._file.write(values)
+            self._behind_path.unlink(missing_ok=True)
+        if order is not None:
+            write_private(self._path, _seal(order, self._key))
+
+    def _refuse(self, error: Exception) -> None:
+        is_new = not self._refusal
+        cause = getattr(error, "strerror", None) or error.__cause__ or error
+        self._refusal = (
+            f"{self._path.parent} cannot be written ({cause}); expected free space. The flow goes "
+            "on, but after a reboot it would start from what was saved last. Make room there: "
+            "saving goes on by itself."
+        )
+        if is_new:
+            logger.error("%s", self._refusal)
+            self.warn(self._refusal)
+
+    async def remove(self) -> None:
+        """Take the flow off the disk."""
+        self.is_saving = False
+        async with self._lock:
+            self._unwritten, self._unwritten_order, self._keys = {}, None, set()
+            self.damage = self._refusal = ""
+            await asyncio.to_thread(self._remove)
+
+    def _remove(self) -> None:
+        self.close()
+        try:
+            with contextlib.suppress(FileNotFoundError):
+                self._path.unlink()
+                sync_folder(self._path.parent)
+            for path in self._path.parent.glob(f"{self._path.stem}.*"):
+                path.unlink(missing_ok=True)
+        except OSError as error:
+            self._refusal = (
+                f"{self._path} cannot be removed ({error.strerror}); expected a disk that can be "
+                "written. After a reboot its flow runs until a server is reached."
+            )
+            logger.error("%s", self._refusal)
+
+    def close(self) -> None:
+        """Close the file of the state."""
+        if self._file is not None:
+            self._file.close()
+            self._file = None
+
+
+def _seal(order: Order, key: bytes) -> bytes:
+    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
+    nonce = secrets.token_bytes(_NONCE_BYTES)
+    text = json.dumps({name: getattr(order, name) for name in _FIELDS})
+    return _HEAD + nonce + AESGCM(key).encrypt(nonce, text.encode(), _HEAD)
+
+
+def _unseal(data: bytes, key: bytes) -> Order:
+    from cryptography.exceptions import InvalidTag
+    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
+    body = data.removeprefix(_HEAD)
+    try:
+        text = AESGCM(key).decrypt(body[:_NONCE_BYTES], body[_NONCE_BYTES:], _HEAD)
+    except (InvalidTag, ValueError):
+        raise ValueError("it is damaged, or was encrypted with another worker.key") from None
+    return Order(**{name: value for name, value in json.loads(text).items() if name in _FIELDS})
+
+
+__all__ = ("ORDER_SUFFIX", "SavedFlow")

@@ -1,0 +1,81 @@
+"""What a worker writes about itself, so that `vgd worker status` needs no network and no server."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import time
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import psutil  # type: ignore[import-untyped]  # it has no types
+
+from vgd_kernel.features.deployments.ending import runs
+from vgd_kernel.services.private_files import write_private
+
+FILE = "status.json"
+
+REWRITE_S = 60.0
+"""A report that has not changed is written this often: devices have SD cards, which wear out."""
+
+SPARE_BYTES = 8192
+"""Blanks at the end of the file: a full disk can still overwrite them, to say that it is full."""
+
+Json = dict[str, Any]
+
+
+class SelfReport:
+    """The file in one home."""
+
+    def __init__(self, folder: Path) -> None:
+        """Write nothing yet."""
+        self._path = folder / FILE
+        self._facts: Mapping[str, Any] = {}
+        self._written_s = 0.0
+        self._process = {"pid": os.getpid(), "started": time.time(), "birth": _birth(os.getpid())}
+        self.before = _read(self._path)
+
+    def write(self, facts: Mapping[str, Any], times: Mapping[str, Any]) -> None:
+        """Write when the facts have changed; times that move all the while go along. Blocks."""
+        if facts == self._facts and time.monotonic() - self._written_s < REWRITE_S:
+            return
+        data = json.dumps({**self._process, **facts, **times, "written": time.time()}).encode()
+        try:
+            write_private(self._path, data + b" " * SPARE_BYTES)
+        except OSError:
+            with contextlib.suppress(OSError), self._path.open("r+b") as file:
+                file.write(data.ljust(self._path.stat().st_size))
+        self._facts, self._written_s = facts, time.monotonic()
+
+
+def read_reports(workers: Path) -> list[Json]:
+    """Return the reports of all homes in a folder, each with ``home`` and ``is_running``."""
+    reports = ((path.parent, _read(path)) for path in sorted(workers.glob(f"*/*/{FILE}")))
+    return [
+        {**report, "home": str(home), "is_running": _birth(report["pid"]) == report["birth"]}
+        for home, report in reports
+        if report
+    ]
+
+
+def _read(path: Path) -> Json:
+    with contextlib.suppress(OSError, ValueError):
+        report = json.loads(path.read_bytes())
+        if isinstance(report, dict) and {"pid", "birth", "name", "flows"} <= report.keys():
+            return report
+    return {}
+
+
+def _birth(pid: int) -> int | None:
+    """Return what tells a process from a later one with its id, also when the clock was set."""
+    try:
+        process = psutil.Process(pid)
+        since = psutil.boot_time() if psutil.LINUX else 0.0  # Linux counts from the boot
+        return round(process.create_time() - since) if runs(process) else None
+    except psutil.Error:
+        return None
+
+
+__all__ = ("SelfReport", "read_reports")

@@ -1,0 +1,308 @@
+"""The worker process: a flow host and a Dask worker side by side in one event loop.
+
+The flow host has its own listener and its own life: when the Dask scheduler dies, the Dask
+worker closes and joins again later, while the flows go on. A worker with a home
+(`vgd_kernel.features.deployments.worker.home`) starts them again by itself after a reboot.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import os
+import secrets
+import signal
+import tempfile
+import time
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from dataclasses import replace
+from functools import partial
+from importlib.metadata import version
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.features.deployments.announcing import leave_card
+from vgd_kernel.features.deployments.pulse import Pulse
+from vgd_kernel.features.deployments.reaching import Reach
+from vgd_kernel.features.deployments.worker.autonomy import Autonomy
+from vgd_kernel.features.deployments.worker.endpoint import Endpoint
+from vgd_kernel.features.deployments.worker.home import Home
+from vgd_kernel.features.deployments.worker.host import FlowHost
+from vgd_kernel.features.deployments.worker.table_sharing import share_tables
+from vgd_kernel.features.deployments.worker.worker_options import (
+    WorkerOptions,
+    local_address,
+    name_of,
+    settled,
+    used_identity,
+)
+from vgd_kernel.features.edge.table_model import EdgeTables
+from vgd_kernel.features.monitoring.metrics_port import metrics_port
+from vgd_kernel.features.monitoring.readings import worker_samples
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.services import HeavyWork
+from vgd_kernel.services.cluster.addresses import LOOPBACK
+from vgd_kernel.services.cluster.card import CAPABILITIES, PROTOCOL, WorkerCard
+from vgd_kernel.services.cluster.membership import Membership
+from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.services.heavy.heavy import Heavy
+from vgd_kernel.services.security.curve import CurveKeys, to_z85
+from vgd_kernel.services.security.reasons import JOIN
+from vgd_kernel.services.wires import Exchange
+from vgd_kernel.services.wires.sockets import Authorize
+from vgd_kernel.services.wires.spill import own_folder
+
+if TYPE_CHECKING:
+    pass
+
+ADDRESS_CHECK_S = 1.0
+"""How often a worker that is alone looks whether its address has changed."""
+
+logger = logging.getLogger(__name__)
+
+
+async def serve(
+    options: WorkerOptions,
+    registry: Registry,
+    services: Mapping[type, Any],
+    environment: Mapping[str, str],
+    *,
+    stop: asyncio.Event | None = None,
+    on_ready: Callable[[WorkerCard], None] | None = None,
+) -> None:
+    """Be a worker until a signal, a server's word, ``stop``, or being orphaned ends it.
+
+    Args:
+        options: See `WorkerOptions`.
+        registry: Node types.
+        services: What runs may ask for; protocol to implementation.
+        environment: Environment variables that flows see.
+        stop: Ends the worker when set; its own event, set by SIGTERM and SIGINT, when None.
+        on_ready: Called with the worker's card when it listens.
+
+    Raises:
+        PlatformError: An identity is needed and there is none, or its certificate is not valid or
+            was revoked while the worker ran.
+    """
+    stop = stop or _stop_on_signals()
+    identity, home = used_identity(options.scheduler, options.identity), options.home
+    reach = Reach(options.host, home.address[0] if home else "", options.mesh)
+    # A device may boot before its network is there, and get another address later.
+    is_roaming = identity is not None and (home is not None or not options.scheduler)
+    address = await reach.address(options.scheduler) if is_roaming else settled(options).host
+    options = settled(replace(options, host=address or LOOPBACK))
+    membership = Membership(
+        options.scheduler,
+        lambda: endpoint.card,
+        resources=options.resources,
+        scratch=options.scratch,
+        identity=identity,
+    )
+    heavy = services.get(HeavyWork)
+    if isinstance(heavy, Heavy):
+        services = {**services, HeavyWork: heavy.in_cluster(lambda: membership.scheduler)}
+    if options.tables is not None:
+        options.tables.sign_as(name_of(options))
+        services = {**services, EdgeTables: options.tables}
+    host = _make_host(options, registry, services, environment)
+    autonomy, tasks = Autonomy(host, membership, identity), TaskSet("worker")
+    async with contextlib.AsyncExitStack() as stack:
+        stack.push_async_callback(host.close)
+        await host.resume()
+        while True:
+            async with _listening(options, host, stop.set, membership.move) as endpoint:
+                autonomy.endpoint = endpoint
+                if options.embedded and options.scratch is not None:
+                    await asyncio.to_thread(leave_card, options.scratch, endpoint.card)
+                if on_ready is not None:
+                    on_ready(endpoint.card)
+                _begin_tasks(options, autonomy, tasks, stop)
+                if address:
+                    _note_address(endpoint.card, home)
+                    tasks.spawn(membership.run())
+                moved = _next_address(reach, address, membership, autonomy) if is_roaming else None
+                try:
+                    address = await _until(stop, moved)
+                    await (host.stop_leased() if address else host.stop_all())
+                finally:
+                    await tasks.close()
+            if not address:
+                break
+            logger.info("this machine is reached at %s now", address)
+            options = replace(options, host=address)
+            host.move(address)
+    if identity is not None and (identity.is_revoked or autonomy.is_revoked):
+        if home is not None:
+            await home.clear()
+        raise PlatformError(
+            f"the certificate of the {identity.peer} was revoked; expected a valid one. {JOIN}"
+        )
+
+
+def _begin_tasks(
+    options: WorkerOptions, autonomy: Autonomy, tasks: TaskSet, stop: asyncio.Event
+) -> None:
+    assert autonomy.endpoint is not None
+    if options.orphan_timeout_s is not None:
+        tasks.spawn(_end_as_orphan(autonomy.endpoint, options.orphan_timeout_s, stop))
+    if options.tables is not None and (mesh := autonomy.endpoint.mesh) is not None:
+        syncing = share_tables(options.tables, mesh)
+        autonomy.table_problems = syncing.problems
+        tasks.spawn(syncing.run())
+    if options.home is not None:
+        tasks.spawn(autonomy.report(options.home))
+        if options.identity is not None:
+            tasks.spawn(autonomy.seek_servers(stop.set))
+
+
+def _note_address(card: WorkerCard, home: Home | None) -> None:
+    if home is not None:
+        home.note_address(card.host, int(card.wires_address.rpartition(":")[2]))
+
+
+async def _next_address(reach: Reach, present: str, member: Membership, autonomy: Autonomy) -> str:
+    """Return when the worker is alone and has another address than it listens on."""
+    while True:
+        await asyncio.sleep(ADDRESS_CHECK_S)
+        address = await reach.address(member.scheduler) if autonomy.is_alone else ""
+        if address not in ("", present):
+            return address
+
+
+async def _until(stop: asyncio.Event, moved: Awaitable[str] | None) -> str:
+    """Return the next address; an empty text when the worker is to end."""
+    stopping = asyncio.ensure_future(stop.wait())
+    moving = asyncio.ensure_future(moved or asyncio.Future[str]())
+    try:
+        await asyncio.wait((stopping, moving), return_when=asyncio.FIRST_COMPLETED)
+        return "" if stop.is_set() else moving.result()
+    finally:
+        stopping.cancel()
+        moving.cancel()
+
+
+@contextlib.asynccontextmanager
+async def host_flows(
+    options: WorkerOptions,
+    registry: Registry,
+    services: Mapping[type, Any],
+    environment: Mapping[str, str],
+    *,
+    on_shutdown: Callable[[], None],
+    on_scheduler: Callable[[str], None],
+) -> AsyncIterator[Endpoint]:
+    """Host flows for servers while the block runs; its value has the worker's card.
+
+    Args:
+        options: What `settled` returned.
+        registry: Node types.
+        services: What runs may ask for; protocol to implementation.
+        environment: Environment variables that flows see.
+        on_shutdown: Called when a server asks the worker to end.
+        on_scheduler: Called with an address when the Dask scheduler has moved.
+    """
+    host = _make_host(options, registry, services, environment)
+    try:
+        async with _listening(options, host, on_shutdown, on_scheduler) as endpoint:
+            try:
+                yield endpoint
+            finally:
+                await host.stop_all()  # while servers still hear the last records and state
+    finally:
+        await host.close()
+
+
+def _make_host(
+    options: WorkerOptions,
+    registry: Registry,
+    services: Mapping[type, Any],
+    environment: Mapping[str, str],
+) -> FlowHost:
+    return FlowHost(registry, services, environment, partial(_open_exchange, options), options.home)
+
+
+@contextlib.asynccontextmanager
+async def _listening(
+    options: WorkerOptions,
+    host: FlowHost,
+    on_shutdown: Callable[[], None],
+    on_scheduler: Callable[[str], None],
+) -> AsyncIterator[Endpoint]:
+    """Let servers use a flow host at the address of the options while the block runs."""
+    identity, address, home = options.identity, options.host, options.home
+    assert host.exchange is not None
+    pulse = Pulse(address, None if identity is None else identity.server_context("server"))
+    card = WorkerCard(
+        name=name_of(options),
+        host=address,
+        port=0,
+        pulse_port=pulse.port,
+        token=secrets.token_urlsafe(24),
+        labels=dict(options.labels),
+        resources=dict(options.resources),
+        version=version("visualgriddev"),
+        pid=os.getpid(),
+        embedded=options.embedded,
+        secure=identity is not None,
+        wires_address=host.exchange.address,
+        wires_key=host.exchange.public_key.decode(),
+        protocol=PROTOCOL,
+        home="" if home is None else home.folder.name,
+        capabilities=CAPABILITIES,
+    )
+    endpoint = Endpoint(
+        host,
+        card,
+        on_shutdown=on_shutdown,
+        on_scheduler=on_scheduler,
+        identity=identity,
+        mesh=options.mesh,
+        scheduler=options.scheduler,
+    )
+    pulse.start()
+    try:
+        await endpoint.start()
+        logger.info("worker %s listens at %s", card.name, endpoint.card.address)
+        async with metrics_port(options.telemetry, partial(worker_samples, host, card.name)):
+            yield endpoint
+    finally:
+        await endpoint.close()
+        pulse.stop()
+
+
+def _open_exchange(options: WorkerOptions, authorize: Authorize) -> Exchange:
+    """Open what takes and sends messages of other workers; with a home, as before a reboot."""
+    import zmq
+
+    home = options.home
+    if options.identity is not None:
+        keys = options.identity.curve
+    else:
+        secret = to_z85(home.secret("wires") if home else secrets.token_bytes(32))
+        keys = CurveKeys(zmq.curve_public(secret), secret)
+    folder = own_folder(options.scratch or Path(tempfile.gettempdir()))
+    return Exchange(keys, options.host, authorize, folder, port=home.address[1] if home else 0)
+
+
+def _stop_on_signals() -> asyncio.Event:
+    stop = asyncio.Event()
+    loop = asyncio.get_running_loop()
+    for number in (signal.SIGTERM, signal.SIGINT):
+        with contextlib.suppress(NotImplementedError):  # Windows: Ctrl+C raises instead
+            loop.add_signal_handler(number, stop.set)
+    return stop
+
+
+async def _end_as_orphan(endpoint: Endpoint, timeout_s: float, stop: asyncio.Event) -> None:
+    while True:
+        silent_s = 0.0 if endpoint.connected else time.monotonic() - endpoint.silent_since
+        if silent_s >= timeout_s:
+            logger.warning("no server for %g s: this worker ends", timeout_s)
+            stop.set()
+            return
+        await asyncio.sleep(timeout_s - silent_s)
+
+
+__all__ = ("WorkerOptions", "host_flows", "local_address", "serve", "settled")
