@@ -65,7 +65,7 @@ lock: ## renew requirements.lock and package-lock.json from pyproject.toml and p
 	bash tests/tools/lock.sh
 
 clean: ## remove what was built and installed
-	rm -rf .venv node_modules tests/bench/nodered/node_modules dist labextension/lib vgd_kernel/labextension vgd_kernel/notebook/static vgd_kernel/services/sandbox/bundles tests/artifacts
+	rm -rf .venv node_modules tests/bench/nodered/node_modules dist labextension/lib vgd_kernel/labextension vgd_kernel/notebook/static vgd_kernel/services/javascript/bundles tests/artifacts
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +
 
 .PHONY: help lab demo test check bench docs build fix lock clean

@@ -34,7 +34,7 @@ _GENERATED = (
     "labextension/lib",
     "vgd_kernel/labextension",
     "vgd_kernel/notebook/static",
-    "vgd_kernel/services/sandbox/bundles",
+    "vgd_kernel/services/javascript/bundles",
 )
 
 

@@ -38,10 +38,10 @@ from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.services.heavy.pool import Pool
 from vgd_kernel.services.heavy.workplace import OwnPlaces
+from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.services.late import Late
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.port_holders import PortHolders
-from vgd_kernel.services.sandbox import MiniRacerFactory
 from vgd_kernel.settings import (
     Settings,
     identity_folder,

@@ -1,11 +1,11 @@
-// Bundles the libraries that run in V8 isolates (`vgd_kernel/services/sandbox`), so that flows need no
+// Bundles the libraries that run in V8 isolates (`vgd_kernel/services/javascript`), so that flows need no
 // Node.js for them. Each file beside this one becomes a script, with the licences of what is in it.
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import * as esbuild from 'esbuild';
 
 const SOURCES = 'labextension/libraries';
-const BUNDLES = 'vgd_kernel/services/sandbox/bundles';
+const BUNDLES = 'vgd_kernel/services/javascript/bundles';
 
 /** Returns name, version and licence text of the package in a folder. */
 async function licenceOf(folder) {

@@ -13,7 +13,7 @@ from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.hooks import HOOKS
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.services import JavaScriptFactory
-from vgd_kernel.services.sandbox import MiniRacerFactory
+from vgd_kernel.services.javascript import MiniRacerFactory
 
 pytestmark = pytest.mark.asyncio
 

@@ -12,7 +12,7 @@ from patience import patient_limits  # noqa: F401 - a fixture
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.model import Node, installed
 from vgd_kernel.model.services import JavaScriptFactory
-from vgd_kernel.services.sandbox import MiniRacerFactory
+from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.testing import NodeOutcome, run_node
 
 Play = Callable[..., NodeOutcome]

@@ -14,7 +14,7 @@ from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.events import DebugMessage, Event
 from vgd_kernel.model.services import JavaScriptFactory
-from vgd_kernel.services.sandbox import MiniRacerFactory
+from vgd_kernel.services.javascript import MiniRacerFactory
 
 
 async def _played(flow: Flow, payload: Any, one_by_one: bool) -> str:

@@ -15,9 +15,9 @@ from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.message import UNDEFINED, clone
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.services import JavaScriptFactory
+from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
-from vgd_kernel.services.sandbox import MiniRacerFactory
 from vgd_kernel.testing.nodered.fixtures import free_port
 
 VALUES: tuple[Any, ...] = (

@@ -135,7 +135,7 @@ async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
     from vgd_kernel.features.nodered.admin.metrics import runtime_samples
     from vgd_kernel.features.nodered.runtime import RuntimeFiles
     from vgd_kernel.model.registry import installed
-    from vgd_kernel.services.sandbox.address_space import lacking
+    from vgd_kernel.services.javascript.address_space import lacking
     from vgd_kernel.settings import read_settings
 
     file = Path(arguments.file) if arguments.file else None

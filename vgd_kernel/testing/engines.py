@@ -6,8 +6,8 @@ from typing import Any
 
 from vgd_kernel.model.javascript_companion import Companions
 from vgd_kernel.model.services import JavaScriptFactory
+from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.services.late import Late
-from vgd_kernel.services.sandbox import MiniRacerFactory
 
 
 def engines() -> dict[type, Any]:

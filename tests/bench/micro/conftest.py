@@ -12,7 +12,7 @@ from micro import BURST
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument, Message, installed
 from vgd_kernel.model.services import JavaScriptFactory
-from vgd_kernel.services.sandbox import MiniRacerFactory
+from vgd_kernel.services.javascript import MiniRacerFactory
 
 Burst = Callable[..., None]
 

@@ -11,7 +11,7 @@ from vgd_kernel.engine import Run, RunOptions
 from vgd_kernel.model import clone
 from vgd_kernel.model.services import JavaScriptFactory
 from vgd_kernel.nodes.function.function import Function
-from vgd_kernel.services.sandbox import MiniRacerFactory
+from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.testing import NodeOutcome, run_node
 
 

@@ -9,7 +9,7 @@ import pytest
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.services import JavaScriptFactory
-from vgd_kernel.services.sandbox import MiniRacerFactory
+from vgd_kernel.services.javascript import MiniRacerFactory
 
 pytestmark = pytest.mark.asyncio
 

@@ -12,7 +12,7 @@ from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, Message, installed
 from vgd_kernel.model.events import Event, LogRecord
 from vgd_kernel.model.services import JavaScriptFactory
-from vgd_kernel.services.sandbox import MiniRacerFactory
+from vgd_kernel.services.javascript import MiniRacerFactory
 
 pytestmark = pytest.mark.asyncio
 

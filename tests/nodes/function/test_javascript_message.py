@@ -17,7 +17,7 @@ from vgd_kernel.model.services import JavaScriptFactory
 from vgd_kernel.nodes.function import _javascript, _javascript_simple
 from vgd_kernel.nodes.function._javascript_message import use_of_msg
 from vgd_kernel.nodes.function.function import Function
-from vgd_kernel.services.sandbox import MiniRacerFactory
+from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.testing import run_node
 
 

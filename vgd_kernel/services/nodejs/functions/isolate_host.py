@@ -10,7 +10,7 @@ from typing import Any, NoReturn
 import msgpack
 
 from vgd_kernel.model.errors import ExpressionError, NodeMemoryError, NodeTimeoutError
-from vgd_kernel.services.sandbox import MiniRacerFactory
+from vgd_kernel.services.javascript import MiniRacerFactory
 
 _NEVER_S = 1e6
 """Time limit of the isolate where the other side keeps one."""

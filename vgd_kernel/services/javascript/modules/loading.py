@@ -9,11 +9,11 @@ from importlib.resources import files
 from typing import Any
 
 from vgd_kernel.model.javascript_kinds import BigInt
-from vgd_kernel.services.sandbox.modules import exchange, hashes, jwk, keys
-from vgd_kernel.services.sandbox.modules.ciphers import CIPHERS, CURVES, cipher, told
-from vgd_kernel.services.sandbox.modules.compression import Compressions, compression
-from vgd_kernel.services.sandbox.modules.files import files as file_call
-from vgd_kernel.services.sandbox.modules.system import SYSTEM_NAMES, system
+from vgd_kernel.services.javascript.modules import exchange, hashes, jwk, keys
+from vgd_kernel.services.javascript.modules.ciphers import CIPHERS, CURVES, cipher, told
+from vgd_kernel.services.javascript.modules.compression import Compressions, compression
+from vgd_kernel.services.javascript.modules.files import files as file_call
+from vgd_kernel.services.javascript.modules.system import SYSTEM_NAMES, system
 
 Functions = Mapping[str, Callable[..., Any]]
 

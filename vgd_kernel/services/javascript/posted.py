@@ -24,8 +24,8 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from vgd_kernel.services.sandbox.guard import Guard
-from vgd_kernel.services.sandbox.v8 import BOOT, EndedError, missing
+from vgd_kernel.services.javascript.guard import Guard
+from vgd_kernel.services.javascript.v8 import BOOT, EndedError, missing
 
 _NULL, _STRING = 1, 5
 _SLOTS = 4

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.model.javascript_kinds import BigInt
-from vgd_kernel.services.sandbox.modules.ciphers import CURVES, UNSUPPORTED, CipherError, Told
+from vgd_kernel.services.javascript.modules.ciphers import CURVES, UNSUPPORTED, CipherError, Told
 
 _CURVE_CLASSES = CURVES | {f"P-{bits}": f"SECP{bits}R1" for bits in (256, 384, 521)}
 _NO_KEY = CipherError("ERR_OSSL_UNSUPPORTED", "error:1E08010C:DECODER routines::unsupported")

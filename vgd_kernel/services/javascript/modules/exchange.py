@@ -5,8 +5,8 @@ from __future__ import annotations
 import secrets
 from typing import Any
 
-from vgd_kernel.services.sandbox.modules.ciphers import CipherError, Told
-from vgd_kernel.services.sandbox.modules.keys import curve_of, loaded
+from vgd_kernel.services.javascript.modules.ciphers import CipherError, Told
+from vgd_kernel.services.javascript.modules.keys import curve_of, loaded
 
 
 def point(curve: str, private: bytes | None) -> Told:

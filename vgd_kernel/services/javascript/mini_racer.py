@@ -21,13 +21,13 @@ from vgd_kernel.model.errors import (
     PlatformError,
 )
 from vgd_kernel.model.services import JavaScript
-from vgd_kernel.services.sandbox.address_space import lacking
-from vgd_kernel.services.sandbox.direct import DirectV8
-from vgd_kernel.services.sandbox.guard import Guard
-from vgd_kernel.services.sandbox.libraries import load_library, part
-from vgd_kernel.services.sandbox.native import native
-from vgd_kernel.services.sandbox.posted import PostedV8
-from vgd_kernel.services.sandbox.v8 import V8, EndedError, missing
+from vgd_kernel.services.javascript.address_space import lacking
+from vgd_kernel.services.javascript.direct import DirectV8
+from vgd_kernel.services.javascript.guard import Guard
+from vgd_kernel.services.javascript.libraries import load_library, part
+from vgd_kernel.services.javascript.native import native
+from vgd_kernel.services.javascript.posted import PostedV8
+from vgd_kernel.services.javascript.v8 import V8, EndedError, missing
 
 MEMORY_LIMIT_BYTES = 256 * 2**20
 """Heap of one isolate; a script that needs more is ended. Node-RED shares 2 GB among all flows."""
@@ -135,7 +135,7 @@ class MiniRacerIsolate:
         def route(question: bytes) -> bytes:
             if not question.startswith(b"@"):  # which marks the questions of modules
                 return answer(question)
-            from vgd_kernel.services.sandbox.modules.loading import call
+            from vgd_kernel.services.javascript.modules.loading import call
 
             return call(functions, question[1:])
 
@@ -152,7 +152,7 @@ class MiniRacerIsolate:
         self._engine.parts.add(name)
 
     def _provide_module(self, engine: _Engine, module: str) -> None:
-        from vgd_kernel.services.sandbox.modules import loading  # few isolates need it
+        from vgd_kernel.services.javascript.modules import loading  # few isolates need it
 
         for name in loading.bundles_of(module):
             self.provide(name)

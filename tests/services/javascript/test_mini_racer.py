@@ -11,10 +11,10 @@ import pytest
 
 from vgd_kernel.model.errors import ExpressionError, NodeTimeoutError, PlatformError
 from vgd_kernel.model.services import JavaScript, JavaScriptFactory
-from vgd_kernel.services.sandbox import MiniRacerFactory, mini_racer
-from vgd_kernel.services.sandbox.direct import DirectV8
-from vgd_kernel.services.sandbox.native import native
-from vgd_kernel.services.sandbox.posted import PostedV8
+from vgd_kernel.services.javascript import MiniRacerFactory, mini_racer
+from vgd_kernel.services.javascript.direct import DirectV8
+from vgd_kernel.services.javascript.native import native
+from vgd_kernel.services.javascript.posted import PostedV8
 
 WAYS = ("direct", "posted")
 
@@ -119,7 +119,7 @@ def test_a_loop_in_a_promise_gives_up_the_isolate_and_the_next_is_good(
         cancel(v8)
 
     monkeypatch.setattr(PostedV8, "cancel", cancel_in_the_loop)
-    monkeypatch.setattr("vgd_kernel.services.sandbox.posted._GRACE_S", 0.05)
+    monkeypatch.setattr("vgd_kernel.services.javascript.posted._GRACE_S", 0.05)
     factory = MiniRacerFactory()
     isolate = factory.isolate("key")
     isolate.evaluate("__host.enter = () => { Promise.resolve().then(() => { while (true) {} }); }")
@@ -184,7 +184,7 @@ def test_closing_ends_what_runs_in_another_thread(
     monkeypatch: pytest.MonkeyPatch, misses_the_first_cancel: bool
 ) -> None:
     choose("direct", monkeypatch)
-    monkeypatch.setattr("vgd_kernel.services.sandbox.direct._END_S", 60)
+    monkeypatch.setattr("vgd_kernel.services.javascript.direct._END_S", 60)
     if misses_the_first_cancel:  # as a call does that is just beginning
         cancels = chain([lambda v8: None], repeat(DirectV8.cancel))
         monkeypatch.setattr(DirectV8, "cancel", lambda v8: next(cancels)(v8))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 
-from vgd_kernel.services.sandbox.guard import Guard
+from vgd_kernel.services.javascript.guard import Guard
 
 
 class Call:

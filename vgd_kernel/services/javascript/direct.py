@@ -20,9 +20,9 @@ from time import perf_counter
 from typing import Any
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.sandbox.guard import Guard
-from vgd_kernel.services.sandbox.native import MemoryWatch, Native, TextView
-from vgd_kernel.services.sandbox.v8 import BOOT, EndedError
+from vgd_kernel.services.javascript.guard import Guard
+from vgd_kernel.services.javascript.native import MemoryWatch, Native, TextView
+from vgd_kernel.services.javascript.v8 import BOOT, EndedError
 
 _STACK_BYTES = 984 * 1024
 """How deep JavaScript may call; V8's own number, and so Node-RED's."""
@@ -59,7 +59,7 @@ _silent = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_void_p)(lambda messag
 
 
 class DirectV8:
-    """An isolate as `vgd_kernel.services.sandbox.v8.V8` says.
+    """An isolate as `vgd_kernel.services.javascript.v8.V8` says.
 
     Attributes:
         answer: Answers what scripts ask in the middle of a call; must not raise.

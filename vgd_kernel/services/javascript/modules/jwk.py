@@ -9,8 +9,8 @@ import base64
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.services.sandbox.modules.ciphers import CipherError, Told
-from vgd_kernel.services.sandbox.modules.keys import curve_of, loaded, written
+from vgd_kernel.services.javascript.modules.ciphers import CipherError, Told
+from vgd_kernel.services.javascript.modules.keys import curve_of, loaded, written
 
 _CURVES = {"secp256r1": "P-256", "secp384r1": "P-384", "secp521r1": "P-521"}
 _RSA_PRIVATE = {"d": "d", "p": "p", "q": "q", "dp": "dmp1", "dq": "dmq1", "qi": "iqmp"}
