@@ -7,7 +7,10 @@ first asked for.
 from __future__ import annotations
 
 import importlib
+import sys
 from typing import TYPE_CHECKING, Any
+
+from vgd_kernel._moved_modules import MovedModules
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.notebook.deployment import Deployment, deployments
@@ -24,6 +27,8 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.server import connect
 
     __version__: str
+
+sys.meta_path.append(MovedModules())
 
 _HOMES = {
     "Deployment": "deployment",

@@ -35,10 +35,17 @@ from vgd_kernel.settings import Settings, identity_folder, secrets_folder, secur
 from vgd_server.forwarding import ElsewhereError
 
 _NEEDED_TO_LEAD = (
-    "cluster.cluster", "cluster.deployments", "cluster.trust", "healing.service", "mesh.survey",
-    "schedule.running.cluster_runs", "schedule.service", "states.moving", "telemetry.alerts",
-    "telemetry.cluster_samples", "telemetry.series.recorder",
-)  # fmt: skip
+    "deployments.control.cluster",
+    "deployments.control.deployments",
+    "deployments.trust",
+    "healing.service",
+    "mesh.survey",
+    "jobs.running.cluster_runs",
+    "jobs.service",
+    "monitoring.alerts",
+    "deployments.cluster_samples",
+    "monitoring.series.recorder",
+)
 """Imported while this server follows, so that a takeover does not wait for them."""
 
 logger = logging.getLogger(__name__)
@@ -238,7 +245,7 @@ class GroupKeeper:
 
 def _import_ahead() -> None:
     for name in _NEEDED_TO_LEAD:
-        importlib.import_module(f"vgd_kernel.services.{name}")
+        importlib.import_module(f"vgd_kernel.features.{name}")
     import_distributed()
 
 

@@ -25,7 +25,7 @@ from vgd_kernel.model.confinement_rules import refused_nodes
 from vgd_kernel.model.errors import PlatformError, UnknownNodeError
 from vgd_kernel.model.node_packages import NodePackages
 from vgd_kernel.model.palette import palette
-from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.registry import builtin_packages, has_type
 from vgd_kernel.notebook.portable import portable
 from vgd_kernel.services.cluster.card import CAPABILITIES, WorkerCard
 from vgd_kernel.services.confinement.entries import asked_by, confined
@@ -106,7 +106,7 @@ def test_the_builtin_type_is_reached_by_its_qualified_name_and_by_its_class(inst
 
 
 def test_every_builtin_type_is_in_a_file_named_after_it():
-    packages = NodePackages(["vgd_kernel.nodes"])
+    packages = builtin_packages()
     assert all(packages.in_own_file(name) is cls for name, cls in packages.classes.items())
 
 

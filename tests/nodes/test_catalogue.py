@@ -13,12 +13,12 @@ import pytest
 import vgd_kernel.nodes
 from vgd_kernel.model import Node, installed
 from vgd_kernel.model.node import DOCUMENT_FIELDS
-from vgd_kernel.model.node_packages import NodePackages
 from vgd_kernel.model.palette import describe
+from vgd_kernel.model.registry import builtin_packages
 
 ICON_TABLE = Path(__file__).parents[2] / "labextension/src/canvas/icons.tsx"
 ICONS = frozenset(re.findall(r"^  '?([\w-]+)'?:", ICON_TABLE.read_text("utf-8"), re.M))
-CLASSES = list(NodePackages(["vgd_kernel.nodes"]).classes.values())
+CLASSES = list(builtin_packages().classes.values())
 FOLDER = Path(inspect.getfile(vgd_kernel.nodes)).parent
 
 every_class = pytest.mark.parametrize("cls", CLASSES, ids=lambda cls: cls.spec.type)
@@ -44,8 +44,9 @@ def test_a_type_is_one_file_named_after_it(cls: type[Node]) -> None:
 
 
 @every_class
-def test_the_folder_is_the_category(cls: type[Node]) -> None:
-    assert Path(inspect.getfile(cls)).parent == FOLDER / cls.spec.category
+def test_a_type_is_in_the_folder_of_its_category_or_feature(cls: type[Node]) -> None:
+    folder = Path(inspect.getfile(cls)).parent
+    assert folder == FOLDER / cls.spec.category or folder.match("features/*/nodes")
 
 
 @every_class

@@ -1,16 +1,14 @@
 """Every field of a built-in node that names a file starts at the flow's folder."""
 
-import importlib
-import pkgutil
 import re
 
 import pytest
 
-import vgd_kernel.nodes
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.equipment import runtime_services
-from vgd_kernel.model import FlowDocument, Node, installed
+from vgd_kernel.model import FlowDocument, installed
+from vgd_kernel.model.registry import builtin_packages
 
 PATH_FIELDS = {
     ("backup", "to"): {},
@@ -51,18 +49,12 @@ OTHER_FIELDS = {
 
 
 def test_every_field_that_sounds_like_a_path_is_listed():
-    fields = set()
-    for module in pkgutil.walk_packages(vgd_kernel.nodes.__path__, "vgd_kernel.nodes."):
-        members = {} if "._" in module.name else vars(importlib.import_module(module.name))
-        for cls in members.values():
-            if isinstance(cls, type) and issubclass(cls, Node) and cls.__module__ == module.name:
-                fields |= {
-                    (cls.spec.type, name)
-                    for name, info in cls.model_fields.items()
-                    if re.search(
-                        r"(?i)path|file|folder|director", f"{name} {info.title} {info.description}"
-                    )
-                }
+    fields = {
+        (type, name)
+        for type, cls in builtin_packages().classes.items()
+        for name, info in cls.model_fields.items()
+        if re.search(r"(?i)path|file|folder|director", f"{name} {info.title} {info.description}")
+    }
     assert fields == PATH_FIELDS.keys() | OTHER_FIELDS, "pass new paths through `file_locator`"
 
 

@@ -1,6 +1,6 @@
 """Every change over REST, and every attempt, stands in the audit log."""
 
-from vgd_kernel.features.audit import first_break
+from vgd_kernel.features.audit.chain import first_break
 
 
 async def test_changes_and_refusals_are_noted_and_questions_are_not(call, echo):

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from vgd_kernel.features.audit import AuditLog
+from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
 from vgd_kernel.services.private_files import write_private
 

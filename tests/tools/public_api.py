@@ -115,7 +115,9 @@ def _python():
         for name in module.__all__:
             yield from _python_object(f"{package}.{name}", getattr(module, name))
     pending = set(RETURNED)
-    for each in pkgutil.walk_packages(vgd_kernel.notebook.__path__, "vgd_kernel.notebook."):
+    for each in pkgutil.walk_packages(vgd_kernel.__path__, "vgd_kernel."):
+        if "notebook" not in each.name.split("."):
+            continue
         for name, value in vars(importlib.import_module(each.name)).items():
             is_ours = inspect.isclass(value) and value.__module__.startswith("vgd_")
             if name in pending and is_ours and (name == "Client" or value.__module__ == each.name):

@@ -1,6 +1,7 @@
-"""``vgd``: finds the subcommands of this package and runs one.
+"""``vgd``: finds the subcommands and runs one.
 
-Every module of the package that defines ``NAME`` is a subcommand: ``HELP`` is its one line,
+Every module that defines ``NAME``, in this package or in a feature's ``cli`` package, is a
+subcommand: ``HELP`` is its one line,
 ``PERMISSION`` what it needs on a server (a table by verb where it has verbs; empty when it asks
 none), ``add_arguments(parser)`` declares its arguments and ``run(arguments) -> int`` does the work.
 One that asks a server gets ``--space``, which `vgd_kernel.cli.remote.server` obeys.
@@ -24,6 +25,7 @@ from vgd_kernel import cli
 from vgd_kernel.cli.ending import end_with
 from vgd_kernel.cli.remote import in_space, take_space
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.feature import parts
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
 
 
@@ -34,9 +36,13 @@ def subcommands(wanted: str = "") -> list[ModuleType]:
         wanted: Name of the one that will run, so that the others need not be imported; all of
             them when the module of that name is none.
     """
-    names = sorted(module.name for module in pkgutil.iter_modules(cli.__path__))
-    for chosen in ([wanted] if wanted in names else [], names):
-        modules = [importlib.import_module(f"{cli.__name__}.{name}") for name in chosen]
+    names = sorted(
+        (module.name, package.__name__)
+        for package in (cli, *parts("cli"))
+        for module in pkgutil.iter_modules(package.__path__)
+    )
+    for chosen in ([each for each in names if each[0] == wanted], names):
+        modules = [importlib.import_module(f"{package}.{name}") for name, package in chosen]
         found = [module for module in modules if hasattr(module, "NAME")]
         if found:
             break

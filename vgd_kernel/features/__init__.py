@@ -1,1 +1,1 @@
-"""The features: one folder for each."""
+"""One folder for each feature; `vgd_kernel.feature` has the contract."""

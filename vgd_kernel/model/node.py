@@ -44,6 +44,9 @@ from vgd_kernel.model.run_in import RunIn
 if TYPE_CHECKING:
     from vgd_kernel.model.folders import Input
 
+BUILTIN_MODULES = ("vgd_kernel.nodes.", "vgd_kernel.features.")
+"""How the module names of built-in types begin."""
+
 _WITHOUT_FILES = frozenset({"common", "function", "network", "parser", "sequence"})
 """Categories whose built-in nodes do not leave relative paths to libraries, unless they say so."""
 
@@ -272,7 +275,7 @@ class Node(BaseModel):
 
         A run without such a node saves the cost of changing the directory.
         """
-        is_built_in = type(self).__module__.startswith("vgd_kernel.nodes.")
+        is_built_in = type(self).__module__.startswith(BUILTIN_MODULES)
         return not is_built_in or self.spec.category not in _WITHOUT_FILES
 
     def runs_file_code(self) -> bool:
@@ -410,6 +413,7 @@ def nodes_field(default: Any, *, title: str, description: str = "", **kwargs: An
 
 
 __all__ = (
+    "BUILTIN_MODULES",
     "DOCUMENT_FIELDS",
     "TOLERANT",
     "TYPED_INPUTS",

@@ -5,7 +5,7 @@ in the partition of its source stands an entry of the hidden type ``wire out``, 
 port, whose id is that of the crossing. Node-RED's semantics hold across, with one exception:
 each partition has flow and global contexts of its own (``vgd check`` says where that matters).
 
-`vgd_kernel.features.deployments.homes` says which nodes stand in which partition. Tabs, groups, subflows and
+`deployments.homes` says which nodes stand in which partition. Tabs, groups, subflows and
 config nodes are copied to where they are needed; what does not run (comments, disabled nodes) is
 left out. Links cross as wires do.
 """

@@ -8,11 +8,12 @@ below it is in the catalogue. Built-in nodes come by the same door. The entry po
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from functools import cache
+from functools import cache, cached_property
 from importlib.metadata import entry_points
 from types import MappingProxyType
 from typing import Any
 
+from vgd_kernel.feature import part_names
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.guests import GuestTypes
@@ -195,6 +196,23 @@ def _installed_guests() -> GuestTypes:
         return _NoGuests(f"Community nodes were not looked for: {error}")
 
 
+class _BuiltinPackages(NodePackages):
+    """The palette lists built-in types by category and name, wherever they are defined."""
+
+    @cached_property
+    def classes(self) -> Mapping[str, type[Node]]:
+        def place(cls: type[Node]) -> tuple[str, str]:
+            return cls.spec.category, cls.__module__.rpartition(".")[2]
+
+        ordered = sorted(self._by_type(self._modules).values(), key=place)
+        return {cls.spec.type: cls for cls in ordered}
+
+
+def builtin_packages() -> NodePackages:
+    """Return the types of the core and of the features' ``nodes`` folders."""
+    return _BuiltinPackages([BUILTIN_PACKAGE, *part_names("nodes")])
+
+
 @cache
 def installed() -> Registry:
     """Return the catalogue of all installed packages (one per process).
@@ -211,7 +229,7 @@ def installed() -> Registry:
     return Registry(
         packages=NodePackages(module for module in modules if module != BUILTIN_PACKAGE),
         guests=_installed_guests,
-        builtin=NodePackages([BUILTIN_PACKAGE]),
+        builtin=builtin_packages(),
     )
 
 
@@ -232,4 +250,12 @@ def has_type(entry: Mapping[str, Any], *types: str) -> bool:
     return entry["type"].removeprefix(BUILTIN_PREFIX) in types and canonical_type(entry) in types
 
 
-__all__ = ("GROUP", "GUESTS_GROUP", "Registry", "canonical_type", "has_type", "installed")
+__all__ = (
+    "GROUP",
+    "GUESTS_GROUP",
+    "Registry",
+    "builtin_packages",
+    "canonical_type",
+    "has_type",
+    "installed",
+)

@@ -10,7 +10,7 @@ So code that looks for a built-in type must not compare names, except those in `
 
 from __future__ import annotations
 
-from vgd_kernel.model.node import Node
+from vgd_kernel.model.node import BUILTIN_MODULES, Node
 
 BUILTIN_PACKAGE = "vgd_kernel.nodes"
 BUILTIN_PREFIX = "vgd:"
@@ -36,7 +36,7 @@ NODE_RED_CORE = frozenset({
 
 def builtin_type(node: Node | type[Node] | None) -> str:
     """Return the plain name of a built-in type; an empty string for any other type."""
-    if node is None or not node.__module__.startswith(f"{BUILTIN_PACKAGE}."):
+    if node is None or not node.__module__.startswith(BUILTIN_MODULES):
         return ""
     return node.spec.type
 

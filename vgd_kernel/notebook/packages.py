@@ -15,7 +15,7 @@ from vgd_kernel.settings import whole_environment
 
 
 def package_questions() -> Mapping[str, Ask]:
-    """Return the questions ``packages.NAME``; see `vgd_kernel.features.community.palette.manager`."""
+    """Return the questions ``packages.NAME``; see `community.palette.manager`."""
     return {f"packages.{name}": partial(_ask, name) for name in (*READING, *CHANGING)}
 
 

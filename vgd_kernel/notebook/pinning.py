@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import logging
+import re
 import sys
 import traceback
 from pathlib import PurePath
@@ -24,11 +25,13 @@ logger = logging.getLogger(__name__)
 _JOB_VARIABLES = (FOLDER_VARIABLE, "AIRFLOW_CTX_DAG_ID", "ARGO_NODE_ID")
 """Environment variables that a scheduler sets for its tasks."""
 
-_NODE_MODULES = ("vgd_kernel.engine.", "vgd_kernel.nodes.", "vgd_kernel.services.")
+_NODE_MODULES = re.compile(
+    r"vgd_kernel\.(engine|nodes|services|features\.\w+(?!\w|\.(notebook|cli)\b))\."
+)
 """One of these is on the stack while the code of a node runs, on the loop or off it."""
 
 _RUNNERS = frozenset({"vgd", "papermill", "nbconvert", "jupyter-nbconvert", "jupyter-execute"})
-_RUNNER_MODULES = ("vgd_kernel.cli.", "vgd_kernel.services.")
+_RUNNER_MODULES = ("vgd_kernel.cli.", "vgd_kernel.features.", "vgd_kernel.services.")
 
 
 def is_unattended() -> bool:
@@ -37,7 +40,7 @@ def is_unattended() -> bool:
     if any(environment.get(name) for name in _JOB_VARIABLES):
         return True
     modules = (str(frame.f_globals.get("__name__")) for frame, _ in traceback.walk_stack(None))
-    if any(module.startswith(_NODE_MODULES) for module in modules):
+    if any(_NODE_MODULES.match(module) for module in modules):
         return True
     shell = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
     if (kernel := getattr(shell, "kernel", None)) is not None:

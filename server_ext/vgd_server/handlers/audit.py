@@ -6,8 +6,8 @@ import time
 
 from tornado import web
 
-from vgd_kernel.features.audit import AuditLog
 from vgd_kernel.features.audit.changes import FILTERS, Question
+from vgd_kernel.features.audit.log import AuditLog
 from vgd_server.access import allowed
 from vgd_server.base import VGDHandler
 

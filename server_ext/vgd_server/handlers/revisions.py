@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from vgd_kernel.services.store import Revision
+from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_server.access import allowed
 from vgd_server.base import VGDHandler
 

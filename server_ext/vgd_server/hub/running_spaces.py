@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from vgd_kernel.features.audit import AuditLog
+from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.hub.folder import HAND_OVER
 from vgd_kernel.features.hub.space_lists import KNOWN, RUNNING, read_names, write_names
 from vgd_kernel.features.hub.spaces import home_of

@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection
 from pathlib import Path, PurePosixPath
 from typing import Protocol
 
-from vgd_kernel.features.audit import AuditLog
+from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.hub.sharing import Share, Thing
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.rights.shares import Shares

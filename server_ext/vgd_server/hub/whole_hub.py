@@ -11,7 +11,7 @@ from typing import Any
 
 from tornado import web
 
-from vgd_kernel.features.audit import AuditLog
+from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.hub.usage.limits import LimitError, Limits, limit_change, table_json
 from vgd_kernel.services.client_administration import WHOLE_HUB
 from vgd_server.access import refusal

@@ -17,7 +17,8 @@ from processes import Processes, a_free_port, until
 IMPORTS = """
 import time
 began = time.perf_counter()
-import vgd_kernel.app, vgd_kernel.features.deployments.cli.worker, vgd_kernel.features.deployments.worker.worker
+import vgd_kernel.app, vgd_kernel.features.deployments.cli.worker
+import vgd_kernel.features.deployments.worker.worker
 from vgd_kernel.services.cluster.dask_import import import_distributed
 import_distributed()
 print(time.perf_counter() - began)

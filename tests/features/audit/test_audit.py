@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from vgd_kernel.features.audit import AuditLog, first_break, link
+from vgd_kernel.features.audit.chain import first_break, link
+from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.model.errors import PlatformError
 
 

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from vgd_kernel.cli.main import main
-from vgd_kernel.features.audit import link
+from vgd_kernel.features.audit.chain import link
 from vgd_kernel.features.audit.changes import Question, answer
 from vgd_kernel.features.audit.differences import MOST_BYTES, Hidden, difference
 

@@ -11,11 +11,12 @@ from vgd_kernel.features.deployments.control import controller
 from vgd_kernel.features.deployments.control.deployment_views import NO_LEADER
 from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.settings import ClusterSettings
+from vgd_kernel.features.deployments.store.copies import PlacedCopy
 from vgd_kernel.features.servers.term import NoTerm
 from vgd_kernel.model.errors import WorkerLostError
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.cluster.card import WorkerCard
-from vgd_kernel.services.store import PlacedCopy, Store
+from vgd_kernel.services.store import Store
 
 pytestmark = pytest.mark.asyncio
 

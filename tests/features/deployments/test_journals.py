@@ -5,8 +5,9 @@ import asyncio
 import pytest
 
 from vgd_kernel.features.deployments.control.journals import Journal, JournalBook
+from vgd_kernel.features.deployments.store.journal import Cursor, Record
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.services.store import Cursor, Record, Store
+from vgd_kernel.services.store import Store
 
 pytestmark = pytest.mark.asyncio
 

@@ -15,12 +15,13 @@ from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.lease import boot_clock
 from vgd_kernel.features.deployments.settings import ClusterSettings
 from vgd_kernel.features.deployments.states import StateBook, to_rows
+from vgd_kernel.features.deployments.store.copies import PlacedCopy
 from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.contexts.encoding import decode
-from vgd_kernel.services.store import PlacedCopy, Store
+from vgd_kernel.services.store import Store
 
 pytestmark = pytest.mark.asyncio
 

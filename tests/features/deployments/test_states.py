@@ -7,13 +7,14 @@ import pytest
 from vgd_kernel.engine.contexts import Contexts
 from vgd_kernel.features.deployments import states
 from vgd_kernel.features.deployments.states import HostedState, StateBook, from_rows, to_rows
+from vgd_kernel.features.deployments.store.copies import PlacedCopy
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.hosted import Order
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry
 from vgd_kernel.model.expand import expand
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.contexts.encoding import decode
-from vgd_kernel.services.store import PlacedCopy, Store
+from vgd_kernel.services.store import Store
 
 pytestmark = pytest.mark.asyncio
 

@@ -2,8 +2,10 @@
 
 import pytest
 
+from vgd_kernel.features.deployments.store.copies import PlacedCopy
+from vgd_kernel.features.deployments.store.state import StateChanges
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.services.store import PlacedCopy, StateChanges, Store
+from vgd_kernel.services.store import Store
 
 KEY, OTHER = ("memory", "tab", "x"), (":state", "n", "\ud800")
 

@@ -16,7 +16,9 @@ from pathlib import Path
 
 from vgd_kernel.features.jobs.running import Outcome
 from vgd_kernel.features.jobs.service import Schedule
-from vgd_kernel.services.store import JobTable, RunTable, Store
+from vgd_kernel.features.jobs.store.jobs import JobTable
+from vgd_kernel.features.jobs.store.runs import RunTable
+from vgd_kernel.services.store import Store
 
 MINUTE = 60.0
 POINTS = (

@@ -16,7 +16,7 @@ from vgd_kernel.features.jobs.decisions import (
     turn,
 )
 from vgd_kernel.features.jobs.model import Job, JobRun
-from vgd_kernel.services.store import DueJob
+from vgd_kernel.features.jobs.store.jobs import DueJob
 
 MINUTE, HOUR, DAY = 60.0, 3600.0, 86400.0
 LIMITS = Limits(late_s=60.0, caught_up=3, waiting=2)

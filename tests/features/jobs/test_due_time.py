@@ -12,8 +12,8 @@ from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.features.jobs.running.due_time import due_source, due_value
 from vgd_kernel.features.jobs.running.notebook_parameters import notebook_parameters
 from vgd_kernel.features.jobs.settings import ScheduleSettings
+from vgd_kernel.features.jobs.store.jobs import DueJob
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.store import DueJob
 
 DAILY = {"kind": "cron", "cron": "30 0 * * *", "timezone": "Europe/Berlin", "parameter": "day"}
 JOB = {"target": "day.ipynb", "trigger": DAILY}

@@ -3,7 +3,8 @@
 import pytest
 
 from vgd_kernel.features.jobs.model import Job, JobRun, Keep
-from vgd_kernel.services.store import Database, Store, Turn
+from vgd_kernel.features.jobs.store.jobs import Turn
+from vgd_kernel.services.store import Database, Store
 from vgd_kernel.services.store.database import MIGRATIONS
 
 

@@ -159,7 +159,8 @@ def test_bootstrap_addresses_are_completed_or_refused(tmp_path):
 def test_on_one_machine_no_member_starts_and_its_libraries_are_not_loaded():
     code = """
 import asyncio, sys
-import vgd_kernel.features.deployments.control.cluster, vgd_kernel.features.deployments.worker.worker
+import vgd_kernel.features.deployments.control.cluster
+import vgd_kernel.features.deployments.worker.worker
 import vgd_kernel.features.mesh.survey
 from vgd_kernel.features.mesh.opening import MeshSettings, open_mesh
 assert asyncio.run(open_mesh(MeshSettings(), object(), "127.0.0.1")) is None

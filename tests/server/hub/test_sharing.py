@@ -19,7 +19,7 @@ from websockets.exceptions import ConnectionClosed
 
 import vgd_kernel as vgd
 from vgd_kernel.cli.main import main
-from vgd_kernel.features.audit import AuditLog
+from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.jobs.model import JobRun
 from vgd_kernel.notebook import server as notebook_server
 from vgd_kernel.services.finding import ServerPlace

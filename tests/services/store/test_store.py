@@ -9,16 +9,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from vgd_kernel.features.deployments.store.copies import PlacedCopy
+from vgd_kernel.features.deployments.store.journal import Cursor, Record
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.services.store import (
-    Cursor,
-    Database,
-    PlacedCopy,
-    Record,
-    Store,
-    StoreSettings,
-)
+from vgd_kernel.services.store import Database, Store, StoreSettings
 from vgd_kernel.services.store.database import MIGRATIONS
 
 FLOW = [{"id": "a", "type": "tab"}]

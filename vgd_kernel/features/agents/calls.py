@@ -1,7 +1,7 @@
 """Calls to other services, in any protocol: what is asked, what comes back, what can go wrong.
 
 A protocol is a `Connection`. Everything around it stands once, in the router
-(`vgd_kernel.features.agents.router`): credentials, time-out, retries, circuit breaker, trace, dead letters.
+(`agents.router`): credentials, time-out, retries, circuit breaker, trace, dead letters.
 A package adds a protocol by an entry point that names a `Connect`::
 
     [project.entry-points."vgd.protocols"]

@@ -1,1 +1,5 @@
 """Ai."""
+
+from vgd_kernel.feature import Feature
+
+FEATURE = Feature()

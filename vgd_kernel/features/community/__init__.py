@@ -1,1 +1,5 @@
 """Community."""
+
+from vgd_kernel.feature import Feature
+
+FEATURE = Feature()

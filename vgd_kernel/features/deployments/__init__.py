@@ -1,1 +1,5 @@
 """Deployments."""
+
+from vgd_kernel.feature import Feature
+
+FEATURE = Feature(requires=("agents", "edge", "mesh", "monitoring", "serving"))

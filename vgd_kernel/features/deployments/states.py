@@ -17,8 +17,8 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
+from vgd_kernel.features.deployments.store.state import StateChanges, StateKey, StateTable
 from vgd_kernel.services.contexts.keeping import StateKeeper
-from vgd_kernel.services.store import StateChanges, StateKey, StateTable
 
 logger = logging.getLogger(__name__)
 

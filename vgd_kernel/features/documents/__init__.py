@@ -1,1 +1,5 @@
 """Documents."""
+
+from vgd_kernel.feature import Feature
+
+FEATURE = Feature(requires=("ai", "tables"))

@@ -20,7 +20,7 @@ MOST_BYTES = 64 << 20
 
 
 class LocalFiles:
-    """Implements `vgd_kernel.features.edge.model.EdgeFiles`; messages are stored as wires carry them."""
+    """Implements `edge.model.EdgeFiles`; messages are stored as wires carry them."""
 
     def __init__(self, folder: Path) -> None:
         """Keep files without a path of their own in a folder."""

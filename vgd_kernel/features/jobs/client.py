@@ -30,7 +30,7 @@ class JobCalls(ABC):
 
         Args:
             target: Notebook or flow; path below the server's folder, or an absolute one there.
-            fields: Of `vgd_kernel.features.jobs.model.JobPlan`, as ``trigger={"kind": "cron", …}``; a
+            fields: Of `jobs.model.JobPlan`, as ``trigger={"kind": "cron", …}``; a
                 time without a zone is meant in the local one.
         """
         if isinstance(trigger := fields.get("trigger"), Mapping):

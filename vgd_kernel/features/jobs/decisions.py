@@ -17,8 +17,8 @@ from vgd_kernel.features.jobs.model import (
     RunState,
     utc_text,
 )
+from vgd_kernel.features.jobs.store.jobs import DueJob, Turn
 from vgd_kernel.features.jobs.timetable import due_text, next_due
-from vgd_kernel.services.store import DueJob, Turn
 
 CORRECTION_S = 3 * 3600.0
 """A clock that is set back by more was wrong before, and what it says now counts; as in Debian's

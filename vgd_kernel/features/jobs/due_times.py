@@ -11,8 +11,9 @@ from functools import partial
 
 from vgd_kernel.features.jobs.decisions import Limits, due_by, turn
 from vgd_kernel.features.jobs.execution import Execution
+from vgd_kernel.features.jobs.store.jobs import DueJob, JobTable, Turn
 from vgd_kernel.features.jobs.timetable import CronError
-from vgd_kernel.services.store import DueJob, JobTable, Turn, UnwritableError
+from vgd_kernel.services.store import UnwritableError
 
 LONGEST_WAIT_S = 60.0
 """The clock is looked at this often at least, so that a changed system time is noticed."""

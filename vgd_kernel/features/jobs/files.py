@@ -29,7 +29,8 @@ from vgd_kernel.features.jobs.file_events import FileEvents, Place, place_of
 from vgd_kernel.features.jobs.model import FileTrigger, Job
 from vgd_kernel.features.jobs.running.folder import RUNS
 from vgd_kernel.features.jobs.running.written import written_in
-from vgd_kernel.services.store import Marks, Store
+from vgd_kernel.features.jobs.store.job_files import Marks
+from vgd_kernel.services.store import Store
 
 LARGEST_SHARE = 0.1
 """Looks take at most so much of the time: 50,000 files are looked at every few seconds. Only

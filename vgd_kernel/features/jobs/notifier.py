@@ -16,8 +16,8 @@ from vgd_kernel.features.jobs.enclosing import enclose
 from vgd_kernel.features.jobs.model import Notice
 from vgd_kernel.features.jobs.run_report import RunReport
 from vgd_kernel.features.jobs.settings import ScheduleSettings
+from vgd_kernel.features.jobs.store.notices import NoticeTable
 from vgd_kernel.features.jobs.telling import link, subject, text
-from vgd_kernel.services.store import NoticeTable
 
 logger = logging.getLogger(__name__)
 

@@ -13,9 +13,9 @@ from cronsim.explain import Expression
 from vgd_kernel.features.jobs.checks import Checks, read_job
 from vgd_kernel.features.jobs.errors import FieldError
 from vgd_kernel.features.jobs.model import CronTrigger, Job, JobPlan, JobRun, Trigger, trigger_text
+from vgd_kernel.features.jobs.store.jobs import DueJob
 from vgd_kernel.features.jobs.timetable import CronError, count_due, next_due
 from vgd_kernel.model.cron import read_cron
-from vgd_kernel.services.store import DueJob
 
 NEXT_TIMES = 4
 """Due times that are told of a job while it is written."""

@@ -29,11 +29,12 @@ from vgd_kernel.features.jobs.running import JobRunner
 from vgd_kernel.features.jobs.running.due_time import date_format
 from vgd_kernel.features.jobs.running.targets import kind_of
 from vgd_kernel.features.jobs.settings import ScheduleSettings
+from vgd_kernel.features.jobs.store.jobs import DueJob
 from vgd_kernel.features.jobs.timetable import due_text, next_due, read_time
 from vgd_kernel.features.jobs.topics import Topics
 from vgd_kernel.services.moves import Move
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
-from vgd_kernel.services.store import DueJob, Store
+from vgd_kernel.services.store import Store
 
 GIVEN = frozenset({"id", "owner", "created"})
 """Fields that the schedule sets; nobody changes them."""
@@ -123,7 +124,7 @@ class Schedule:
         """Add a job.
 
         Args:
-            fields: As in `vgd_kernel.features.jobs.model.JobPlan`; ``target`` is the only one needed.
+            fields: As in `jobs.model.JobPlan`; ``target`` is the only one needed.
             owner: Who makes it.
 
         Raises:

@@ -1,1 +1,5 @@
 """Kubernetes."""
+
+from vgd_kernel.feature import Feature
+
+FEATURE = Feature(requires=("deployments", "monitoring"))

@@ -1,1 +1,5 @@
 """Metrics, logs, traces and alerts."""
+
+from vgd_kernel.feature import Feature
+
+FEATURE = Feature(requires=("edge",))

@@ -1,1 +1,5 @@
 """Nodered."""
+
+from vgd_kernel.feature import Feature
+
+FEATURE = Feature(requires=("community", "monitoring"))

@@ -8,3 +8,7 @@ drives all of it, `group` adds and removes servers, and `gate` is where servers 
 
 Nothing here is imported while there is one server.
 """
+
+from vgd_kernel.feature import Feature
+
+FEATURE = Feature(requires=("deployments",))

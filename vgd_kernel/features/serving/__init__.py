@@ -5,3 +5,7 @@ model is a function from a list of rows to named outputs with one value for each
 data. So rows of many requests make one batch (`batching`), and a batch can go to a thread, a
 sandbox or a Dask worker alike (`replicas`).
 """
+
+from vgd_kernel.feature import Feature
+
+FEATURE = Feature(requires=("ai", "documents"))

@@ -1,1 +1,5 @@
 """Tables."""
+
+from vgd_kernel.feature import Feature
+
+FEATURE = Feature()

@@ -1,12 +1,10 @@
 """The schema of the server's store, as the steps that lead to it.
 
-A new table is one more entry at the end: a script, or the constant of a module that imports nothing
-of the store.
+The steps of all features form one numbered list, because a file has one version. A new table is one
+more script at the end.
 """
 
 from __future__ import annotations
-
-from vgd_kernel.features.healing import schema as healing_schema
 
 MIGRATIONS: tuple[str, ...] = (
     """
@@ -178,7 +176,22 @@ MIGRATIONS: tuple[str, ...] = (
     ) STRICT;
     """,
     "CREATE TABLE job_message (number INTEGER PRIMARY KEY, digest TEXT NOT NULL) STRICT",
-    healing_schema.SCHEMA,
+    """
+    CREATE TABLE incident (id INTEGER PRIMARY KEY, closed REAL, body TEXT NOT NULL) STRICT;
+    CREATE TABLE healing_rule (
+        deployment TEXT NOT NULL,
+        remedy TEXT NOT NULL,
+        mode TEXT NOT NULL,
+        owner TEXT NOT NULL,
+        PRIMARY KEY (deployment, remedy)
+    ) STRICT;
+    CREATE TABLE set_aside (
+        id INTEGER PRIMARY KEY AUTOINCREMENT,
+        deployment TEXT NOT NULL REFERENCES deployment (name) ON DELETE CASCADE,
+        body TEXT NOT NULL
+    ) STRICT;
+    CREATE INDEX set_aside_by_deployment ON set_aside (deployment, id);
+    """,
     "CREATE TABLE alerting (id INTEGER PRIMARY KEY, body TEXT NOT NULL) STRICT",
     """
     CREATE TABLE outcome (

@@ -8,17 +8,6 @@ import secrets
 import sqlite3
 from pathlib import Path
 
-from vgd_kernel.features.deployments.store.copies import CopyTable
-from vgd_kernel.features.deployments.store.deployments import DeploymentTable
-from vgd_kernel.features.deployments.store.journal import JournalTable
-from vgd_kernel.features.deployments.store.outcomes import OutcomeTable
-from vgd_kernel.features.deployments.store.state import StateTable
-from vgd_kernel.features.healing.store import HealingTables
-from vgd_kernel.features.jobs.store.job_files import JobFileTable
-from vgd_kernel.features.jobs.store.job_messages import JobMessageTable
-from vgd_kernel.features.jobs.store.jobs import JobTable
-from vgd_kernel.features.jobs.store.notices import NoticeTable
-from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.store.alerts import AlertTable
 from vgd_kernel.services.store.config import StoreSettings
@@ -68,6 +57,18 @@ class Store:
             StateInUseError: Another process holds it.
             PlatformError: The database cannot be read.
         """
+        from vgd_kernel.features.deployments.store.copies import CopyTable
+        from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+        from vgd_kernel.features.deployments.store.journal import JournalTable
+        from vgd_kernel.features.deployments.store.outcomes import OutcomeTable
+        from vgd_kernel.features.deployments.store.state import StateTable
+        from vgd_kernel.features.healing.store import HealingTables
+        from vgd_kernel.features.jobs.store.job_files import JobFileTable
+        from vgd_kernel.features.jobs.store.job_messages import JobMessageTable
+        from vgd_kernel.features.jobs.store.jobs import JobTable
+        from vgd_kernel.features.jobs.store.notices import NoticeTable
+        from vgd_kernel.features.jobs.store.runs import RunTable
+
         settings = settings or StoreSettings()
         self.folder = folder
         if sequencer is None and is_replica(folder):

@@ -1,6 +1,7 @@
 """The influxdb nodes and the export of metrics, with a real InfluxDB 1 and VictoriaMetrics.
 
-They share this file because they share the servers. Versions 2 and 3: tests/features/monitoring/test_influx.py.
+They share this file because they share the servers.
+Versions 2 and 3: tests/features/monitoring/test_influx.py.
 """
 
 import asyncio

@@ -1,1 +1,1 @@
-"""The way in: tools of flows served by MCP, A2A and HTTP; see `vgd_kernel.features.agents.offers`."""
+"""The way in: tools of flows served by MCP, A2A and HTTP; see `agents.offers`."""

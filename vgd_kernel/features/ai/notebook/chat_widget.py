@@ -20,7 +20,7 @@ _ASSETS = {"widget.js": "chat.js", "widget.css": "chat.css"}
 
 
 class ChatWidget(anywidget.AnyWidget):  # type: ignore[misc]  # the base class comes without types
-    """Shows a `vgd_kernel.features.ai.notebook.chat.Chat`; its twin is `labextension/src/widget/chat.tsx`."""
+    """Shows a `ai.notebook.chat.Chat`; its twin is `labextension/src/widget/chat.tsx`."""
 
     _esm = _built("loader.js")
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.cli.administration import add_hub, client_of, local_hub
 from vgd_kernel.cli.remote import print_rows
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.features.audit import Entry, first_break
+from vgd_kernel.features.audit.chain import Entry, first_break
 from vgd_kernel.features.audit.changes import FILTERS, Change, Question, answer
 from vgd_kernel.features.audit.log import FILE, read_entries
 from vgd_kernel.model.errors import FlowSyntaxError, PlatformError

@@ -1,6 +1,6 @@
 """Gives copies the workers and revisions that they are to have. No I/O, no clock.
 
-The half of the placement machine that gives orders; `vgd_kernel.features.deployments.control.machine` hears the
+The half of the placement machine that gives orders; `deployments.control.machine` hears the
 events and describes the phases.
 """
 

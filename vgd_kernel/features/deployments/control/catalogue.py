@@ -10,11 +10,12 @@ from vgd_kernel.features.deployments.copies import Part
 from vgd_kernel.features.deployments.errors import UnknownDeploymentError
 from vgd_kernel.features.deployments.modules import needed_modules
 from vgd_kernel.features.deployments.origin import Origin
+from vgd_kernel.features.deployments.store.deployments import Deployment, Revision
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.partitions import Crossing, Cut, check_copies, cut
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.shifting import Split, canary_partition, is_canary_partition, side_by_side
-from vgd_kernel.services.store import Deployment, Revision, Store
+from vgd_kernel.services.store import Store
 
 
 @dataclass(frozen=True, slots=True)

@@ -44,13 +44,14 @@ from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, LEASE_S
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.packages import as_modules
 from vgd_kernel.features.deployments.states import StateBook
+from vgd_kernel.features.deployments.store.copies import PlacedCopy
 from vgd_kernel.features.deployments.vitals import Vitals, keep_beating
 from vgd_kernel.model.errors import WorkerLostError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.contexts.config import ContextSettings
-from vgd_kernel.services.store import PlacedCopy, Store
+from vgd_kernel.services.store import Store
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.trust import Trust

@@ -19,12 +19,12 @@ from vgd_kernel.features.deployments.errors import UnknownWorkerError
 from vgd_kernel.features.deployments.origin import Origin, stored_path
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.rollouts.service import Rollouts
+from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.features.jobs.moved_nodes import retarget
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.placement import MOST_REPLICAS, Placement
 from vgd_kernel.services.moves import Move
-from vgd_kernel.services.store import Revision
 
 NAME_RULE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
 """Names stand in URLs, file names and logs."""

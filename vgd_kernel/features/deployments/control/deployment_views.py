@@ -21,11 +21,12 @@ from vgd_kernel.features.deployments.control.journals import Journal, JournalBoo
 from vgd_kernel.features.deployments.control.watching import Frame, Watchers
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
 from vgd_kernel.features.deployments.gateway.service import Gateway
+from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.features.deployments.vitals import Vitals
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message
 from vgd_kernel.services.cluster.card import WorkerCard
-from vgd_kernel.services.store import Revision, Store
+from vgd_kernel.services.store import Store
 
 REPLAYED = 200
 """Events that somebody who begins to watch is shown; as many as one live frame holds."""

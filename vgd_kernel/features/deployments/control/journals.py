@@ -9,10 +9,11 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any
 
+from vgd_kernel.features.deployments.store.journal import Cursor, Record
 from vgd_kernel.features.monitoring.logs import log_deployment_line
 from vgd_kernel.model.events import LogLevel, LogRecord
 from vgd_kernel.services.exact import without_exact
-from vgd_kernel.services.store import Cursor, Record, Store
+from vgd_kernel.services.store import Store
 
 WRITE_EVERY_S = 0.5
 """Records of half a second go into one transaction. A server that is killed in between reads

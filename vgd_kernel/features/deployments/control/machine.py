@@ -24,17 +24,17 @@ A deployment runs as copies (see `vgd_kernel.features.deployments.copies`), each
 
 Rules: a copy has an epoch that grows with every start, so that what a worker still runs from
 before is known to be stale and is stopped. `Place` is carried out (written down) before `StartOn`
-(see STYLE 4: effects are carried out in order). `vgd_kernel.features.deployments.planner` chooses the
+(see STYLE 4: effects are carried out in order). `deployments.planner` chooses the
 workers. A copy on a worker that is drained goes on there until another one fits.
 
 Of a worker that is lost it is told whether its process has ended. If that is not known, a copy that
 is the only one of its partition is started elsewhere when the worker's lease has run out (see
-`vgd_kernel.features.deployments.lease`), so that it never runs twice; others are replaced at once. A
+`deployments.lease`), so that it never runs twice; others are replaced at once. A
 server that starts while a worker is out of reach does not know of any lease: the server before may
 have freed it when it ended. So what must run once waits until that worker is back or is known to
 have ended, as a pod of a Kubernetes StatefulSet does, or until a person stops and starts it.
 
-That is the rule ``once``; a placement may choose another (`vgd_kernel.features.deployments.control.pinning`). A
+That is the rule ``once``; a placement may choose another (`deployments.control.pinning`). A
 copy that is pinned stays missing until its own worker is back, under whichever address.
 """
 

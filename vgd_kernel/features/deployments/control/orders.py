@@ -27,6 +27,7 @@ from vgd_kernel.features.deployments.folders import problems_of_old_worker
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.packages import bring_packages
 from vgd_kernel.features.deployments.states import StateBook, parts, to_rows
+from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.features.deployments.type_names import named_for
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.shipping import ship
@@ -37,7 +38,7 @@ from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.replicated import is_declared
 from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.contexts.config import ContextSettings
-from vgd_kernel.services.store import Revision, Store
+from vgd_kernel.services.store import Store
 
 FOLLOW_AGAIN_S = 2.0
 """Pause after a state that could not be written."""

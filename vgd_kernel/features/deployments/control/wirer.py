@@ -13,11 +13,11 @@ from vgd_kernel.features.deployments.control.machine import PlacementMachine
 from vgd_kernel.features.deployments.control.wiring import unled, wiring_of
 from vgd_kernel.features.deployments.copies import Copy, deployment_of
 from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.partitions import Crossing
 from vgd_kernel.services.cluster.tasks import TaskSet
-from vgd_kernel.services.store import Revision
 
 logger = logging.getLogger(__name__)
 

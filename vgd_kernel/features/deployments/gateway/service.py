@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.catalogue import Catalogue
     from vgd_kernel.features.deployments.control.controller import Controller
     from vgd_kernel.features.deployments.link import Link
-    from vgd_kernel.services.store import Revision
+    from vgd_kernel.features.deployments.store.deployments import Revision
 
 WAIT_S = 10.0
 """How long a request waits for a deployment that is starting or moving; GitHub waits as long."""

@@ -24,10 +24,10 @@ from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.rollouts.outcomes import Outcome
 from vgd_kernel.features.deployments.rollouts.splitting import Splitting, splitting
 from vgd_kernel.features.deployments.rollouts.watching import Watching
+from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.shifting import canary_partition
 from vgd_kernel.services.cluster.tasks import TaskSet
-from vgd_kernel.services.store import Revision
 
 LOOK_EVERY_S = 1.0
 """How often a rollout is judged."""

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from vgd_kernel.engine.differences import differences
 from vgd_kernel.engine.references import References
 from vgd_kernel.features.deployments.homes import is_answering, is_node, with_ends_marked
+from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.model.checks.cuts import contexts_of
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.expand import LISTENERS, expand
@@ -18,7 +19,6 @@ from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.partitions import Cut, cut
 from vgd_kernel.model.registry import Registry, has_type
 from vgd_kernel.model.wiring import wires_of
-from vgd_kernel.services.store import Revision
 
 _NO_SOURCES = LISTENERS | {"comment", "link in", "tool"}
 """Nodes without an input whose messages come from inside the flow, if they have any."""

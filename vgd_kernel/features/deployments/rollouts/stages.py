@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
+from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.placement import Placement
@@ -24,7 +25,6 @@ from vgd_kernel.model.registry import Registry, installed
 from vgd_kernel.model.revisions.difference import differences
 from vgd_kernel.model.secretless import secrets_of, without_secrets
 from vgd_kernel.services.secrets import SecretStore
-from vgd_kernel.services.store import Revision
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.deployments import Deployments

@@ -1,4 +1,4 @@
-"""How each revision did, as rows; `vgd_kernel.features.deployments.rollouts.outcomes` knows their JSON."""
+"""How each revision did, as rows; `deployments.rollouts.outcomes` knows their JSON."""
 
 from __future__ import annotations
 

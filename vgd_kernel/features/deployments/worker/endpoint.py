@@ -21,6 +21,7 @@ from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, Lease, boot_clo
 from vgd_kernel.features.deployments.modules import installed_modules
 from vgd_kernel.features.deployments.packages import Stock
 from vgd_kernel.features.deployments.states import from_rows
+from vgd_kernel.features.deployments.store.state import StateKey
 from vgd_kernel.features.deployments.vitals import OwnVitals
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.hosted import Order
@@ -33,7 +34,6 @@ from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.network.tunnel import serve_tunnel
-from vgd_kernel.services.store import StateKey
 
 if TYPE_CHECKING:
     from vgd_kernel.features.mesh.node import Mesh

@@ -6,10 +6,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from vgd_kernel.features.deployments.store.state import StateKey
 from vgd_kernel.features.deployments.worker.hosted_wires import UNWIRED
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.placement import WhenAlone
-from vgd_kernel.services.store import StateKey
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,7 +26,7 @@ class Order:
         state_interval_s: How often changes of them are handed on.
         stores: Names of its context stores and whether they are kept; the first is the default.
         strict: Refuse a flow with an error, and one of whose nodes cannot start.
-        wiring: Where its wires to other copies lead; see `vgd_kernel.features.deployments.control.wiring`.
+        wiring: Where its wires to other copies lead; see `deployments.control.wiring`.
         when_alone: Unless it is ``once``, the flow goes on without a server, also after a reboot.
         resumptions: How often the worker has started this epoch again by itself.
         origin: The folder of the revision, as `Origin.to_json` writes it.

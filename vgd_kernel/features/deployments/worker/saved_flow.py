@@ -12,12 +12,12 @@ from collections.abc import Callable, Mapping
 from dataclasses import fields, replace
 from pathlib import Path
 
+from vgd_kernel.features.deployments.store.state import StateKey
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.contexts.value_file import ValueFile
 from vgd_kernel.services.durable import sync_folder
 from vgd_kernel.services.private_files import write_private
-from vgd_kernel.services.store import StateKey
 
 ORDER_SUFFIX = ".order"
 

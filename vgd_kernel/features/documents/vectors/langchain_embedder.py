@@ -15,7 +15,7 @@ TIMEOUT_S = 120
 
 
 class LangChainEmbedder:
-    """Implements `vgd_kernel.features.documents.model.Embedder` by any of LangChain's ``Embeddings``."""
+    """Implements `documents.model.Embedder` by any of LangChain's ``Embeddings``."""
 
     def __init__(self, embeddings: Any, choice: EmbeddingChoice) -> None:
         """Take an object with ``embed_documents`` and ``embed_query``, and what it stands for."""

@@ -46,7 +46,7 @@ _ROWS_AT_ONCE = 200
 
 
 class SqliteStore:
-    """Implements `vgd_kernel.features.documents.model.Store`. Every method may raise `FlowError`."""
+    """Implements `documents.model.Store`. Every method may raise `FlowError`."""
 
     def __init__(self, path: Path) -> None:
         """Open a file, which is made when it is missing; ``:memory:`` is none."""

@@ -15,7 +15,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.rights import ROLES
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.audit import AuditLog
+    from vgd_kernel.features.audit.log import AuditLog
     from vgd_kernel.features.hub.api import HubApi, Member
     from vgd_kernel.features.hub.folder import HubFolder
     from vgd_kernel.features.hub.process import HubProcess
@@ -52,7 +52,7 @@ def run(
     arguments: argparse.Namespace, folder: HubFolder, settings: Settings, process: HubProcess
 ) -> int:
     """Do it, note it in the audit log of the hub, and print who there is then."""
-    from vgd_kernel.features.audit import AuditLog
+    from vgd_kernel.features.audit.log import AuditLog
     from vgd_kernel.settings import spaces_folder
 
     with process.api() as api:

@@ -111,7 +111,7 @@ def _ask(
 def _in_folder(
     hub: HubNote, arguments: argparse.Namespace, fields: dict[str, Any]
 ) -> tuple[dict[str, Any], list[str] | None]:
-    from vgd_kernel.features.audit import AuditLog
+    from vgd_kernel.features.audit.log import AuditLog
     from vgd_kernel.features.hub.space_lists import KNOWN, read_names
 
     file, names = LimitFile(hub.spaces / FILE), None

@@ -16,6 +16,7 @@ from typing import Any
 from vgd_kernel.model.guests import Guest
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import GROUP, Registry
+from vgd_kernel.model.type_names import BUILTIN_PACKAGE, builtin_type
 
 CORE = "node-red"
 
@@ -125,8 +126,9 @@ def _packages() -> dict[str, tuple[str, str]]:
 
 
 def _package_of(cls: type[Node], packages: dict[str, tuple[str, str]]) -> tuple[str, str]:
+    module = BUILTIN_PACKAGE if builtin_type(cls) else cls.__module__
     for package, named in packages.items():
-        if cls.__module__ == package or cls.__module__.startswith(f"{package}."):
+        if module == package or module.startswith(f"{package}."):
             return named
     return cls.__module__.partition(".")[0], "0.0.0"
 

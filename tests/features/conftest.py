@@ -1,0 +1,7 @@
+"""Fixtures for the tests of all features."""
+
+from patience import patient_limits  # noqa: F401 - a fixture
+
+from tests.nodes.conftest import play  # noqa: F401 - a fixture
+from tests.nodes.storage.conftest import plant  # noqa: F401 - a fixture
+from tests.services.conftest import patience  # noqa: F401 - a fixture

@@ -1,0 +1,75 @@
+"""The contract between the core and a feature, and how features are found.
+
+A feature is a folder of `vgd_kernel.features` whose ``__init__.py`` holds a docstring and
+``FEATURE = Feature(...)``, and nothing else. Its other *parts* are optional. They are found by
+file name, and imported only by the process that needs them; CONTRIBUTING.md lists them.
+"""
+
+from __future__ import annotations
+
+import importlib
+import os
+from collections.abc import Iterator
+from functools import cache
+from graphlib import TopologicalSorter
+from types import ModuleType
+from typing import NamedTuple
+
+PACKAGE = "vgd_kernel.features"
+
+
+class Feature(NamedTuple):
+    """What a feature declares about itself; ``make check`` holds its imports to this.
+
+    Attributes:
+        requires: The features that it imports. They start before it and stop after it.
+        exports: Its modules or packages that other features may import, relative to its folder.
+    """
+
+    requires: tuple[str, ...] = ()
+    exports: tuple[str, ...] = ()
+
+
+@cache
+def _folders() -> dict[str, frozenset[str]]:
+    """Return the names of each feature's modules and packages."""
+    folders = {}
+    for root in importlib.import_module(PACKAGE).__path__:
+        with os.scandir(root) as entries:
+            for entry in entries:
+                names = os.listdir(entry.path) if entry.is_dir() else []  # noqa: PTH208
+                if "__init__.py" in names:
+                    folders[entry.name] = frozenset(name.removesuffix(".py") for name in names)
+    return dict(sorted(folders.items()))
+
+
+@cache
+def features() -> dict[str, Feature]:
+    """Return all features by name, each after those that it requires.
+
+    Raises:
+        ImportError: A required feature is missing.
+    """
+    declared = {name: importlib.import_module(f"{PACKAGE}.{name}").FEATURE for name in _folders()}
+    for name, feature in declared.items():
+        for required in feature.requires:
+            if required not in declared:
+                raise ImportError(
+                    f'The feature "{name}" requires "{required}", which is missing. '
+                    "Reinstall the package visualgriddev."
+                )
+    order = TopologicalSorter({name: feature.requires for name, feature in declared.items()})
+    return {name: declared[name] for name in order.static_order()}
+
+
+def part_names(part: str) -> list[str]:
+    """Return the module names of a part of all features that have it, without importing them."""
+    return [f"{PACKAGE}.{name}.{part}" for name in features() if part in _folders()[name]]
+
+
+def parts(part: str) -> Iterator[ModuleType]:
+    """Import and yield a part, such as ``routes``, of all features that have it, in order."""
+    return map(importlib.import_module, part_names(part))
+
+
+__all__ = ("PACKAGE", "Feature", "features", "part_names", "parts")
