@@ -9,13 +9,15 @@ from __future__ import annotations
 import importlib
 import importlib.util
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import cache
 from importlib.machinery import ModuleSpec
 from types import CodeType, ModuleType
-from typing import Any
+from typing import Any, TypeVar
 
 _ROOT = "vgd_kernel."
+
+NamedT = TypeVar("NamedT")
 
 
 @cache
@@ -26,6 +28,30 @@ def moved() -> dict[str, tuple[str, ...]]:
     lines = files("vgd_kernel").joinpath("moved_modules.txt").read_text("utf-8").splitlines()
     rows = (line.split() for line in lines if line and not line.startswith("#"))
     return {_ROOT + old: tuple(_ROOT + name for name in new) for old, *new in rows}
+
+
+def keep_moved_names(module: str) -> None:
+    """Have a module offer the names that it has lost, from the modules that the table lists."""
+
+    def look_up(name: str) -> Any:
+        if not name.startswith("_") and f"{module}.{name}" not in moved():
+            for home in map(importlib.import_module, moved().get(module, ())):
+                if hasattr(home, name):
+                    return getattr(home, name)
+        raise AttributeError(f"module {module!r} has no attribute {name!r}")
+
+    vars(sys.modules[module])["__getattr__"] = look_up
+
+
+def pickled_as(module: str) -> Callable[[NamedT], NamedT]:
+    """Have a class or function pickled under its old path, which older workers can import."""
+
+    def rename(value: NamedT) -> NamedT:
+        importlib.import_module(module)  # else cloudpickle would send a copy of its code
+        value.__module__ = module
+        return value
+
+    return rename
 
 
 class MovedModules:
@@ -52,16 +78,8 @@ class MovedModules:
         homes = moved()[module.__name__]
         if len(homes) == 1 and not hasattr(module, "__path__"):
             sys.modules[module.__name__] = importlib.import_module(homes[0])
-            return
-
-        def look_up(name: str) -> Any:
-            if not name.startswith("__") and f"{module.__name__}.{name}" not in moved():
-                for home in map(importlib.import_module, homes):
-                    if hasattr(home, name):
-                        return getattr(home, name)
-            raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
-
-        vars(module)["__getattr__"] = look_up
+        else:
+            keep_moved_names(module.__name__)
 
     def get_code(self, name: str) -> CodeType | None:
         """Return the code that ``python -m`` runs for an old path."""
@@ -71,4 +89,4 @@ class MovedModules:
         return code
 
 
-__all__ = ("MovedModules", "moved")
+__all__ = ("MovedModules", "keep_moved_names", "moved", "pickled_as")

@@ -1,19 +1,18 @@
-"""The composition root: the one module that knows every part and joins them."""
+"""The composition root: starts runs with their services, and a server with its features."""
 
 from __future__ import annotations
 
 import asyncio
-import sys
-import time
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any, NamedTuple, Self, TypeVar
 
+from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.engine import Run, RunOptions, start
-from vgd_kernel.equipment import FLOW_COMMAND, deployment_services, make_services, runtime_services
-from vgd_kernel.features.nodered.flows_file import open_runtime
-from vgd_kernel.model.errors import FlowInvalidError, PlatformError, Problem
+from vgd_kernel.equipment import deployment_services, make_services, runtime_services
+from vgd_kernel.feature import parts
+from vgd_kernel.model.errors import FlowInvalidError, Problem
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.graph import check, refuse
 from vgd_kernel.model.registry import Registry, installed
@@ -24,30 +23,18 @@ from vgd_kernel.services.revisions import RevisionStore
 from vgd_kernel.services.secrets import ExternalSecrets, SecretStore
 from vgd_kernel.settings import (
     Settings,
-    identity_folder,
-    models_folder,
-    ports_folder,
     process_environment,
     read_settings,
     revisions_file,
     secrets_folder,
-    security_folder,
     state_folder,
-    whole_environment,
 )
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.control.cluster import Cluster
-    from vgd_kernel.features.deployments.trust import Trust
-    from vgd_kernel.features.jobs.running.on_worker import Delivery, Order
     from vgd_kernel.services.moves import Move
     from vgd_kernel.services.store.recording import Sequencer
 
-CLUSTER_START_S = 30.0
-"""Longest wait for the scheduler of the own cluster; it takes a second on an idle machine."""
-
-WORKER_COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.cli.main", "worker")
-"""Starts a worker of the own cluster; ``-P`` keeps its working directory from hiding modules."""
+ServiceT = TypeVar("ServiceT")
 
 
 def secret_store(registry: Registry) -> SecretStore:
@@ -138,45 +125,47 @@ async def start_run(
     return run
 
 
-def open_trust(settings: Settings) -> Trust | None:
-    """Return who this machine is for others, None when it has no identity.
+class Hooks(NamedTuple):
+    """What ``setup(platform)`` in a feature's ``server.py`` returns; every hook is optional.
 
-    Raises:
-        PlatformError: It has one that is damaged.
+    The three start hooks run in rounds, each round in the order of ``requires``. The stop hooks and
+    `follow_move` run in the reverse order. Stop hooks also run on a platform that never started.
+
+    Attributes:
+        before_start: Runs before any feature has started.
+        start: Resumes the work that is stored.
+        after_start: Runs when all features have started.
+        before_stop: Runs before any feature has stopped.
+        stop: Ends its work; what is stored starts again the next time.
+        follow_move: Updates what names a file or folder that has moved.
+        has_work: Tells whether the server must not be shut down as idle.
     """
-    folder = identity_folder(settings)
-    if not folder.exists():
-        return None
-    from vgd_kernel.features.deployments.trust import Trust
 
-    return Trust.open(folder, security_folder(settings) / "authority")
-
-
-def deliver_here(order: Order) -> Delivery:
-    """Carry out the run of a job for a server; called on a worker of its Dask cluster."""
-    from vgd_kernel.features.jobs.running.on_worker import deliver
-    from vgd_kernel.features.jobs.running.runner import Runner
-
-    return deliver(order, Runner(FLOW_COMMAND, {**whole_environment(), **order.environment}))
+    before_start: Callable[[], Awaitable[object] | None] | None = None
+    start: Callable[[], Awaitable[object] | None] | None = None
+    after_start: Callable[[], Awaitable[object] | None] | None = None
+    before_stop: Callable[[], Awaitable[object]] | None = None
+    stop: Callable[[], Awaitable[object]] | None = None
+    follow_move: Callable[[Move], Awaitable[object]] | None = None
+    has_work: Callable[[], bool] | None = None
 
 
 class Platform:
-    """Deployments and schedule over one state folder, in whichever process it is started.
+    """The server side of all features over one state folder, in whichever process starts it.
+
+    Features add their services with `provide`, and find those of others by class, as in
+    ``platform[Deployments]``.
 
     Attributes:
+        settings: See `vgd_kernel.settings`.
         root: The folder that notebooks and flows are below, resolved.
-        store: What survives.
-        deployments: Keeps flows running on workers.
-        schedule: Runs notebooks by the clock.
-        secrets: What nodes of deployments get when they start.
-        collector: Hands snapshots of all metrics to its subscribers.
-        recorder: Writes them into `series`, the time series, and to InfluxDB.
-        survey: Draws the picture of the mesh, and keeps those of the last day.
-        alerts: Evaluates rules on them, and tells people.
-        healing: Finds incidents in them, and carries out remedies.
+        notebook_environment: Variables by which the notebooks of jobs find this server.
+        options: Further arguments of the constructor, for the features that know them.
+        store: What survives a restart.
+        revisions: The revisions of flow files.
+        secrets: What nodes get when they start.
+        standing: Whose work may run.
         servers: Returns the servers that share the state; none while this one is alone.
-        standing: Whose jobs may run.
-        usage: Measures what is used, and enforces limits.
     """
 
     def __init__(
@@ -185,192 +174,87 @@ class Platform:
         root: Path,
         *,
         notebook_environment: Mapping[str, str] | None = None,
-        cluster: Cluster | None = None,
         sequencer: Sequencer | None = None,
+        **options: Any,
     ) -> None:
-        """Open the state folder; `start` does the rest.
+        """Open the state folder and set up the features; `start` does the rest.
 
         Args:
             settings: See `vgd_kernel.settings`.
             root: Folder that notebooks and flows are below; workers run in it.
             notebook_environment: Variables for notebooks that jobs run, to find this server.
-            cluster: Where workers come from; by the settings when absent.
             sequencer: Commits on several servers; None with one.
+            **options: For features, such as the ``cluster`` that workers come from.
 
         Raises:
             PlatformError: Another process holds the state folder, or it cannot be read.
         """
         # a process that only runs flows starts without these
-        from vgd_kernel.features.deployments.cluster_samples import ClusterSamples
-        from vgd_kernel.features.deployments.control.cluster import DaskCluster
-        from vgd_kernel.features.deployments.control.deployments import Deployments
-        from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
-        from vgd_kernel.features.deployments.gateway.ports import Ports
-        from vgd_kernel.features.healing.service import Healing
-        from vgd_kernel.features.hub.usage.meter import Meter
-        from vgd_kernel.features.hub.usage.service import Usage
-        from vgd_kernel.features.jobs.courier import Courier
-        from vgd_kernel.features.jobs.running.cluster_runs import ClusterRuns
-        from vgd_kernel.features.jobs.running.folder import KERNEL_START_VARIABLE
-        from vgd_kernel.features.jobs.running.runner import Runner
-        from vgd_kernel.features.jobs.service import Schedule
-        from vgd_kernel.features.mesh.opening import is_wanted
-        from vgd_kernel.features.mesh.survey import Survey
-        from vgd_kernel.features.monitoring.alerts import Alerts
-        from vgd_kernel.features.monitoring.collector import Collector
-        from vgd_kernel.features.monitoring.series.recorder import Recorder
-        from vgd_kernel.features.serving.registry import Registry as TrainedModels
-        from vgd_kernel.services.cluster.addresses import is_local
-        from vgd_kernel.services.network.port_holders import PortHolders
         from vgd_kernel.services.rights.standing import Standing
         from vgd_kernel.services.states.moving import settle
         from vgd_kernel.services.store import Store
 
-        self.root = root.resolve()
+        self.settings, self.root, self.options = settings, root.resolve(), options
+        self.notebook_environment = dict(notebook_environment or {})
         folder = state_folder(settings, root)
         settle(folder, root, revisions_file(settings))
-        self.store = Store(folder, settings.store, sequencer=sequencer)
-        self.servers: Callable[[], list[dict[str, Any]]] = list
+        self.store = Store(folder, sequencer=sequencer)
         self.revisions = open_revisions(settings)
-        trust = open_trust(settings)
-        cluster_id = "" if trust is None else self.store.cluster_id()
-        embedded = None
-        if not settings.cluster.scheduler:
-            embedded = EmbeddedCluster(settings.cluster, folder, WORKER_COMMAND, root, trust=trust)
-        self.deployments = Deployments(
-            self.store,
-            settings.cluster,
-            cluster or DaskCluster(settings.cluster, embedded, trust, settings.mesh, cluster_id),
-            journal_size=settings.store.journal_size,
-            contexts=settings.context,
-            root=root,
-        )
-        # the spaces of a hub share one machine's ports, unless each is a pod
-        is_pod = "KUBERNETES_SERVICE_HOST" in whole_environment()
-        is_space = bool(settings.schedule.space_name) and not is_pod
-        holders = PortHolders(ports_folder(settings))
-        self._ports = Ports(settings.network, folder, root.resolve(), holders, is_space=is_space)
         self.secrets = SecretStore(secrets_folder(settings), installed(), _external(settings))
-        policy = settings.sandbox.policy("deployments")
-        self.deployments.controller.give = lambda entries: confined(
-            self.secrets.give(entries), policy, "platform"
-        )
-        self.deployments.controller.trust = trust
-        self.deployments.controller.models = TrainedModels(models_folder(settings))
-        self.deployments.controller.leading.cluster_id = cluster_id
-        self.collector = Collector(settings.telemetry.metrics_interval_s)
-        self.collector.add_source(ClusterSamples(self.deployments))
-        courier = Courier(settings.schedule, self.deployments.send)
-        self.alerts = Alerts(self.store.alerts, settings.telemetry, root, courier)
-        self.collector.subscribe(self.alerts.observe)
-        self.recorder = Recorder(folder, settings.series, self.alerts)
-        self.series = self.recorder.store
-        self.collector.subscribe(self.recorder.take)
-        self.healing = Healing(
-            self.deployments, self.store.healing, settings.healing, collector=self.collector,
-            series=self.series, alerts=self.alerts, most_workers=settings.cluster.most_workers,
-        )  # fmt: skip
-        self.survey = Survey(self.deployments, folder, servers=lambda: self.servers())
-        self._listens = not is_local(settings.cluster.listen) or (
-            trust is not None and is_wanted(settings.mesh, settings.cluster.listen)
-        )
-        client = settings.cluster.client_identity or identity_folder(settings)
-        notebook_environment = {**(notebook_environment or {}), **settings.sandbox.for_jobs()}
-        runner = Runner(
-            FLOW_COMMAND,
-            {
-                **whole_environment(),
-                KERNEL_START_VARIABLE: str(settings.schedule.kernel_start_s),
-                **notebook_environment,
-            },
-            ClusterRuns(self._scheduler, client, deliver_here, notebook_environment),
-        )
         self.standing = Standing(folder, settings.rights)
-        self.schedule = Schedule(
-            self.store,
-            runner,
-            root,
-            settings.schedule,
-            send=self.deployments.send,
-            may_run=self.standing.refusal,
-            leading=self.deployments.controller.leading,
-        )
-        space, collector = settings.schedule.space_name, self.collector
-        meter = Meter(space, self.store, self.deployments, lambda: collector.latest)
-        runner.on_going = meter.follow
-        self.usage = Usage(
-            root, self.store, self.deployments, self.schedule.execution, meter,
-            hub_limits=settings.spaces.hub_limits,
-            limit_workers=embedded.limit if embedded else None,
-        )  # fmt: skip
+        self.servers: Callable[[], list[dict[str, Any]]] = list
+        self._services: dict[type, Any] = {}
+        self._hooks: list[Hooks] = [part.setup(self) for part in parts("server")]
 
-    async def _scheduler(self) -> str:
-        """Start the cluster when it is not there; return the address of its Dask scheduler.
+    def provide(self, **services: object) -> None:
+        """Make services available by their classes, and as attributes by their names."""
+        vars(self).update(services)
+        self._services.update({type(service): service for service in services.values()})
 
-        Raises:
-            PlatformError: It cannot be used, or does not start in time.
-        """
-        until_s = time.monotonic() + CLUSTER_START_S
-        while not (cluster := self.deployments.workers())["scheduler"]:
-            if cluster["problem"] or time.monotonic() > until_s:
-                reason = cluster["problem"] or "its scheduler does not start"
-                raise PlatformError(
-                    f"there is no Dask cluster to run on: {reason}; expected one. The server's log "
-                    "says more; without a placement the job runs beside the server."
-                )
-            await asyncio.sleep(0.05)
-        return str(cluster["scheduler"])
+    def __getitem__(self, kind: type[ServiceT]) -> ServiceT:
+        """Return the service of a class that a feature has provided."""
+        service: ServiceT = self._services[kind]
+        return service
 
     async def start(self) -> Self:
-        """Take up what was there before."""
-        await self.usage.start()
-        await self.deployments.start()
-        await self.deployments.gateway.start(self._ports)
-        if self._listens:  # workers of other machines may come
-            self.deployments.ensure_cluster()
-        await self.schedule.start()
-        await self.alerts.start()
-        self.recorder.start()
-        await self.healing.start()
-        self.collector.start()
-        self.survey.start()
+        """Resume what was running before."""
+        for round in ("before_start", "start", "after_start"):
+            await _run_hooks(self._hooks, round)
         return self
 
     async def follow_move(self, move: Move) -> None:
-        """Update the jobs, revisions and deployments that name a file or folder that has moved."""
-        await self.schedule.follow_move(move)
+        """Update all that names a file or folder that has moved."""
         await asyncio.to_thread(self.revisions.follow_move, move.old, move.new)
-        await self.deployments.follow_move(move.old, move.new)
+        await _run_hooks(self._hooks[::-1], "follow_move", move)
 
     def has_work(self) -> bool:
         """Tell whether somebody counts on this process: a deployment runs, a job runs or waits."""
-        jobs, runs = self.store.jobs, self.store.runs
-        return self.deployments.is_wanted() or jobs.waits() or bool(runs.unfinished())
+        return any(hooks.has_work() for hooks in self._hooks if hooks.has_work)
 
     async def stop(self) -> None:
         """Stop runs and own workers; what is wanted stays, and starts again the next time."""
-        await self.usage.close()
-        await self.survey.close()
-        await self.collector.close()
-        await self.healing.close()
-        await self.alerts.close()
-        await self.recorder.close()
-        await self.schedule.close()
-        await self.deployments.close()
+        for round in ("before_stop", "stop"):
+            await _run_hooks(self._hooks[::-1], round)
         self.revisions.close()
         self.store.close()
 
 
+async def _run_hooks(features: list[Hooks], name: str, *arguments: object) -> None:
+    for hooks in features:
+        hook = getattr(hooks, name)
+        if hook is not None and (pending := hook(*arguments)) is not None:
+            await pending
+
+
+keep_moved_names(__name__)
+
 __all__ = (
-    "FLOW_COMMAND",
-    "WORKER_COMMAND",
+    "Hooks",
     "Platform",
     "check_flow",
-    "deliver_here",
     "deployment_services",
     "make_services",
-    "open_runtime",
-    "open_trust",
+    "open_revisions",
     "runtime_services",
     "secret_store",
     "start_run",

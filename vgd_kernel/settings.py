@@ -11,21 +11,13 @@ import sys
 import tomllib
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
-from pydantic import BaseModel, ConfigDict, Field, ValidationError
+from pydantic import BaseModel, ConfigDict, Field, ValidationError, create_model
 
-from vgd_kernel.features.community.palette.config import PaletteSettings
-from vgd_kernel.features.deployments.settings import ClusterSettings
-from vgd_kernel.features.healing.settings import HealingSettings
-from vgd_kernel.features.hub.settings import HubSettings
-from vgd_kernel.features.hub.spaces.config import SpaceSettings
-from vgd_kernel.features.jobs.settings import ScheduleSettings
-from vgd_kernel.features.mesh.settings import MeshSettings
-from vgd_kernel.features.monitoring.series.config import SeriesSettings
-from vgd_kernel.features.monitoring.settings import TelemetrySettings
-from vgd_kernel.features.nodered.runtime.config import ServeSettings
+from vgd_kernel.feature import parts
 from vgd_kernel.model.errors import PlatformError, wanted
+from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.confinement.config import SandboxSettings
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.flows.config import FlowSettings
@@ -35,6 +27,7 @@ from vgd_kernel.services.rights.config import RightsSettings
 from vgd_kernel.services.secrets.config import SecretSettings
 from vgd_kernel.services.states.origin import name_of_state
 from vgd_kernel.services.store.config import StoreSettings
+from vgd_kernel.services.telemetry.config import TelemetrySettings
 
 FILE = "vgd.toml"
 
@@ -54,8 +47,24 @@ PROCESS_VARIABLES = {
 _SECRET_PREFIXES = ("JUPYTERHUB_", "JPY_", "JUPYTER_TOKEN", "VGD_SERVER_", "VGD_INFLUX_")
 
 
-class Settings(BaseModel):
-    """Settings of every service."""
+TableT = TypeVar("TableT", bound=BaseModel)
+
+_FEATURE_TABLES: dict[type[BaseModel], str] = {
+    model: name for part in parts("settings") for name, model in part.TABLES.items()
+}
+
+if TYPE_CHECKING:
+    _FeatureSettings = BaseModel
+else:
+    _FeatureSettings = create_model(
+        "FeatureSettings",
+        __config__=ConfigDict(defer_build=True),
+        **{name: (model, Field(default_factory=model)) for model, name in _FEATURE_TABLES.items()},
+    )
+
+
+class Settings(_FeatureSettings):
+    """The tables of the core, and those that features declare as ``TABLES`` in ``settings.py``."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
@@ -63,12 +72,6 @@ class Settings(BaseModel):
     """Where and how much is kept."""
     cluster: ClusterSettings = Field(default_factory=ClusterSettings)
     """Which workers run deployments."""
-    mesh: MeshSettings = Field(default_factory=MeshSettings)
-    """How machines find and watch each other."""
-    healing: HealingSettings = Field(default_factory=HealingSettings)
-    """What the platform does by itself for a deployment that is unwell."""
-    schedule: ScheduleSettings = Field(default_factory=ScheduleSettings)
-    """How jobs are run."""
     flows: FlowSettings = Field(default_factory=FlowSettings)
     """What nodes may keep."""
     sandbox: SandboxSettings = Field(default_factory=SandboxSettings)
@@ -77,24 +80,26 @@ class Settings(BaseModel):
     """Where flows are reached over the network."""
     context: ContextSettings = Field(default_factory=ContextSettings)
     """Where the values of contexts are kept."""
-    serve: ServeSettings = Field(default_factory=ServeSettings)
-    """Who may use the admin API of ``vgd serve``, and how it keeps credentials."""
     rights: RightsSettings = Field(default_factory=RightsSettings)
     """Who may do what of the REST API."""
-    spaces: SpaceSettings = Field(default_factory=SpaceSettings)
-    """Where the users of a JupyterHub have their jobs and deployments."""
-    hub: HubSettings = Field(default_factory=HubSettings)
-    """Where a JupyterHub listens, and what its spaces are told."""
     secrets: SecretSettings = Field(default_factory=SecretSettings)
     """Which secrets may be taken from variables, files and Vault."""
     nodejs: NodeJsSettings = Field(default_factory=NodeJsSettings)
     """Which Node.js runs community nodes, and where they lie."""
-    palette: PaletteSettings = Field(default_factory=PaletteSettings)
-    """Which packages of community nodes people may install."""
-    series: SeriesSettings = Field(default_factory=SeriesSettings)
-    """How long metrics are kept, and which database gets them."""
     telemetry: TelemetrySettings = Field(default_factory=TelemetrySettings)
     """How metrics, logs, traces and alerts leave the platform."""
+
+    def __getitem__(self, table: type[TableT]) -> TableT:
+        """Return a feature's table, given its class: ``settings[MeshSettings]``."""
+        values: TableT = getattr(self, _FEATURE_TABLES[table])
+        return values
+
+    def value(self, name: str) -> Any:
+        """Return a setting by its name, which is unique among all tables; None when there is none.
+
+        For the rare setting of a feature that matters to code which does not require that feature.
+        """
+        return next((getattr(table, name) for _, table in self if name in vars(table)), None)
 
     def with_values(self, given: Mapping[str, Mapping[str, Any]]) -> Settings:
         """Return settings with values from a command line in place of those that are not None.
@@ -155,8 +160,8 @@ def _read_file(path: Path) -> dict[str, Any]:
         return {}
     except (OSError, ValueError) as error:
         raise PlatformError(
-            f"{path} cannot be read: {error}; expected a TOML file with the tables store, cluster, "
-            "schedule, flows, network, context, serve, rights and spaces. Correct or remove it."
+            f"{path} cannot be read: {error}; expected a TOML file with the tables "
+            f"{', '.join(sorted(Settings.model_fields))}. Correct or remove it."
         ) from None
 
 
@@ -168,13 +173,13 @@ def state_folder(settings: Settings, root: Path) -> Path:
     """
     if settings.store.state_dir is not None:
         return settings.store.state_dir.expanduser().resolve()
-    return _user_state_folder() / "servers" / name_of_state(root.resolve())
+    return user_state_folder() / "servers" / name_of_state(root.resolve())
 
 
 def revisions_file(settings: Settings) -> Path:
     """Return the file of all revisions of flow files; server and notebooks share it."""
     folder = settings.store.state_dir
-    base = _user_state_folder() if folder is None else folder.expanduser().resolve()
+    base = user_state_folder() if folder is None else folder.expanduser().resolve()
     return base / "revisions.sqlite"
 
 
@@ -182,7 +187,7 @@ def secrets_folder(settings: Settings) -> Path:
     """Return the folder of the user's secrets: the same for all server folders and kernels."""
     if settings.store.state_dir is not None:
         return settings.store.state_dir.expanduser().resolve() / "secrets"
-    return _user_state_folder() / "secrets"
+    return user_state_folder() / "secrets"
 
 
 def tables_file(settings: Settings) -> Path:
@@ -198,12 +203,6 @@ def ports_folder(settings: Settings) -> Path:
 def models_folder(settings: Settings) -> Path:
     """Return the registry of trained models: the same for all of the user's servers and kernels."""
     return secrets_folder(settings).parent / "models"
-
-
-def spaces_folder(settings: Settings) -> Path:
-    """Return the folder of the spaces that a service keeps for people without an account."""
-    folder = settings.spaces.spaces_dir
-    return _user_state_folder() / "spaces" if folder is None else folder.expanduser().resolve()
 
 
 def palette_folder(settings: Settings) -> Path:
@@ -224,7 +223,8 @@ def identity_folder(settings: Settings) -> Path:
     return security_folder(settings) / "identity" if folder is None else folder.expanduser()
 
 
-def _user_state_folder() -> Path:
+def user_state_folder() -> Path:
+    """Return the folder below which this user's state is kept by default."""
     if sys.platform == "win32":
         return Path(os.environ.get("LOCALAPPDATA", Path.home())) / "visualgriddev"
     if sys.platform == "darwin":
@@ -261,8 +261,8 @@ __all__ = (
     "revisions_file",
     "secrets_folder",
     "security_folder",
-    "spaces_folder",
     "state_folder",
     "tables_file",
+    "user_state_folder",
     "whole_environment",
 )

@@ -14,8 +14,8 @@ from jupyter_server.utils import url_path_join
 from traitlets import Unicode
 
 from vgd_kernel.features.audit.log import AuditLog
-from vgd_kernel.features.monitoring.logs import json_handler, log_deployments
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.telemetry.logs import json_handler, log_deployments
 from vgd_kernel.settings import Settings, read_settings, state_folder, whole_environment
 from vgd_server.forwarding import Forwarder
 from vgd_server.handlers.metrics import ServerMetricsHandler

@@ -15,9 +15,9 @@ from jupyter_server.log import log_request
 from jupyter_server.serverapp import ServerApp
 from traitlets.config import Config
 
-from vgd_kernel.features.monitoring.logs import fields_of
 from vgd_kernel.services.finding import PRIVATE
 from vgd_kernel.services.headless import Order
+from vgd_kernel.services.telemetry.logs import fields_of
 from vgd_server.local_users import LocalUsers
 
 LOOPBACK = "127.0.0.1"

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import importlib
 import json
 import logging
 from collections.abc import Callable
@@ -17,6 +16,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from vgd_kernel.app import Platform
+from vgd_kernel.feature import parts
 from vgd_kernel.features.servers.campaign import Leader
 from vgd_kernel.features.servers.gate import Tunnel
 from vgd_kernel.features.servers.member import Duties, Member
@@ -33,20 +33,6 @@ from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.security.identity import KEY
 from vgd_kernel.settings import Settings, identity_folder, secrets_folder, security_folder
 from vgd_server.forwarding import ElsewhereError
-
-_NEEDED_TO_LEAD = (
-    "deployments.control.cluster",
-    "deployments.control.deployments",
-    "deployments.trust",
-    "healing.service",
-    "mesh.survey",
-    "jobs.running.cluster_runs",
-    "jobs.service",
-    "monitoring.alerts",
-    "deployments.cluster_samples",
-    "monitoring.series.recorder",
-)
-"""Imported while this server follows, so that a takeover does not wait for them."""
 
 logger = logging.getLogger(__name__)
 
@@ -244,8 +230,8 @@ class GroupKeeper:
 
 
 def _import_ahead() -> None:
-    for name in _NEEDED_TO_LEAD:
-        importlib.import_module(f"vgd_kernel.features.{name}")
+    """Import what a leader needs while this server follows, so that a takeover does not wait."""
+    list(parts("server"))
     import_distributed()
 
 

@@ -45,7 +45,7 @@ def serve(host: str, folder: Path, *, has_authority: bool) -> None:
     sys.modules["rfc3987_syntax"] = None  # type: ignore[assignment]  # see vgd_server.headless
     from jupyter_server.serverapp import ServerApp
 
-    from vgd_kernel.features.monitoring.logs import json_handler
+    from vgd_kernel.services.telemetry.logs import json_handler
     from vgd_server.headless_app import HeadlessApp, configure
 
     class PodApp(HeadlessApp):

@@ -21,7 +21,9 @@ from tornado import web
 
 from vgd_kernel.features.audit.differences import NODES, Facts, Hidden, difference
 from vgd_kernel.features.audit.subjects import Subject, subject_of
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.jobs.model import JobPlan, trigger_text
+from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import installed
@@ -157,7 +159,7 @@ async def _platform(handler: Any) -> Platform:
 
 
 async def _job(handler: Any, id: str) -> Facts | None:
-    stored = await asyncio.to_thread((await _platform(handler)).store.jobs.get, id)
+    stored = await asyncio.to_thread((await _platform(handler)).store[JobTable].get, id)
     if stored is None:
         return None
     fields = stored.job.model_dump(mode="json", exclude={"id", "created"})
@@ -173,7 +175,7 @@ def _unusual(job: Facts | None) -> Facts | None:
 
 
 async def _deployment(handler: Any, name: str) -> Facts | None:
-    table = (await _platform(handler)).store.deployments
+    table = (await _platform(handler)).store[DeploymentTable]
 
     def read() -> Facts | None:
         row = table.get(name)
@@ -218,7 +220,7 @@ async def _secret(handler: Any, node: str) -> Facts | None:
 
 async def _name_of_node(handler: Any, id: str) -> str:
     """Return what a deployment calls the node that a secret belongs to, with the id."""
-    table = (await _platform(handler)).store.deployments
+    table = (await _platform(handler)).store[DeploymentTable]
 
     def look() -> str:
         for row in table.all():

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from llama import llama_url
 
-from vgd_kernel.app import FLOW_COMMAND
+from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.settings import whole_environment
 

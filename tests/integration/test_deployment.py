@@ -9,6 +9,7 @@ from steady import PATIENCE_S, host_pid, platform, signal_host
 
 from vgd_kernel.features.deployments.control import scaling
 from vgd_kernel.features.deployments.errors import DeploymentStateError
+from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.cluster.dask_import import import_distributed
@@ -58,7 +59,7 @@ async def more_ticks(service, name, count=5):
 def saved_values(running, name):
     """Return how many values of a deployment are in the server's store."""
     query = "SELECT count(*) FROM copy_state WHERE copy = ?"
-    return running.store.state._database.read(query, (name,))[0][0]
+    return running.store[StateTable]._database.read(query, (name,))[0][0]
 
 
 async def test_the_own_cluster_runs_a_flow_that_hears_and_tells(tmp_path, ticks, eventually):
@@ -86,7 +87,7 @@ async def test_a_killed_worker_is_noticed_at_once_and_what_it_has_counted_moves_
 ):
     """Its silence would be noticed only after this test has given up; `tests/bench` has times."""
     async with platform(tmp_path, workers=2, state_interval_s=0.1) as running:
-        service, state = running.deployments, running.store.state
+        service, state = running.deployments, running.store[StateTable]
         await service.put("plant", counting(ticks))
         await eventually(is_running(service, "plant"))
         await eventually(lambda: len(service.workers()["workers"]) == 2)

@@ -8,7 +8,7 @@ import sys
 import pytest
 from steady import PATIENCE_S
 
-from vgd_kernel.app import FLOW_COMMAND
+from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.runner import Runner
 

@@ -15,8 +15,8 @@ from steady import wait_until
 
 from vgd_kernel.app import make_services
 from vgd_kernel.engine import RunOptions
-from vgd_kernel.features.deployments.settings import ClusterSettings
 from vgd_kernel.model import installed
+from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.settings import Settings
 from vgd_kernel.testing import run_node
 

@@ -21,7 +21,7 @@ from processes import a_free_port
 from steady import STEADY
 from traitlets.config import Config
 
-from vgd_kernel.app import FLOW_COMMAND
+from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running import Outcome
 from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.model.rights import ROLES

@@ -13,7 +13,7 @@ import nbformat
 import pytest
 from steady import is_alive, wait_until
 
-from vgd_kernel.app import FLOW_COMMAND
+from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running import JobRunner, Outcome
 from vgd_kernel.features.jobs.running.folder import LOG, RECORD
 from vgd_kernel.features.jobs.running.parameters import TargetError

@@ -8,7 +8,7 @@ import nbformat
 import pytest
 from steady import wait_until
 
-from vgd_kernel.app import FLOW_COMMAND
+from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running.folder import LOG
 from vgd_kernel.features.jobs.running.output_limits import MOST_PRINTED
 from vgd_kernel.features.jobs.running.run_log import MOST_LOG_BYTES, TAIL_BYTES

@@ -16,9 +16,9 @@ from pytest_jupyter.jupyter_server import *  # noqa: F403 - fixtures and hooks o
 from tornado.httpclient import HTTPClientError
 
 from vgd_kernel.app import Platform
-from vgd_kernel.features.deployments.settings import ClusterSettings
 from vgd_kernel.features.deployments.worker.worker import WorkerOptions, serve
 from vgd_kernel.model import installed
+from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.settings import Settings

@@ -26,7 +26,7 @@ PATIENT = {
     "services.store.database": ["WAIT_S"],
     "features.deployments.cluster_samples": ["ANSWER_LIMIT_S"],
     "features.monitoring.collector": ["SOURCE_LIMIT_S"],
-    "features.monitoring.snapshot": ["_LATE_S"],
+    "services.telemetry.snapshot": ["_LATE_S"],
     "features.monitoring.tracing": ["TIMEOUT_S"],
 }
 """Limits that are a minute; a test that wants one to run out sets it itself."""

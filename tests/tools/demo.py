@@ -14,8 +14,8 @@ import tempfile
 import time
 from pathlib import Path
 
-from vgd_kernel.app import FLOW_COMMAND
 from vgd_kernel.features.jobs.model import Progress
+from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running.folder import new_folder
 from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.model.errors import VgdError

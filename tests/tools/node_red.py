@@ -3,9 +3,9 @@
 import sys
 from pathlib import Path
 
-from vgd_kernel.equipment import js_libp2p
 from vgd_kernel.features.community.installation import shared_runtime
 from vgd_kernel.features.community.installed import installation
+from vgd_kernel.features.libp2p.run_services import js_libp2p
 from vgd_kernel.features.libp2p.service import JS_LIBP2P
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.settings import read_settings

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from vgd_kernel.cli.ending import end_for_certain
+from vgd_kernel.features.nodered.settings import ServeSettings
 
 if TYPE_CHECKING:
     from vgd_kernel.features.nodered.admin import ServedRuntime
@@ -129,13 +130,13 @@ def _spawn_early(arguments: argparse.Namespace) -> list[Waiting]:
 
 
 async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
-    from vgd_kernel.app import open_runtime
     from vgd_kernel.engine.collector import collector
-    from vgd_kernel.features.monitoring.metrics_port import metrics_port
     from vgd_kernel.features.nodered.admin.metrics import runtime_samples
+    from vgd_kernel.features.nodered.flows_file import open_runtime
     from vgd_kernel.features.nodered.runtime import RuntimeFiles
     from vgd_kernel.model.registry import installed
     from vgd_kernel.services.javascript.address_space import lacking
+    from vgd_kernel.services.telemetry.metrics_port import metrics_port
     from vgd_kernel.settings import read_settings
 
     file = Path(arguments.file) if arguments.file else None
@@ -225,7 +226,7 @@ async def _keep_platform(
         return
     from vgd_kernel.services.headless import HeadlessServer, Order, keep_running
 
-    port, token = settings.network.http_port, settings.serve.admin_token
+    port, token = settings.network.http_port, settings[ServeSettings].admin_token
     order = Order(
         str(folder),
         state="",
@@ -256,7 +257,7 @@ class _Lines(logging.Formatter):
 
 
 def _log_to_terminal(*, as_json: bool) -> None:
-    from vgd_kernel.features.monitoring.logs import JsonLines
+    from vgd_kernel.services.telemetry.logs import JsonLines
 
     handler = logging.StreamHandler(sys.stdout)
     handler.setFormatter(JsonLines() if as_json else _Lines())

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
-from vgd_kernel.equipment import own_palette
+from vgd_kernel.features.community.installed import own_palette
 from vgd_kernel.features.community.palette.questions import CHANGING, READING
 from vgd_kernel.features.deployments.notebook.hosting_questions import connect
 from vgd_kernel.services.inspection import Ask

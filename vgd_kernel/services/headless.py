@@ -22,9 +22,9 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import IO, Any, NamedTuple
 
-from vgd_kernel.features.monitoring.logs import about
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.services.finding import ServerPlace
+from vgd_kernel.services.telemetry.logs import about
 
 START_LIMIT_S = 60.0
 """Time until it listens; two to five seconds are usual."""

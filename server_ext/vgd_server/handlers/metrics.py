@@ -10,8 +10,8 @@ from jupyter_server.auth.decorator import allow_unauthenticated
 from jupyter_server.base.handlers import JupyterHandler
 from tornado import web
 
-from vgd_kernel.features.monitoring.exposition import CONTENT_TYPE, expose
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.telemetry.exposition import CONTENT_TYPE, expose
 from vgd_server.access import allowed, has_permission
 from vgd_server.base import VGDHandler
 from vgd_server.forwarding import ElsewhereError

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
-from vgd_kernel.equipment import palette_manager
 from vgd_kernel.features.audit.log import AuditLog
+from vgd_kernel.features.community.installed import palette_manager
 from vgd_kernel.features.community.palette.errors import PackageError
 from vgd_kernel.features.community.palette.manager import PaletteManager
 from vgd_kernel.features.community.palette.questions import CHANGING, READING

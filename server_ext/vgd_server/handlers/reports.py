@@ -60,7 +60,7 @@ class ReportHandler(VGDHandler):
 
     def _addresses(self) -> ScheduleSettings:
         """Return the settings; where they name no address, with the one that was asked."""
-        settings: ScheduleSettings = self.settings["vgd_settings"]().schedule
+        settings: ScheduleSettings = self.settings["vgd_settings"]()[ScheduleSettings]
         if settings.public_url or settings.space_name:
             return settings
         asked = f"{self.request.protocol}://{self.request.host}{self.base_url}"

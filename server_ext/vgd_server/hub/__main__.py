@@ -15,9 +15,12 @@ from jupyterhub.services.auth import HubOAuth, HubOAuthCallbackHandler
 from tornado.httpserver import HTTPServer
 from tornado.web import Application
 
+from vgd_kernel.features.hub.settings import HubSettings
+from vgd_kernel.features.hub.spaces.config import SpaceSettings
+from vgd_kernel.features.hub.spaces.folder import spaces_folder
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.heavy.gateway import MARK as GATEWAY
-from vgd_kernel.settings import process_environment, read_settings, spaces_folder, whole_environment
+from vgd_kernel.settings import process_environment, read_settings, whole_environment
 from vgd_server.forwarding import Forwarder
 from vgd_server.hub.chores import Chores
 from vgd_server.hub.gateway import routes
@@ -44,11 +47,11 @@ async def serve() -> None:
     folder = spaces_folder(settings)
     folder.mkdir(parents=True, exist_ok=True, mode=0o711)  # spaces in it belong to others
     owners = Owners(hub, by_gateway=settings.cluster.tasks.startswith(GATEWAY))
-    chores = Chores(folder, settings.spaces)
+    chores = Chores(folder, settings[SpaceSettings])
     variables = {**process_environment(), **settings.sandbox.for_spaces(), **chores.variables()}
     spaces = RunningSpaces(folder, settings, variables, owners)
     # by JupyterHub's default, a token or a role that was taken away would last for five minutes
-    HubOAuth.instance(cache_max_age=math.ceil(settings.hub.hub_look_every_s))
+    HubOAuth.instance(cache_max_age=math.ceil(settings[HubSettings].hub_look_every_s))
     forwarder = Forwarder()
     sharing = Sharing(folder, owners, spaces.audit)
     prefix = hub["JUPYTERHUB_SERVICE_PREFIX"]

@@ -9,6 +9,8 @@ from typing import Any
 from vgd_kernel.features.hub.accounts import is_root
 from vgd_kernel.features.hub.folder import ADMIN_SERVICE, SERVICE, HubFolder
 from vgd_kernel.features.hub.process import jupyter_command, search_path
+from vgd_kernel.features.hub.settings import HubSettings
+from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.features.hub.spaces.entry import ROLE_GROUPS
 from vgd_kernel.settings import read_settings, whole_environment
 from vgd_server.hub.configuration import ACCESS, configure, set_before
@@ -41,7 +43,7 @@ def configure_folder(
     folder = HubFolder.at(path)
     variables = whole_environment()
     settings = read_settings(folder.path, variables)
-    own = settings.hub
+    own = settings[HubSettings]
     defaults: dict[str, Any] = {
         "JupyterHub.bind_url": own.hub_address,
         "JupyterHub.hub_bind_url": f"http://127.0.0.1:{own.hub_api_port}",
@@ -72,7 +74,7 @@ def configure_folder(
 
     programs = {"PATH": search_path(variables)}  # so that `vgd` is there in people's terminals
     c.Spawner.environment = programs | set_before(c.Spawner.environment, dict)
-    files = settings.spaces.spaces_files
+    files = settings[SpaceSettings].spaces_files
     roles = {
         role: {"groups": [group, *(groups or {}).get(role, ())]}
         for role, group in ROLE_GROUPS.items()

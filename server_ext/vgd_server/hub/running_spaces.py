@@ -11,8 +11,10 @@ from pathlib import Path
 
 from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.hub.folder import HAND_OVER
+from vgd_kernel.features.hub.settings import HubSettings
 from vgd_kernel.features.hub.space_lists import KNOWN, RUNNING, read_names, write_names
 from vgd_kernel.features.hub.spaces import home_of
+from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.features.hub.spaces.locks import SpaceLocks
 from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.services.client import Client
@@ -63,7 +65,7 @@ class RunningSpaces:
         self._settings = settings
         self._variables = variables
         self._owners = owners
-        template = settings.spaces.space_pod
+        template = settings[SpaceSettings].space_pod
         self._pods = None if template is None else SpacePods(template)
         self._locks = SpaceLocks(folder)
         self.audit = AuditLog(folder)
@@ -75,7 +77,10 @@ class RunningSpaces:
 
     def begin(self) -> None:
         """Start the spaces that ran before, and look after all from now on."""
-        names = [*read_names(self._folder / RUNNING), *self._settings.hub.listening_spaces()]
+        names = [
+            *read_names(self._folder / RUNNING),
+            *self._settings[HubSettings].listening_spaces(),
+        ]
         self._starting = set(names)
         self._watching = asyncio.get_running_loop().create_task(self._watch(names))
 
@@ -123,11 +128,11 @@ class RunningSpaces:
             )
         if self._pods is not None:
             return self._pods.start(
-                name, self._variables, {**self._settings.hub.variables_of(name), **own}
+                name, self._variables, {**self._settings[HubSettings].variables_of(name), **own}
             )
-        home = home_of(name, self._settings.spaces, self._folder)
+        home = home_of(name, self._settings[SpaceSettings], self._folder)
         # in the environment, so that jobs have the secrets of the space, too
-        variables = {**self._variables, **self._settings.hub.variables_of(name), **own}
+        variables = {**self._variables, **self._settings[HubSettings].variables_of(name), **own}
         variables |= {"VGD_STATE_DIR": home.state, "VGD_SPACE_NAME": name}
         account = home.account
         if account is not None:
@@ -143,7 +148,7 @@ class RunningSpaces:
             await self._keep(name)
             self._starting.discard(name)
         while True:
-            await asyncio.sleep(self._settings.hub.hub_look_every_s)
+            await asyncio.sleep(self._settings[HubSettings].hub_look_every_s)
             try:
                 await self._look()
             except Exception:  # boundary: else nobody who leaves would be noticed again
@@ -151,7 +156,7 @@ class RunningSpaces:
 
     async def _look(self) -> None:
         """Lock the spaces of who has left, end what nobody may run, and let idle spaces rest."""
-        hub = self._settings.hub
+        hub = self._settings[HubSettings]
         places = self.places()
         await self._owners.renew(places)
         stops = hub.when_role_is_lost == "stop"
@@ -177,7 +182,9 @@ class RunningSpaces:
                 who = ruling.to_stop[deployment]
                 why = f"{who} may not run deployments any more"
                 self._note(name, "deployment", deployment, "stopped", why)
-            is_idle = time.monotonic() - space.used > self._settings.spaces.space_rests_after_s
+            is_idle = (
+                time.monotonic() - space.used > self._settings[SpaceSettings].space_rests_after_s
+            )
             if is_idle and name not in hub.listening_spaces():
                 await self._rest(space)
 

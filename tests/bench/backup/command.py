@@ -26,6 +26,8 @@ from goals import NO_GOAL, Measure, Row, middle_of
 
 from vgd_kernel.features.hub.spaces.hub_note import HubNote, write_note
 from vgd_kernel.features.jobs.model import Job, JobRun
+from vgd_kernel.features.jobs.store.jobs import JobTable
+from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.services.states.origin import describe, write_origin
 from vgd_kernel.services.store import Store
 
@@ -49,8 +51,8 @@ def _make_space(place: Path, rng: random.Random) -> None:
     (files / "data.parquet").write_bytes(rng.randbytes(2_000_000))
     with contextlib.closing(Store(state)) as store:
         for n in range(JOBS):
-            store.jobs.put(Job(id=f"j{n}", target="report.ipynb", created=n), due=None)
-        store.runs.add_all(runs)
+            store[JobTable].put(Job(id=f"j{n}", target="report.ipynb", created=n), due=None)
+        store[RunTable].add_all(runs)
     write_origin(state, describe(files))
     with contextlib.closing(sqlite3.connect(state / "series.sqlite")) as series, series:
         series.execute("CREATE TABLE block (data BLOB)")

@@ -267,7 +267,7 @@ def random(trial: Trial) -> None:
 
 def main(packages: list[str]) -> int:
     from community.trial import Trial
-    from vgd_kernel.equipment import own_palette
+    from vgd_kernel.features.community.installed import own_palette
 
     versions = {each["name"]: each["version"] for each in own_palette().installer.installed()}
     failures = 0

@@ -23,7 +23,7 @@ from vgd_kernel.app import Platform
 from vgd_kernel.features.deployments.control import machine
 from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S
-from vgd_kernel.features.deployments.settings import ClusterSettings
+from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.settings import Settings
 

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from goals import Row
 
-from vgd_kernel.app import FLOW_COMMAND
+from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running.runner import Runner
 
 CELLS = ("n = 1", "total = sum(range(n))", "print(total)")

@@ -16,6 +16,7 @@ from goals import Row, single
 
 from vgd_kernel.app import Platform
 from vgd_kernel.features.jobs.model import Job
+from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.settings import Settings
 
@@ -47,7 +48,7 @@ async def busy_table() -> AsyncIterator[Platform]:
             for number in range(IN_THE_TABLE):
                 fields = {"id": f"{number:016x}", "target": "when.flow.json", "created": 0}
                 job = Job.model_validate({**fields, "trigger": trigger})
-                platform.store.jobs.put(job, due=far + number)
+                platform.store[JobTable].put(job, due=far + number)
             yield platform
         finally:
             await platform.stop()

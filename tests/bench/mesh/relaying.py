@@ -22,9 +22,9 @@ from processes import VGD, Processes, until
 from mesh.members import Cable
 from vgd_kernel.app import Platform
 from vgd_kernel.features.deployments.control import wirer
-from vgd_kernel.features.deployments.settings import ClusterSettings
 from vgd_kernel.features.mesh.picture import Connection
 from vgd_kernel.features.mesh.settings import MeshSettings
+from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.settings import Settings, identity_folder, security_folder

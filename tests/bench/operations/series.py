@@ -13,11 +13,11 @@ from typing import Any
 
 from goals import Measure, Row, middle_of, single
 
-from vgd_kernel.features.monitoring.metrics import LATENCY_BOUNDS_S
 from vgd_kernel.features.monitoring.series.levels import levels_of
 from vgd_kernel.features.monitoring.series.overview import overview_at, overview_now
 from vgd_kernel.features.monitoring.series.store import SeriesStore, series_key
-from vgd_kernel.features.monitoring.snapshot import Sample, Snapshot
+from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
+from vgd_kernel.services.telemetry.snapshot import Sample, Snapshot
 
 HOUR_S = 3600
 START_S = 500_000 * HOUR_S

@@ -28,6 +28,8 @@ from vgd_kernel.features.hub.space_lists import KNOWN, write_names
 from vgd_kernel.features.hub.spaces.home import find_account
 from vgd_kernel.features.hub.spaces.hub_note import HubNote, read_note, write_note
 from vgd_kernel.features.jobs.model import Job, JobRun
+from vgd_kernel.features.jobs.store.jobs import JobTable
+from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.states.moving import settle
@@ -52,8 +54,10 @@ def furnish(folder, state=None):
     (folder / "runs/r1/log.txt").write_text("done")
     (folder / "report.ipynb").write_bytes(random.Random(1).randbytes(200_000))
     with serve(folder, state) as store:
-        store.jobs.put(Job(id="j", name="nightly", target="report.ipynb", created=0), due=None)
-        store.runs.add(JobRun(id="r", job="j", scheduled=0, output=str(folder / "runs/r1/a.ipynb")))
+        store[JobTable].put(Job(id="j", name="nightly", target="report.ipynb", created=0), due=None)
+        store[RunTable].add(
+            JobRun(id="r", job="j", scheduled=0, output=str(folder / "runs/r1/a.ipynb"))
+        )
     secrets_of(folder, state).set("broker", {"password": "tulip-time"})
 
 
@@ -124,15 +128,15 @@ def test_a_running_folder_comes_back_at_another_path_of_an_empty_machine(work, m
     (work / "run.sh").touch(0o750)
     (work / "report.ipynb").write_bytes(random.Random(2).randbytes(2_500_000))  # several blocks
     with serve(work) as store:  # what it wrote last is in the write-ahead log alone
-        store.jobs.put(Job(id="k", name="weekly", target="report.ipynb", created=1), due=None)
+        store[JobTable].put(Job(id="k", name="weekly", target="report.ipynb", created=1), due=None)
         archive = Path(vgd("backup", work)["archive"])
     assert (archive.parent, archive.stat().st_mode & 0o777) == (work / "backups", 0o600)
     machine("second")
     other = work.parent / "new/place"
     assert vgd("restore", archive, other)["warnings"] == []
     with serve(other) as store:
-        assert [each.job.name for each in store.jobs.all()] == ["nightly", "weekly"]
-        assert store.runs.get("r").output == str(other / "runs/r1/a.ipynb")
+        assert [each.job.name for each in store[JobTable].all()] == ["nightly", "weekly"]
+        assert store[RunTable].get("r").output == str(other / "runs/r1/a.ipynb")
     assert secrets_of(other).export() == {"broker": {"password": "tulip-time"}}
     assert (secrets_of(other).folder / "secrets.key").stat().st_mode & 0o777 == 0o600
     assert (other / "latest/log.txt").read_text() == "done"
@@ -256,7 +260,7 @@ def test_a_target_in_use_or_not_empty_is_refused_and_replacing_deletes_nothing(a
     assert not (work / "newer.txt").exists()
     assert len(list(work.parent.glob("work.before-*/newer.txt"))) == 1
     with serve(work) as store:
-        assert len(store.jobs.all()) == 1
+        assert len(store[JobTable].all()) == 1
 
 
 def test_an_account_keeps_its_own_secrets_and_gets_those_that_it_lacks(work, machine, vgd):
@@ -329,7 +333,7 @@ def test_a_hub_moves_with_all_spaces_when_told_where_the_homes_go(hub, tmp_path,
     state, files = tmp_path / "new/spaces/@plant/state", tmp_path / "people/@plant"
     assert read_origin(state).path == str(files)
     with serve(files, state) as store:
-        assert store.runs.get("r").output == str(files / "runs/r1/a.ipynb")
+        assert store[RunTable].get("r").output == str(files / "runs/r1/a.ipynb")
     assert secrets_of(files, state).names() == {"broker": ["password"]}
     assert Path("new/spaces/audit.jsonl").read_text() == "{}\n"
     assert read_note(tmp_path / "new").files == str(tmp_path / "people/{name}")
@@ -374,7 +378,7 @@ def test_a_space_comes_back_under_another_name_or_as_a_folder(hub, tmp_path, vgd
     places = {tmp_path / "homes/@works": hub / "spaces/@works/state", tmp_path / "alone": None}
     for files, state in places.items():
         with serve(files, state) as store:
-            assert store.runs.get("r").output == str(files / "runs/r1/a.ipynb")
+            assert store[RunTable].get("r").output == str(files / "runs/r1/a.ipynb")
         assert secrets_of(files, state).names() == {"broker": ["password"]}
 
 

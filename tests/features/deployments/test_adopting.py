@@ -10,12 +10,13 @@ from processes import until
 from vgd_kernel.features.deployments.control import controller
 from vgd_kernel.features.deployments.control.deployment_views import NO_LEADER
 from vgd_kernel.features.deployments.control.deployments import Deployments
-from vgd_kernel.features.deployments.settings import ClusterSettings
-from vgd_kernel.features.deployments.store.copies import PlacedCopy
+from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.servers.term import NoTerm
 from vgd_kernel.model.errors import WorkerLostError
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.store import Store
 
 pytestmark = pytest.mark.asyncio
@@ -45,10 +46,10 @@ async def test_a_refused_worker_keeps_a_deployment_until_it_has_ended(tmp_path, 
         process.stdout.readline()  # until it runs, its command line may be empty
         card = WorkerCard("old", "127.0.0.1", 1, 2, "t", pid=process.pid, protocol=1)
         store = Store(tmp_path)
-        store.deployments.put(
+        store[DeploymentTable].put(
             "plant", flow=[], placement=Placement(), environment={}, owner="", now=0.0, strict=False
         )
-        store.copies.place(PlacedCopy("plant", "plant", 1, card.to_text()))
+        store[CopyTable].place(PlacedCopy("plant", "plant", 1, card.to_text()))
         service = Deployments(store, ClusterSettings(workers=0), NoCluster(), journal_size=10)
         await service.start()
 
@@ -68,10 +69,10 @@ def planted(tmp_path):
     """Give a service whose store has a deployment that was placed, and that worker's card."""
     card = WorkerCard("edge", "127.0.0.1", 1, 2, "t")
     store = Store(tmp_path)
-    store.deployments.put(
+    store[DeploymentTable].put(
         "plant", flow=[], placement=Placement(), environment={}, owner="", now=0.0, strict=False
     )
-    store.copies.place(PlacedCopy("plant", "plant", 1, card.to_text()))
+    store[CopyTable].place(PlacedCopy("plant", "plant", 1, card.to_text()))
     yield Deployments(store, ClusterSettings(workers=0), NoCluster(), journal_size=10), card
     store.close()
 

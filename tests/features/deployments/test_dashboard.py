@@ -4,8 +4,8 @@ import pytest
 
 from vgd_kernel.features.deployments.control import dashboard
 from vgd_kernel.features.deployments.control.cluster import DaskCluster
-from vgd_kernel.features.deployments.settings import ClusterSettings
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.cluster.config import ClusterSettings
 
 pytestmark = pytest.mark.asyncio
 

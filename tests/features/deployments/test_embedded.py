@@ -11,8 +11,8 @@ import pytest
 from processes import until
 
 from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
-from vgd_kernel.features.deployments.settings import ClusterSettings
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.cluster.config import ClusterSettings
 
 SLEEPER = "import time\nprint('up', flush=True)\ntime.sleep(60)"
 

@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from vgd_kernel.features.deployments.control.journals import Journal, JournalBook
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.store.journal import Cursor, Record
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.store import Store
@@ -87,7 +88,9 @@ async def test_waiting_in_vain_ends_with_nothing():
 
 async def test_a_book_writes_what_is_new_and_reads_it_again(tmp_path):
     store = Store(tmp_path)
-    store.deployments.put("f", flow=[], placement=Placement(), environment={}, owner="", now=1.0)
+    store[DeploymentTable].put(
+        "f", flow=[], placement=Placement(), environment={}, owner="", now=1.0
+    )
     book = JournalBook(store, size=5)
     opened = await book.open("f")
     assert await book.open("f") is opened

@@ -13,13 +13,15 @@ from vgd_kernel.engine import RunOptions
 from vgd_kernel.features.deployments.control import orders
 from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.lease import boot_clock
-from vgd_kernel.features.deployments.settings import ClusterSettings
 from vgd_kernel.features.deployments.states import StateBook, to_rows
-from vgd_kernel.features.deployments.store.copies import PlacedCopy
+from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.placement import Placement
+from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.contexts.encoding import decode
 from vgd_kernel.services.store import Store
 
@@ -67,7 +69,7 @@ async def deployed(tmp_path):
         options, installed(), runtime_services(), {}, on_shutdown=print, on_scheduler=print
     )
     store = Store(tmp_path / "state")
-    store.deployments.put(
+    store[DeploymentTable].put(
         "count", flow=entries(**CODES), placement=Placement(), environment={}, owner="", now=1.0
     )
     async with hosting as endpoint:
@@ -92,19 +94,19 @@ async def test_a_message_goes_on_only_when_its_value_is_on_the_disk_of_the_serve
 ):
     service, store = deployed
     monkeypatch.setattr(orders, "FOLLOW_AGAIN_S", 0.05)
-    journal, apply, refusals = service.journal("count"), store.state.apply, []
+    journal, apply, refusals = service.journal("count"), store[StateTable].apply, []
 
     def refuse(*arguments):
         refusals.append(arguments)
         raise sqlite3.OperationalError("database or disk is full")
 
     for number, node in enumerate(CODES):
-        store.state.apply = refuse
+        store[StateTable].apply = refuse
         refusals.clear()
         await service.send("count", node, {"payload": number})
         await until(lambda: len(refusals) >= 2)  # it has come again meanwhile
         assert len(journal.read("debug")) == number, node
-        store.state.apply = apply
+        store[StateTable].apply = apply
         await until(lambda number=number: len(journal.read("debug")) > number)
         assert saved(store) == [number], node
 
@@ -127,9 +129,11 @@ async def test_a_leader_whose_term_has_lapsed_gives_no_orders(deployed):
 
 async def test_of_a_whole_state_in_parts_nothing_is_deleted_before_the_last(tmp_path):
     store = Store(tmp_path)
-    store.deployments.put("f", flow=[], placement=Placement(), environment={}, owner="", now=1.0)
-    store.copies.place(PlacedCopy("f", "f", 1, ""))
-    book = StateBook(store.state)
+    store[DeploymentTable].put(
+        "f", flow=[], placement=Placement(), environment={}, owner="", now=1.0
+    )
+    store[CopyTable].place(PlacedCopy("f", "f", 1, ""))
+    book = StateBook(store[StateTable])
     writing = asyncio.ensure_future(book.run())
 
     async def push(epoch, version, keys, **marks):

@@ -7,7 +7,9 @@ import pytest
 from vgd_kernel.engine.contexts import Contexts
 from vgd_kernel.features.deployments import states
 from vgd_kernel.features.deployments.states import HostedState, StateBook, from_rows, to_rows
-from vgd_kernel.features.deployments.store.copies import PlacedCopy
+from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.hosted import Order
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry
@@ -48,8 +50,10 @@ class Counter(Node):
 @pytest.fixture
 def store(tmp_path):
     made = Store(tmp_path)
-    made.deployments.put("f", flow=[], placement=Placement(), environment={}, owner="", now=1.0)
-    made.copies.place(PlacedCopy("f", "f", 1, ""))
+    made[DeploymentTable].put(
+        "f", flow=[], placement=Placement(), environment={}, owner="", now=1.0
+    )
+    made[CopyTable].place(PlacedCopy("f", "f", 1, ""))
     yield made
     made.close()
 
@@ -101,7 +105,7 @@ async def test_much_goes_in_several_frames(monkeypatch):
 
 
 async def test_what_a_worker_pushes_is_there_for_the_next_one(store):
-    book = StateBook(store.state)
+    book = StateBook(store[StateTable])
     writing = asyncio.ensure_future(book.run())
     assert await book.begin("f", 1) == {}
     frame = {"version": 1, "whole": False, "values": to_rows({("memory", "t", "x"): b"\x01"})}

@@ -10,7 +10,7 @@ from vgd_kernel.features.healing.capacity import Use, capacity
 from vgd_kernel.features.healing.forecasts import DAY_S, rising, until_quiet_s
 from vgd_kernel.features.healing.predicting import SERIES, TRAFFIC, look_ahead
 from vgd_kernel.features.monitoring.series.store import SeriesStore, series_key
-from vgd_kernel.features.monitoring.snapshot import Sample, Snapshot
+from vgd_kernel.services.telemetry.snapshot import Sample, Snapshot
 
 NOW = 20_800 * DAY_S  # midnight of 13 December 2026
 HOUR_S = 3600

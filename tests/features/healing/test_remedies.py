@@ -9,13 +9,13 @@ from processes import until
 
 from vgd_kernel.app import Platform, runtime_services
 from vgd_kernel.features.deployments.errors import DeploymentStateError
-from vgd_kernel.features.deployments.settings import ClusterSettings
 from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
 from vgd_kernel.features.healing.monitor import ask_copy
-from vgd_kernel.features.monitoring.settings import TelemetrySettings
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.store import StoreSettings
+from vgd_kernel.services.telemetry.config import TelemetrySettings
 from vgd_kernel.settings import Settings
 
 pytestmark = pytest.mark.asyncio

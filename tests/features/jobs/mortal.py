@@ -76,13 +76,13 @@ async def live(folder, now, point=None):
     target = Target(folder, mortal=point is not None and point[0] is None)
     schedule = Schedule(store, target, folder, clock=lambda: now, send=None)
     await schedule.start()
-    if not store.jobs.all():
+    if not store[JobTable].all():
         fields = {
             "target": "a.ipynb", "trigger": {"kind": "cron", "cron": "* * * * *"},
             "catch_up": "all", "retries": {"times": 1, "delay_s": 0},
         }  # fmt: skip
         await schedule.create(fields)
-    while store.jobs.due(now, most=1) or store.runs.unfinished():
+    while store[JobTable].due(now, most=1) or store[RunTable].unfinished():
         await asyncio.sleep(0.001)
     await schedule.close()
     store.close()
@@ -108,8 +108,8 @@ def main():
         assert in_process(folder, number * MINUTE) == 0
     begun = (folder / "begun").read_text().split()
     store = Store(folder / "state")
-    (job,) = store.jobs.all()
-    for run in reversed(store.runs.of(job.job.id)):
+    (job,) = store[JobTable].all()
+    for run in reversed(store[RunTable].of(job.job.id)):
         told = {"due": run.scheduled / MINUTE, "state": run.state, "attempt": run.attempt}
         sys.stdout.write(json.dumps({**told, "begun": begun.count(run.id)}) + "\n")
     store.close()

@@ -12,7 +12,7 @@ from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.features.jobs.running.due_time import due_source, due_value
 from vgd_kernel.features.jobs.running.notebook_parameters import notebook_parameters
 from vgd_kernel.features.jobs.settings import ScheduleSettings
-from vgd_kernel.features.jobs.store.jobs import DueJob
+from vgd_kernel.features.jobs.store.jobs import DueJob, JobTable
 from vgd_kernel.model.errors import FlowError
 
 DAILY = {"kind": "cron", "cron": "30 0 * * *", "timezone": "Europe/Berlin", "parameter": "day"}
@@ -236,7 +236,7 @@ async def test_a_stored_job_with_such_an_option_still_works(
     schedule, store, runner, finished, fields
 ):
     job = Job(id="old", name="old", created=1, target="day.ipynb", **fields)
-    store.jobs.put(job, due=None)
+    store[JobTable].put(job, due=None)
     sent_by_a_form = job.model_dump(mode="json", exclude={"id", "owner", "created"})
     assert (await schedule.change("old", {**sent_by_a_form, "name": "new"})).name == "new"
     await schedule.pause("old", paused=True)

@@ -21,6 +21,9 @@ from vgd_kernel.features.jobs.notifier import Notifier
 from vgd_kernel.features.jobs.run_page import PLOTLY, notebook_page
 from vgd_kernel.features.jobs.run_report import RunReport
 from vgd_kernel.features.jobs.settings import ScheduleSettings
+from vgd_kernel.features.jobs.store.jobs import JobTable
+from vgd_kernel.features.jobs.store.notices import NoticeTable
+from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.telling import notices
 from vgd_kernel.features.tables import pdf
 from vgd_kernel.services.store import Store
@@ -65,9 +68,9 @@ class Mailbox:
 async def test_a_success_is_mailed_with_owner_hub_link_and_report(root):
     job, mailbox = job_with(on=["success"], attach=["html", "pdf", "tables"]), Mailbox()
     store, sessions = Store(root / "state"), []
-    store.jobs.put(job, due=None)
-    store.runs.add(RUN)
-    store.runs.end(RUN, Keep(), notices=notices(job, RUN, None))
+    store[JobTable].put(job, due=None)
+    store[RunTable].add(RUN)
+    store[RunTable].end(RUN, Keep(), notices=notices(job, RUN, None))
 
     def converse():
         sessions.append(SMTP(mailbox, hostname="localhost"))
@@ -79,7 +82,7 @@ async def test_a_success_is_mailed_with_owner_hub_link_and_report(root):
             public_url="https://hub.plant.example/",
             space_name="@plant",
         )
-        notifier = Notifier(store.notices, settings, None, root)
+        notifier = Notifier(store[NoticeTable], settings, None, root)
         await notifier.look()
         await asyncio.gather(*notifier._telling.values())
         await asyncio.gather(

@@ -8,6 +8,7 @@ import pytest
 from vgd_kernel.features.jobs.files import Look, look, pause_s, settled
 from vgd_kernel.features.jobs.running.written import PROGRAM, WRITTEN
 from vgd_kernel.features.jobs.settings import ScheduleSettings
+from vgd_kernel.features.jobs.store.job_files import JobFileTable
 
 WAITING = {
     "target": "report.ipynb",
@@ -53,7 +54,7 @@ def test_what_runs_leave_in_their_folders_counts_only_when_it_is_meant(tmp_path)
 async def baseline(store, job):
     """Wait until the files that are there do not start a job any more."""
     async with asyncio.timeout(30):
-        while store.job_files.get(job.id, "*.csv") is None:
+        while store[JobFileTable].get(job.id, "*.csv") is None:
             await asyncio.sleep(0.001)
 
 

@@ -8,6 +8,7 @@ from vgd_kernel.features.jobs.execution import MOVED
 from vgd_kernel.features.jobs.files import look
 from vgd_kernel.features.jobs.running.empty_flows import refuse_empty
 from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.features.jobs.store.job_files import JobFileTable
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.services.moves import Move
@@ -57,7 +58,7 @@ async def test_runs_and_watched_files_follow_a_folder(schedule, store, root, run
     moved = await schedule.get(job.id)
     assert (moved.target, moved.trigger.path) == ("b [1]/report.ipynb", "b [[]1]/*.csv")
     assert list(look(root, moved.trigger.path)) == ["b [1]/t.csv"]
-    assert store.job_files.get(job.id, moved.trigger.path) == look(root, moved.trigger.path)
+    assert store[JobFileTable].get(job.id, moved.trigger.path) == look(root, moved.trigger.path)
     assert runner.asked[-1][1] == {"of": [str(root / "b [1]/t.csv")]}
     assert (await schedule.run(job.id, going.id)).error == MOVED
     assert all((root / run.output).is_file() for run in runs)

@@ -10,6 +10,9 @@ from aiohttp.test_utils import TestServer
 from vgd_kernel.features.jobs.model import Job, JobRun, Keep, Notice
 from vgd_kernel.features.jobs.notifier import Notifier
 from vgd_kernel.features.jobs.settings import ScheduleSettings
+from vgd_kernel.features.jobs.store.jobs import JobTable
+from vgd_kernel.features.jobs.store.notices import NoticeTable
+from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.store import Store
 
@@ -21,15 +24,15 @@ RUN = JobRun(id="r", job="j", scheduled=0.0, finished=1.0, state="failed", error
 @pytest.fixture
 def store(tmp_path):
     opened = Store(tmp_path / "state")
-    opened.jobs.put(Job(id="j", target="a.ipynb", created=0), due=None)
-    opened.runs.add(RUN)
+    opened[JobTable].put(Job(id="j", target="a.ipynb", created=0), due=None)
+    opened[RunTable].add(RUN)
     yield opened
     opened.close()
 
 
 def put(store, *to):
     told = [Notice(to=each, on="failure", name="daily", run=RUN) for each in to]
-    store.runs.end(RUN, Keep(), notices=told)
+    store[RunTable].end(RUN, Keep(), notices=told)
 
 
 async def nobody(*_):
@@ -38,7 +41,7 @@ async def nobody(*_):
 
 async def untold(store, count=0):
     async with asyncio.timeout(30):
-        while len(store.notices.all()) > count:
+        while len(store[NoticeTable].all()) > count:
             await asyncio.sleep(0.005)
 
 
@@ -66,7 +69,7 @@ async def test_a_mail_is_sent_with_subject_and_reason(store):
         url = f"smtp://127.0.0.1:{server.sockets[0].getsockname()[1]}"
         settings = ScheduleSettings(mail_server=url, mail_sender="vgd@plant")
         put(store, "mailto:ops@plant.example")
-        await Notifier(store.notices, settings, nobody).look()
+        await Notifier(store[NoticeTable], settings, nobody).look()
         await untold(store)
     assert "Subject: The job daily failed\r\n" in got
     headers = {line.partition(":")[0] for line in got[: got.index("\r\n")]}
@@ -86,13 +89,13 @@ async def test_a_web_server_gets_json(store):
     app.router.add_post("/hook", take)
     async with TestServer(app) as server:
         put(store, str(server.make_url("/hook")))
-        await Notifier(store.notices, ScheduleSettings(), nobody).look()
+        await Notifier(store[NoticeTable], ScheduleSettings(), nobody).look()
         await untold(store)
     assert (got[0]["subject"], got[0]["run"]["id"]) == ("The job daily failed", "r")
 
 
 async def test_who_cannot_be_told_is_named_in_the_log_after_the_last_try(store, caplog):
-    notifier = Notifier(store.notices, ScheduleSettings(), nobody, waits_s=(0, 0))
+    notifier = Notifier(store[NoticeTable], ScheduleSettings(), nobody, waits_s=(0, 0))
     put(store, "http://127.0.0.1:1/", "flow:plant/alarm", "mailto:a@b", "log")
     with caplog.at_level(logging.INFO):
         await notifier.look()
@@ -110,10 +113,10 @@ async def test_what_was_not_told_when_the_server_stopped_is_told_by_the_next_one
     async def send(*message):
         told.append(message)
 
-    first = Notifier(store.notices, ScheduleSettings(), nobody, waits_s=(0, 3600))
+    first = Notifier(store[NoticeTable], ScheduleSettings(), nobody, waits_s=(0, 3600))
     put(store, "flow:plant/alarm")
     await first.look()
     await first.close()
-    await Notifier(store.notices, ScheduleSettings(), send).look()
+    await Notifier(store[NoticeTable], ScheduleSettings(), send).look()
     await untold(store)
     assert [(name, node) for name, node, _ in told] == [("plant", "alarm")]

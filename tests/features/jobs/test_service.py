@@ -9,6 +9,7 @@ import pytest
 
 from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
 from vgd_kernel.features.jobs.execution import MOST_RESTARTS, STOPPED
+from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.errors import FlowError
 
 pytestmark = pytest.mark.asyncio
@@ -363,7 +364,7 @@ async def test_a_deposed_leader_ends_its_run_and_the_next_one_waits_for_that(
     await runner.began.wait()
     await first.close()
     await (await begin(leading=leading)).close()
-    ((run, ready),) = store.runs.unfinished()
+    ((run, ready),) = store[RunTable].unfinished()
     assert (run.state, ready, len(runner.asked)) == ("queued", clock.now + 8, 1)
 
     clock.now += 8

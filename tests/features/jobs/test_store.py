@@ -3,7 +3,8 @@
 import pytest
 
 from vgd_kernel.features.jobs.model import Job, JobRun, Keep
-from vgd_kernel.features.jobs.store.jobs import Turn
+from vgd_kernel.features.jobs.store.jobs import JobTable, Turn
+from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.services.store import Database, Store
 from vgd_kernel.services.store.database import MIGRATIONS
 
@@ -28,26 +29,26 @@ def ended(id, scheduled):
 
 
 def test_a_job_is_kept_changed_and_removed_with_its_runs(store):
-    store.jobs.put(job(), due=60.0)
-    store.jobs.change(job(name="b"))
-    (found,) = store.jobs.all()
+    store[JobTable].put(job(), due=60.0)
+    store[JobTable].change(job(name="b"))
+    (found,) = store[JobTable].all()
     assert (found.job, found.due, found.had) == (job(name="b"), 60.0, None)
-    assert store.runs.add(run())
-    store.jobs.remove("j1")
-    assert store.jobs.get("j1") is None
-    assert store.runs.get("r1") is None
-    assert not store.runs.add(run())
+    assert store[RunTable].add(run())
+    store[JobTable].remove("j1")
+    assert store[JobTable].get("j1") is None
+    assert store[RunTable].get("r1") is None
+    assert not store[RunTable].add(run())
 
 
 def test_a_due_time_is_taken_once_whoever_else_has_read_it(store):
-    store.jobs.put(job(), due=60.0)
-    store.jobs.put(job("j2"), due=61.0)
-    assert store.jobs.next_due() == 60.0
-    (found,) = store.jobs.due(60.0, most=10)
-    assert store.jobs.take([Turn(found, [run("r1")], 120.0, 60.0)]) == [run("r1")]
-    assert store.jobs.take([Turn(found, [run("r2")], 120.0, 60.0)]) == []
-    assert [each.id for each in store.runs.of("j1")] == ["r1"]
-    (again, other) = store.jobs.all()
+    store[JobTable].put(job(), due=60.0)
+    store[JobTable].put(job("j2"), due=61.0)
+    assert store[JobTable].next_due() == 60.0
+    (found,) = store[JobTable].due(60.0, most=10)
+    assert store[JobTable].take([Turn(found, [run("r1")], 120.0, 60.0)]) == [run("r1")]
+    assert store[JobTable].take([Turn(found, [run("r2")], 120.0, 60.0)]) == []
+    assert [each.id for each in store[RunTable].of("j1")] == ["r1"]
+    (again, other) = store[JobTable].all()
     assert (again.due, again.had, other.due) == (120.0, 60.0, 61.0)
 
 
@@ -61,31 +62,34 @@ def test_what_is_due_is_found_without_looking_at_all_jobs(store):
 
 
 def test_the_newest_runs_stay_and_the_dropped_ones_are_told(store):
-    store.jobs.put(job(), due=None)
+    store[JobTable].put(job(), due=None)
     for number in range(4):
-        store.runs.add(run(f"r{number}", scheduled=float(number)))
-        dropped = store.runs.end(ended(f"r{number}", float(number)), Keep(runs=2))
+        store[RunTable].add(run(f"r{number}", scheduled=float(number)))
+        dropped = store[RunTable].end(ended(f"r{number}", float(number)), Keep(runs=2))
         assert [each.id for each in dropped] == ([f"r{number - 2}"] if number > 1 else [])
-    assert [each.id for each in store.runs.of("j1")] == ["r3", "r2"]
+    assert [each.id for each in store[RunTable].of("j1")] == ["r3", "r2"]
 
 
 def test_runs_older_than_so_many_days_go_but_never_one_that_waits(store):
-    store.jobs.put(job(), due=None)
+    store[JobTable].put(job(), due=None)
     for old in (ended("old", 0.0), run("waits", scheduled=1.0), run("new", scheduled=90_000.0)):
-        store.runs.add(old)
-    dropped = store.runs.end(ended("new", 90_000.0), Keep(days=1))
+        store[RunTable].add(old)
+    dropped = store[RunTable].end(ended("new", 90_000.0), Keep(days=1))
     assert [each.id for each in dropped] == ["old"]
-    assert [each.id for each, _ in store.runs.unfinished()] == ["waits"]
+    assert [each.id for each, _ in store[RunTable].unfinished()] == ["waits"]
 
 
 def test_runs_are_found_by_time_and_the_last_one_by_job(store):
     for name in ("j1", "j2"):
-        store.jobs.put(job(name), due=None)
+        store[JobTable].put(job(name), due=None)
     for each in (run("a", scheduled=1), run("b", scheduled=2), run("c", job="j2", scheduled=3)):
-        store.runs.add(each)
-    assert [each.id for each in store.runs.between(2, 9, most=5)] == ["c", "b"]
-    assert {name: each.id for name, each in store.runs.last().items()} == {"j1": "b", "j2": "c"}
-    assert store.runs.last_of("j1").id == "b"
+        store[RunTable].add(each)
+    assert [each.id for each in store[RunTable].between(2, 9, most=5)] == ["c", "b"]
+    assert {name: each.id for name, each in store[RunTable].last().items()} == {
+        "j1": "b",
+        "j2": "c",
+    }
+    assert store[RunTable].last_of("j1").id == "b"
 
 
 def test_jobs_of_an_older_version_go_on(tmp_path):
@@ -99,13 +103,13 @@ def test_jobs_of_an_older_version_go_on(tmp_path):
             connection.execute(f"INSERT INTO {row}")
     database.close()
     store = Store(tmp_path)
-    first, second = (found.job for found in store.jobs.all())
+    first, second = (found.job for found in store[JobTable].all())
     assert first.model_dump(exclude_defaults=True) == {
         "id": "j1", "name": "a", "target": "a.ipynb", "paused": True, "parameters": {"n": 1},
         "trigger": {"cron": "0 6 * * *"}, "catch_up": "skip", "owner": "ada", "created": 5.0,
     }  # fmt: skip
     assert second.trigger.kind == "none"
-    found = store.runs.get("r1")
+    found = store[RunTable].get("r1")
     assert (found.state, found.started, found.results, found.error) == (
         "failed", 2.0, {"sum": 3}, "why",
     )  # fmt: skip

@@ -9,10 +9,11 @@ import pytest
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine import RunOptions, start
-from vgd_kernel.equipment import js_libp2p, make_services
+from vgd_kernel.equipment import make_services
 from vgd_kernel.features.libp2p import service
 from vgd_kernel.features.libp2p.census import libp2p_peers
 from vgd_kernel.features.libp2p.identity import take_identity
+from vgd_kernel.features.libp2p.run_services import js_libp2p
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.events import DebugMessage, LogRecord, StatusChanged

@@ -9,10 +9,11 @@ from processes import until
 from vgd_kernel.features.jobs.courier import Courier
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.monitoring.alerts import Alerts
-from vgd_kernel.features.monitoring.settings import TelemetrySettings
-from vgd_kernel.features.monitoring.snapshot import Sample, Snapshot
+from vgd_kernel.features.monitoring.store import AlertTable
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.store import Store
+from vgd_kernel.services.telemetry.config import TelemetrySettings
+from vgd_kernel.services.telemetry.snapshot import Sample, Snapshot
 
 pytestmark = pytest.mark.asyncio
 
@@ -30,7 +31,7 @@ class Plant:
         settings = TelemetrySettings(**{"alert_to": "flow:pager/in", **settings})
         courier = Courier(ScheduleSettings(), self.send, waits_s=(0, 3600))
         self.alerts = Alerts(
-            self.store.alerts, settings, self.folder, courier, clock=lambda: self.time_s
+            self.store[AlertTable], settings, self.folder, courier, clock=lambda: self.time_s
         )
         await self.alerts.start()
 
@@ -166,6 +167,6 @@ async def test_a_note_reaches_a_webhook_and_a_chat_whose_addresses_stay_secret(p
     assert bodies["/hook"]["alerts"][0]["labels"]["flow"] == "a"
     assert list(bodies["/chat"]) == ["text"]
     assert bodies["/chat"]["text"].startswith("Firing: &lt;!channel&gt; is full")
-    assert "SECRET" not in str([plant.alerts.overview(), plant.store.alerts.read()])
+    assert "SECRET" not in str([plant.alerts.overview(), plant.store[AlertTable].read()])
     plant.alerts.resolve("DiskSoon", flow="a")
     assert plant.states() == []

@@ -7,10 +7,10 @@ import pytest
 from processes import until
 
 from vgd_kernel.features.monitoring.collector import Collector
-from vgd_kernel.features.monitoring.exposition import expose
-from vgd_kernel.features.monitoring.metrics import METRICS, metric_of
-from vgd_kernel.features.monitoring.readings import read_process
-from vgd_kernel.features.monitoring.snapshot import Differences, Sample, quantile
+from vgd_kernel.services.telemetry.exposition import expose
+from vgd_kernel.services.telemetry.metrics import METRICS, metric_of
+from vgd_kernel.services.telemetry.readings import read_process
+from vgd_kernel.services.telemetry.snapshot import Differences, Sample, quantile
 
 
 def flow(label):

@@ -5,13 +5,13 @@ import json
 import httpx
 import pytest
 
-from vgd_kernel.app import open_runtime
-from vgd_kernel.features.monitoring.metrics_port import metrics_port
-from vgd_kernel.features.monitoring.settings import TelemetrySettings
-from vgd_kernel.features.monitoring.snapshot import Sample
+from vgd_kernel.features.nodered.flows_file import open_runtime
 from vgd_kernel.features.nodered.runtime import RuntimeFiles
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.telemetry.config import TelemetrySettings
+from vgd_kernel.services.telemetry.metrics_port import metrics_port
+from vgd_kernel.services.telemetry.snapshot import Sample
 from vgd_kernel.settings import read_settings
 
 pytestmark = pytest.mark.asyncio

@@ -8,11 +8,11 @@ import yaml
 
 from vgd_kernel.features.monitoring.cli.top import lines_of, moment, screen
 from vgd_kernel.features.monitoring.grafana import dashboard
-from vgd_kernel.features.monitoring.metrics import METRICS
-from vgd_kernel.features.monitoring.series.config import SeriesSettings
 from vgd_kernel.features.monitoring.series.overview import overview_at, overview_now
 from vgd_kernel.features.monitoring.series.recorder import Recorder
-from vgd_kernel.features.monitoring.snapshot import Sample, Snapshot
+from vgd_kernel.features.monitoring.settings import SeriesSettings
+from vgd_kernel.services.telemetry.metrics import METRICS
+from vgd_kernel.services.telemetry.snapshot import Sample, Snapshot
 
 NOON = 1_800_000_000.0
 

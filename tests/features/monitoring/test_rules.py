@@ -11,14 +11,14 @@ import yaml
 from vgd_kernel.features.monitoring.alerting.book import AlertBook
 from vgd_kernel.features.monitoring.alerting.rules import read_rules
 from vgd_kernel.features.monitoring.alerting.templates import render
-from vgd_kernel.features.monitoring.metrics import metric_of
 from vgd_kernel.features.monitoring.promql.evaluation import evaluate
 from vgd_kernel.features.monitoring.promql.history import History
 from vgd_kernel.features.monitoring.promql.parser import parse
 from vgd_kernel.features.monitoring.promql.syntax import PromqlError, selectors
 from vgd_kernel.features.monitoring.rule_files import BUILTIN, RuleFiles, read_rule_file
-from vgd_kernel.features.monitoring.snapshot import Sample, Snapshot
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.services.telemetry.metrics import metric_of
+from vgd_kernel.services.telemetry.snapshot import Sample, Snapshot
 
 STEP_S = 13
 """No range ends on a sample: there Prometheus 2 includes the sample, and Prometheus 3 does not."""

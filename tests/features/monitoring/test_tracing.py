@@ -13,13 +13,13 @@ from processes import until
 
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.equipment import make_services
-from vgd_kernel.features.monitoring.logs import JsonLines, log_deployments
-from vgd_kernel.features.monitoring.settings import TelemetrySettings
 from vgd_kernel.features.monitoring.tracing import make_tracing
 from vgd_kernel.model import installed
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.tracing import Tracing
 from vgd_kernel.nodes.network._mqtt_values import properties_of
+from vgd_kernel.services.telemetry.config import TelemetrySettings
+from vgd_kernel.services.telemetry.logs import JsonLines, log_deployments
 from vgd_kernel.settings import read_settings
 
 TRACEPARENT = f"00-{'a' * 32}-{'b' * 16}-01"

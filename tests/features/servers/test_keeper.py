@@ -15,6 +15,7 @@ from vgd_server import grouping, leading
 from vgd_server.forwarding import ElsewhereError
 from vgd_server.keeper import PlatformKeeper
 
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.servers.joining import join
 from vgd_kernel.features.servers.roster import Status
 from vgd_kernel.model.errors import FlowError, PlatformError
@@ -82,11 +83,11 @@ async def eventually(call):
 
 
 async def names(keeper):
-    return [row.name for row in (await keeper.get()).store.deployments.all()]
+    return [row.name for row in (await keeper.get()).store[DeploymentTable].all()]
 
 
 async def save(keeper, name):
-    table = (await keeper.get()).store.deployments
+    table = (await keeper.get()).store[DeploymentTable]
 
     def put():
         table.put(name, flow=[], placement=Placement(), environment={}, owner="", now=1.0)

@@ -12,7 +12,7 @@ import vgd_kernel as vgd
 from vgd_kernel.app import runtime_services
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.features.deployments.control.deployments import Deployments
-from vgd_kernel.features.deployments.settings import ClusterSettings
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
 from vgd_kernel.features.serving.model import Predictions
 from vgd_kernel.features.serving.nodes.predict import Predict
@@ -21,6 +21,7 @@ from vgd_kernel.features.serving.service import RegisteredModels
 from vgd_kernel.model import installed
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.placement import Placement
+from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.store import Store
 from vgd_kernel.testing import run_node
 
@@ -113,7 +114,7 @@ async def test_a_worker_with_a_registry_of_its_own_is_sent_the_model(models, reg
     models.add("wide.onnx", "sum")  # more than one piece
     distant, store, flow = Registry(tmp_path / "distant"), Store(tmp_path / "server"), vgd.Flow()
     flow.add("predict", name="ask", model="sum") >> flow.add("debug")
-    store.deployments.put(
+    store[DeploymentTable].put(
         "f", flow=flow.entries(), placement=Placement(), environment={}, owner="", now=1.0
     )
     options = WorkerOptions("tcp://127.0.0.1:1", host="127.0.0.1", scratch=tmp_path)

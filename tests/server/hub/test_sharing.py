@@ -21,6 +21,7 @@ import vgd_kernel as vgd
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.jobs.model import JobRun
+from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.notebook import server as notebook_server
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.rights import RightsSettings
@@ -203,7 +204,7 @@ async def test_a_job_its_report_and_a_flow_are_shared_each_by_itself(
         (jp_root_dir / "runs/r" / name).write_text(text)
     paths = tuple(f"runs/r/{name}" for name in files)
     facts = {"scheduled": 1, "finished": 2, "folder": "runs/r", "files": paths}
-    keeper.platform.store.runs.add(JobRun(id="r", job=job, state="succeeded", **facts))
+    keeper.platform.store[RunTable].add(JobRun(id="r", job=job, state="succeeded", **facts))
     page = await open_report("eve")
     assert "&lt;h1&gt;Sales" in page.text
     assert page.headers["Content-Type"].startswith("text/html")

@@ -9,7 +9,10 @@ from pathlib import Path
 
 import pytest
 
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.jobs.model import Job, JobRun
+from vgd_kernel.features.jobs.store.jobs import JobTable
+from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.revisions import RevisionStore
 from vgd_kernel.services.states.moving import StateError, look_around, settle, take
@@ -39,8 +42,8 @@ class Home:
         """Return the jobs and deployments that a server of a folder has."""
         store = self.start(folder)
         try:
-            jobs = [each.job.name for each in store.jobs.all()]
-            return [*jobs, *(each.name for each in store.deployments.all())]
+            jobs = [each.job.name for each in store[JobTable].all()]
+            return [*jobs, *(each.name for each in store[DeploymentTable].all())]
         finally:
             store.close()
 
@@ -57,12 +60,12 @@ def home(tmp_path, caplog):
     (work / RUN / "run.json").write_text(json.dumps(record))
     store = home.start(work)
     job = Job(target="report.ipynb", name="morning", id="j1", owner="ada", created=1.0)
-    store.jobs.put(job, due=None)
+    store[JobTable].put(job, due=None)
     run = JobRun(
         id="r1", job="j1", scheduled=1.0, folder=RUN, output=str(work / RUN / "report.ipynb")
     )
-    store.runs.add(run)
-    store.deployments.put(
+    store[RunTable].add(run)
+    store[DeploymentTable].put(
         "plant", flow=[], placement=Placement(), environment={}, owner="ada", now=1.0
     )
     store.close()
@@ -86,7 +89,7 @@ def test_a_renamed_folder_has_its_jobs_runs_and_revisions(home, version, caplog)
     assert home.names(plant) == ["morning", "plant"]
     assert "has moved here from" in caplog.text
     store = home.start(plant)
-    (run,) = store.runs.of("j1")
+    (run,) = store[RunTable].of("j1")
     store.close()
     assert run.output == str(plant / RUN / "report.ipynb")
     revisions = RevisionStore(home.revisions)
@@ -163,7 +166,7 @@ def test_state_whose_place_was_taken_is_set_aside_and_can_be_had_again(home):
     work, other = home.path / "work", home.path / "other"
     other.mkdir()
     store = home.start(other)
-    store.deployments.put(
+    store[DeploymentTable].put(
         "mill", flow=[], placement=Placement(), environment={}, owner="ada", now=1.0
     )
     store.close()

@@ -9,11 +9,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from vgd_kernel.features.deployments.store.copies import PlacedCopy
-from vgd_kernel.features.deployments.store.journal import Cursor, Record
+from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+from vgd_kernel.features.deployments.store.journal import Cursor, JournalTable, Record
+from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.services.store import Database, Store, StoreSettings
+from vgd_kernel.services.store import Database, Store
 from vgd_kernel.services.store.database import MIGRATIONS
 
 FLOW = [{"id": "a", "type": "tab"}]
@@ -21,13 +23,13 @@ FLOW = [{"id": "a", "type": "tab"}]
 
 @pytest.fixture
 def store(tmp_path):
-    opened = Store(tmp_path / "state", StoreSettings(journal_size=10))
+    opened = Store(tmp_path / "state")
     yield opened
     opened.close()
 
 
 def put(store, name="plant", flow=FLOW, now=1.0):
-    return store.deployments.put(
+    return store[DeploymentTable].put(
         name,
         flow=flow,
         placement=Placement(labels={"site": "x"}, replicas=2),
@@ -39,58 +41,58 @@ def put(store, name="plant", flow=FLOW, now=1.0):
 
 def test_a_first_revision_makes_the_deployment_and_wants_it_running(store):
     revision = put(store)
-    row = store.deployments.get("plant")
+    row = store[DeploymentTable].get("plant")
     assert (row.revision, row.desired, row.owner, row.created) == (1, "running", "ada", 1.0)
-    assert store.deployments.revision("plant", 1) == revision
+    assert store[DeploymentTable].revision("plant", 1) == revision
 
 
 def test_revisions_are_numbered_and_stay_as_they_were(store):
     put(store)
     put(store, flow=[], now=2.0)
-    assert [r.number for r in store.deployments.revisions("plant")] == [1, 2]
-    assert store.deployments.revision("plant", 1).flow == FLOW
-    assert store.deployments.get("plant").revision == 2
-    assert store.deployments.revision("plant", 3) is None
+    assert [r.number for r in store[DeploymentTable].revisions("plant")] == [1, 2]
+    assert store[DeploymentTable].revision("plant", 1).flow == FLOW
+    assert store[DeploymentTable].get("plant").revision == 2
+    assert store[DeploymentTable].revision("plant", 3) is None
 
 
 def test_where_copies_were_started_is_written_down(store):
     put(store)
     copies = [PlacedCopy("plant", "plant", 7, "{}"), PlacedCopy("plant#1", "plant", 3, "{}")]
     for copy in (*copies, PlacedCopy("plant", "plant", 8, "{}"), PlacedCopy("x", "removed", 1, "")):
-        store.copies.place(copy)
-    assert store.copies.all() == [PlacedCopy("plant", "plant", 8, "{}"), copies[1]]
+        store[CopyTable].place(copy)
+    assert store[CopyTable].all() == [PlacedCopy("plant", "plant", 8, "{}"), copies[1]]
 
 
 def test_how_often_partitions_run_is_written_down(store):
     put(store)
-    store.deployments.set_replicas("plant", {"main": 3}, now=5.0)
+    store[DeploymentTable].set_replicas("plant", {"main": 3}, now=5.0)
     put(store)
-    assert store.deployments.get("plant").replicas == {"main": 3}
+    assert store[DeploymentTable].get("plant").replicas == {"main": 3}
 
 
 def test_a_new_deployment_is_newer_than_every_run_of_a_removed_namesake(store):
     put(store, now=100.0)
-    first = store.deployments.get("plant").first_epoch
-    store.deployments.remove("plant")
+    first = store[DeploymentTable].get("plant").first_epoch
+    store[DeploymentTable].remove("plant")
     put(store, now=101.0)
-    assert store.deployments.get("plant").first_epoch > first + 3
+    assert store[DeploymentTable].get("plant").first_epoch > first + 3
 
 
 def test_the_journal_keeps_the_last_records_and_its_cursor(store):
     put(store)
     records = [Record(seq, "log", "", {"n": seq}) for seq in range(1, 26)]
-    assert store.journal.append("plant", records, Cursor(25, {"plant": (3, 12)}))
-    kept, cursor = store.journal.load("plant")
+    assert store[JournalTable].append("plant", records, Cursor(25, {"plant": (3, 12)}), size=10)
+    kept, cursor = store[JournalTable].load("plant")
     assert [record.seq for record in kept] == list(range(16, 26))
     assert cursor == Cursor(25, {"plant": (3, 12)})
 
 
 def test_the_journal_of_a_removed_deployment_is_gone_and_takes_nothing(store):
     put(store)
-    store.journal.append("plant", [Record(1, "log", "", {})], Cursor(1))
-    store.deployments.remove("plant")
-    assert store.journal.load("plant") == ([], Cursor())
-    assert not store.journal.append("plant", [Record(2, "log", "", {})], Cursor(2))
+    store[JournalTable].append("plant", [Record(1, "log", "", {})], Cursor(1), size=10)
+    store[DeploymentTable].remove("plant")
+    assert store[JournalTable].load("plant") == ([], Cursor())
+    assert not store[JournalTable].append("plant", [Record(2, "log", "", {})], Cursor(2), size=10)
 
 
 def test_a_state_folder_belongs_to_one_process_at_a_time(store):
@@ -102,7 +104,7 @@ def test_a_folder_that_was_closed_can_be_opened_again(store, tmp_path):
     put(store)
     store.close()
     again = Store(store.folder)
-    assert [row.name for row in again.deployments.all()] == ["plant"]
+    assert [row.name for row in again[DeploymentTable].all()] == ["plant"]
     again.close()
 
 
@@ -170,11 +172,11 @@ def test_a_deployment_of_an_older_version_goes_on_where_it_was(tmp_path):
             connection.execute(f"INSERT INTO {row}")
     database.close()
     store = Store(tmp_path)
-    assert store.copies.all() == [PlacedCopy("plant", "plant", 9, "{}")]
-    assert store.deployments.revision("plant", 1).placement == Placement(labels={"site": "x"})
-    assert store.journal.load("plant") == ([], Cursor(5, {"plant": (9, 4)}))
-    assert store.state.version("plant", 9) == 3
-    assert store.state.begin("plant", 10) == {("a", "b", "c"): b"\x01"}
+    assert store[CopyTable].all() == [PlacedCopy("plant", "plant", 9, "{}")]
+    assert store[DeploymentTable].revision("plant", 1).placement == Placement(labels={"site": "x"})
+    assert store[JournalTable].load("plant") == ([], Cursor(5, {"plant": (9, 4)}))
+    assert store[StateTable].version("plant", 9) == 3
+    assert store[StateTable].begin("plant", 10) == {("a", "b", "c"): b"\x01"}
     store.close()
 
 
@@ -185,7 +187,7 @@ def test_what_was_committed_survives_kill_9(tmp_path):
         from vgd_kernel.model.placement import Placement
         from vgd_kernel.services.store import Store
         store = Store(Path(sys.argv[1]))
-        store.deployments.put(
+        store[DeploymentTable].put(
             "plant", flow=[], placement=Placement(), environment={}, owner="", now=1.0
         )
         os.kill(os.getpid(), signal.SIGKILL)
@@ -194,7 +196,7 @@ def test_what_was_committed_survives_kill_9(tmp_path):
     ended = subprocess.run([sys.executable, "-c", script, str(folder)], check=False)
     assert ended.returncode == -9
     store = Store(folder)
-    assert [row.name for row in store.deployments.all()] == ["plant"]
+    assert [row.name for row in store[DeploymentTable].all()] == ["plant"]
     store.close()
 
 

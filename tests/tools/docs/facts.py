@@ -11,8 +11,8 @@ from docs.tables import anchor, code, table
 from vgd_kernel.engine.accounting import FlowAccount
 from vgd_kernel.engine.metrics import NodeMetrics, PortMetrics
 from vgd_kernel.features.deployments.vitals import Vitals
-from vgd_kernel.features.monitoring.metrics import METRICS as SERIES
 from vgd_kernel.model.rights import PERMISSIONS, ROLES
+from vgd_kernel.services.telemetry.metrics import METRICS as SERIES
 from vgd_kernel.settings import PROCESS_VARIABLES, Settings
 
 METRICS = {
@@ -40,12 +40,12 @@ def settings() -> str:
     ]
     for name, section in Settings.model_fields.items():
         model: Any = section.annotation
-        texts = field_docs(model)
+        texts, summary = field_docs(model), model.__doc__.partition("\n")[0]
         rows = (
             (variable(field), code(field), default(about), texts[field])
             for field, about in model.model_fields.items()
         )
-        parts += [f"## [{name}]", field_docs(Settings)[name]]
+        parts += [f"## [{name}]", field_docs(Settings).get(name) or summary]
         parts.append(table(("variable", "key", "default", "what it is"), rows))
     parts += ["## Of a process", "These are no keys of `vgd.toml`."]
     rows = ((variable(name.removeprefix("VGD_")), text) for name, text in PROCESS_VARIABLES.items())

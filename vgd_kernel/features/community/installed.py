@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from vgd_kernel.features.community.catalogue import Catalogue
 from vgd_kernel.features.community.installation import Installation
+from vgd_kernel.features.community.settings import PaletteSettings
 from vgd_kernel.settings import Settings, palette_folder, process_environment, read_settings
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.community.palette.manager import PaletteManager
 
 
 def installation(settings: Settings, user_folder: Path | None = None) -> Installation:
@@ -26,7 +31,7 @@ def installation(settings: Settings, user_folder: Path | None = None) -> Install
         from vgd_kernel.features.community.palette.npm import find_npm
 
         npm = partial(find_npm, settings.nodejs.node, process_environment())
-        return Installer(palette, npm, settings.palette).add(package)
+        return Installer(palette, npm, settings[PaletteSettings]).add(package)
 
     return Installation(
         settings.nodejs,
@@ -47,4 +52,21 @@ def community_types(settings: Settings | None = None, user_folder: Path | None =
     return Catalogue(installation(settings or read_settings(Path.cwd()), user_folder))
 
 
-__all__ = ("community_types", "installation")
+def palette_manager(settings: Settings) -> PaletteManager:
+    """Return what installs the community nodes of the user or space."""
+    from vgd_kernel.features.community.palette.manager import PaletteManager
+    from vgd_kernel.features.community.palette.npm import find_npm
+
+    npm = partial(find_npm, settings.nodejs.node, process_environment())
+    return PaletteManager(
+        palette_folder(settings), npm, settings[PaletteSettings], installation(settings)
+    )
+
+
+@cache
+def own_palette() -> PaletteManager:
+    """Return the palette manager of this process."""
+    return palette_manager(read_settings(Path.cwd()))
+
+
+__all__ = ("community_types", "installation", "own_palette", "palette_manager")

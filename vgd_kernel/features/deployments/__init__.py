@@ -2,4 +2,4 @@
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("agents", "edge", "mesh", "monitoring", "serving"))
+FEATURE = Feature(requires=("agents", "edge", "mesh", "serving"))

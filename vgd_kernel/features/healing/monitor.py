@@ -23,8 +23,8 @@ from vgd_kernel.features.healing.readings import (
     TabReading,
     WorkerReading,
 )
-from vgd_kernel.features.monitoring.snapshot import Snapshot, quantile
 from vgd_kernel.model.errors import VgdError
+from vgd_kernel.services.telemetry.snapshot import Snapshot, quantile
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.deployments import Deployments

@@ -26,7 +26,7 @@ from vgd_kernel.features.healing.readings import Observation
 
 if TYPE_CHECKING:
     from vgd_kernel.features.monitoring.series.store import Series, SeriesStore
-    from vgd_kernel.features.monitoring.snapshot import Snapshot
+    from vgd_kernel.services.telemetry.snapshot import Snapshot
 
 SERIES: Mapping[Resource, str] = {
     "memory": "vgd_worker_memory_bytes",

@@ -28,9 +28,9 @@ from vgd_kernel.features.healing.readings import Observation
 from vgd_kernel.features.healing.remedies import Remedies
 from vgd_kernel.features.healing.settings import HealingSettings
 from vgd_kernel.features.healing.telling import Alerts, Teller
-from vgd_kernel.features.monitoring.snapshot import Snapshot
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.services.telemetry.snapshot import Snapshot
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.deployments import Deployments

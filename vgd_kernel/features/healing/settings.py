@@ -21,4 +21,9 @@ class HealingSettings(BaseModel):
     more fail at once, the cause lies elsewhere and a person is asked."""
 
 
-__all__ = ("HealingSettings",)
+TABLES = {"healing": HealingSettings}
+
+__all__ = (
+    "TABLES",
+    "HealingSettings",
+)

@@ -8,11 +8,13 @@ from urllib.parse import urlsplit
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
+from vgd_kernel.features.hub.spaces.config import SpaceSettings
+
 EVERY_SPACE = "*"
 
 
 class HubSettings(BaseModel):
-    """Of a JupyterHub with the service ``vgd``; ``vgd hub init`` writes them into its folder."""
+    """Where a JupyterHub listens, and what its spaces get; ``vgd hub init`` writes these."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
@@ -71,4 +73,9 @@ class HubSettings(BaseModel):
         ]
 
 
-__all__ = ("HubSettings",)
+TABLES = {"spaces": SpaceSettings, "hub": HubSettings}
+
+__all__ = (
+    "TABLES",
+    "HubSettings",
+)

@@ -2,4 +2,4 @@
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("tables",))
+FEATURE = Feature(requires=("deployments", "tables"))

@@ -17,6 +17,7 @@ from vgd_kernel.features.jobs.checks import Checks
 from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
 from vgd_kernel.features.jobs.execution import Execution
 from vgd_kernel.features.jobs.model import ENDED, MOST_BACKFILL_RUNS, Job, JobRun, TimeTrigger
+from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.timetable import due_between, due_text, read_time
 from vgd_kernel.services.store import Store
 
@@ -126,7 +127,7 @@ class Backfills:
         """
         async with self._starting:
             now, id = self._clock(), secrets.token_hex(8)
-            history = await asyncio.to_thread(self._store.runs.of, job.id)
+            history = await asyncio.to_thread(self._store[RunTable].of, job.id)
             times = await asyncio.to_thread(plan, job, start, end, now, history, rerun=rerun)
             warnings = await asyncio.to_thread(self._checks.ignored_due_time, job)
             runs = [
@@ -138,7 +139,7 @@ class Backfills:
                 if each["action"] == "run" and not dry_run
             ]  # fmt: skip
             if runs:
-                await asyncio.to_thread(self._store.runs.add_all, runs)
+                await asyncio.to_thread(self._store[RunTable].add_all, runs)
                 self._execution.add(job, runs)
         return {"times": times, "warnings": warnings, "backfill": status(runs) if runs else None}
 
@@ -162,7 +163,7 @@ class Backfills:
 
     async def _runs(self, job: Job) -> dict[str, list[JobRun]]:
         backfills: dict[str, list[JobRun]] = {}
-        for run in await asyncio.to_thread(self._store.runs.of_backfills, job.id):
+        for run in await asyncio.to_thread(self._store[RunTable].of_backfills, job.id):
             backfills.setdefault(run.backfill, []).append(run)
         return backfills
 

@@ -8,6 +8,8 @@ from itertools import pairwise
 
 from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.features.jobs.preview import coming, count_coming
+from vgd_kernel.features.jobs.store.jobs import JobTable
+from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.services.store import Store
 
 MOST_RUNS = 5000
@@ -33,7 +35,7 @@ class Calendar:
 
     async def runs(self, begin: float, end: float) -> list[JobRun]:
         """Return the runs that were due in a span of time, newest first, at most `MOST_RUNS`."""
-        runs = await asyncio.to_thread(self._store.runs.between, begin, end, most=MOST_RUNS)
+        runs = await asyncio.to_thread(self._store[RunTable].between, begin, end, most=MOST_RUNS)
         return [self._now(run) for run in runs]
 
     async def coming(self, begin: float, end: float) -> list[tuple[str, float]]:
@@ -56,14 +58,14 @@ class Calendar:
     def _count(self, bounds: Sequence[float], now: float) -> list[dict[str, int]]:
         jobs, days = self._jobs(), []
         for begin, end in pairwise(bounds):
-            day = self._store.runs.count(begin, end)
+            day = self._store[RunTable].count(begin, end)
             if end > now and (count := count_coming(jobs, max(begin, now), end)):
                 day["coming"] = count
             days.append(day)
         return days
 
     def _jobs(self) -> list[Job]:
-        return [each.job for each in self._store.jobs.all() if each.due is not None]
+        return [each.job for each in self._store[JobTable].all() if each.due is not None]
 
 
 __all__ = ("MOST_RUNS", "Calendar")

@@ -15,6 +15,8 @@ from vgd_kernel.features.jobs.decisions import Limits, follows, new_run, next_tr
 from vgd_kernel.features.jobs.line import Line, Waiting
 from vgd_kernel.features.jobs.model import Job, JobRun, Progress, RunState
 from vgd_kernel.features.jobs.notifier import Notifier
+from vgd_kernel.features.jobs.store.jobs import JobTable
+from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.telling import notices
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.store import Store, UnwritableError
@@ -101,8 +103,10 @@ class Execution:
     async def recover(self) -> None:
         """Take up the runs of before: those that wait, and those that a stopped server left."""
         wait_s = 0.0 if self._leading is None else self._leading.handover_s()
-        jobs = {found.job.id: found.job for found in await asyncio.to_thread(self._store.jobs.all)}
-        for run, ready in await asyncio.to_thread(self._store.runs.unfinished):
+        jobs = {
+            found.job.id: found.job for found in await asyncio.to_thread(self._store[JobTable].all)
+        }
+        for run, ready in await asyncio.to_thread(self._store[RunTable].unfinished):
             job = jobs[run.job]
             again = await self._begin_anew(job, run, wait_s) if run.state == "running" else ready
             if again is not None:
@@ -172,7 +176,7 @@ class Execution:
     async def cancel(self, run_id: str, reason: str) -> None:
         """End a run for good, whether it waits or goes on; harmless when it has ended."""
         if self.line.leave(run_id):
-            run = await asyncio.to_thread(self._store.runs.get, run_id)
+            run = await asyncio.to_thread(self._store[RunTable].get, run_id)
             if run is not None:
                 await self._ended(run, "cancelled", error=reason)
         elif run_id in self._tasks:
@@ -186,7 +190,7 @@ class Execution:
         """Cancel many runs at once. Those that were queued start no jobs that follow."""
         ended = {"state": "cancelled", "finished": self._clock(), "error": reason}
         queued = [run.model_copy(update=ended) for run in runs if self.line.leave(run.id)]
-        await self.write(partial(self._store.runs.save_all, queued))
+        await self.write(partial(self._store[RunTable].save_all, queued))
         for run in queued:
             self._ends.pop(run.id).set()
         await asyncio.gather(*(self.cancel(run.id, reason) for run in runs))
@@ -197,8 +201,8 @@ class Execution:
         again: float | None = None
         job = run = None
         try:
-            found = await asyncio.to_thread(self._store.jobs.get, waiting.job)
-            run = await asyncio.to_thread(self._store.runs.get, waiting.run)
+            found = await asyncio.to_thread(self._store[JobTable].get, waiting.job)
+            run = await asyncio.to_thread(self._store[RunTable].get, waiting.run)
             if found is not None and run is not None:  # else it was removed meanwhile
                 job = found.job
                 again = await self._try(job, run)
@@ -232,14 +236,14 @@ class Execution:
         run = run.model_copy(
             update={"state": "running", "started": now, "error": "", "folder": folder}
         )
-        await self.write(partial(self._store.runs.save, run))
+        await self.write(partial(self._store[RunTable].save, run))
         going = asyncio.get_running_loop().create_task(self._calls.call(job, run, resumes))
         self._going[run.id] = going
         if self._closing.is_set() or run.id in self._cancelled:
             going.cancel()
         is_deposed = await self._follow(going)
         del self._going[run.id]
-        stored = await asyncio.to_thread(self._store.runs.get, run.id)
+        stored = await asyncio.to_thread(self._store[RunTable].get, run.id)
         if stored is not None and stored.folder != run.folder:
             run = stored
             if not going.cancelled() and going.exception() is not None:
@@ -280,7 +284,7 @@ class Execution:
             return None
         ready = self._clock() + wait_s
         run = run.model_copy(update={"state": "queued", "attempt": run.attempt + 1, "error": error})
-        await self.write(partial(self._store.runs.save, run, ready=ready))
+        await self.write(partial(self._store[RunTable].save, run, ready=ready))
         return ready
 
     async def _begin_anew(self, job: Job, run: JobRun, wait_s: float = 0.0) -> float | None:
@@ -289,20 +293,22 @@ class Execution:
             return await self._failed(job, run, STOPPED)
         ready = self._clock() + wait_s
         facts = {"state": "queued", "attempt": run.attempt + 1, "error": STOPPED}
-        await self.write(partial(self._store.runs.save, run.model_copy(update=facts), ready=ready))
+        await self.write(
+            partial(self._store[RunTable].save, run.model_copy(update=facts), ready=ready)
+        )
         return ready
 
     async def _ended(self, run: JobRun, state: RunState, **facts: Any) -> None:
         run = run.model_copy(update={"state": state, "finished": self._clock(), **facts})
-        found = await asyncio.to_thread(self._store.jobs.get, run.job)
+        found = await asyncio.to_thread(self._store[JobTable].get, run.job)
         if found is not None:
             job = found.job
-            after = await asyncio.to_thread(self._store.jobs.after, job.id)
+            after = await asyncio.to_thread(self._store[JobTable].after, job.id)
             starting = [each for each in after if follows(each, run.state)]
             following = self.new_runs(starting, f"after {job.name}", run.results, after=run)
-            before = await asyncio.to_thread(self._store.runs.last_end, job.id)
+            before = await asyncio.to_thread(self._store[RunTable].last_end, job.id)
             told = notices(job, run, before)
-            end = partial(self._store.runs.end, run, job.keep, [r for _, r in following], told)
+            end = partial(self._store[RunTable].end, run, job.keep, [r for _, r in following], told)
             dropped = await self.write(end)
             for other, each in following:
                 self.add(other, [each])

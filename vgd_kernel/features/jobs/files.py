@@ -29,7 +29,9 @@ from vgd_kernel.features.jobs.file_events import FileEvents, Place, place_of
 from vgd_kernel.features.jobs.model import FileTrigger, Job
 from vgd_kernel.features.jobs.running.folder import RUNS
 from vgd_kernel.features.jobs.running.written import written_in
-from vgd_kernel.features.jobs.store.job_files import Marks
+from vgd_kernel.features.jobs.store.job_files import JobFileTable, Marks
+from vgd_kernel.features.jobs.store.jobs import JobTable
+from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.services.store import Store
 
 LARGEST_SHARE = 0.1
@@ -149,11 +151,11 @@ class Files:
 
     async def start(self) -> None:
         """Begin to look; jobs that catch nothing up forget what they knew."""
-        for job in await asyncio.to_thread(self._store.jobs.of_kind, "file"):
+        for job in await asyncio.to_thread(self._store[JobTable].of_kind, "file"):
             if job.catch_up == "skip" and isinstance(job.trigger, FileTrigger):
                 pattern = job.trigger.path
                 marks = await asyncio.to_thread(look, self._root, pattern)
-                await asyncio.to_thread(self._store.job_files.put, job.id, pattern, marks)
+                await asyncio.to_thread(self._store[JobFileTable].put, job.id, pattern, marks)
         self._task = asyncio.get_running_loop().create_task(self._watch())
 
     def refresh(self) -> None:
@@ -174,7 +176,7 @@ class Files:
             self._wake.clear()
             if self._jobs_changed:
                 self._jobs_changed = False
-                known, jobs = jobs, await asyncio.to_thread(self._store.jobs.of_kind, "file")
+                known, jobs = jobs, await asyncio.to_thread(self._store[JobTable].of_kind, "file")
                 same = {job.id for job in jobs if job in known}
                 self._looks = {id: look for id, look in self._looks.items() if id in same}
                 self._before = {job.id: self._before.get(job.id, {}) for job in jobs}
@@ -220,10 +222,10 @@ class Files:
         trigger = job.trigger
         assert isinstance(trigger, FileTrigger), "only these are asked for"
         now = await asyncio.to_thread(look, self._root, trigger.path)
-        seen = await asyncio.to_thread(self._store.job_files.get, job.id, trigger.path)
+        seen = await asyncio.to_thread(self._store[JobFileTable].get, job.id, trigger.path)
         before = self._before.get(job.id, {})
         self._before[job.id] = now
-        put = partial(self._store.job_files.put, job.id, trigger.path)
+        put = partial(self._store[JobFileTable].put, job.id, trigger.path)
         if seen is None:  # what is there when a job is made does not start it
             await self._execution.write(partial(put, now))
             return
@@ -251,7 +253,7 @@ class Files:
         """Return the files that runs of the job have written, and those that they may have."""
         own, doubtful = set[str](), set[str]()
         started_by = dict(self._doubtful[job.id])
-        last = [run for run in self._store.runs.of(job.id)[:LAST_RUNS] if run.folder]
+        last = [run for run in self._store[RunTable].of(job.id)[:LAST_RUNS] if run.folder]
         for run in last:
             written, others = written_in(self._root / run.folder)
             end = run.finished or math.inf

@@ -7,20 +7,25 @@ from typing import Any
 
 from vgd_kernel.features.jobs.files import look
 from vgd_kernel.features.jobs.model import FileTrigger, Job, JobRun
+from vgd_kernel.features.jobs.store.job_files import JobFileTable
+from vgd_kernel.features.jobs.store.jobs import JobTable
+from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.services.moves.move import Move
 from vgd_kernel.services.store import Store
 
 
 def move_jobs(store: Store, move: Move, root: Path) -> None:
     """Update targets, watched paths and the files of runs; ``root`` is the server's folder."""
-    jobs = {row.job.id: row.job for row in store.jobs.all()}
+    jobs = {row.job.id: row.job for row in store[JobTable].all()}
     for job in jobs.values():
         moved = _moved_job(job, move, root)
         if moved != job:
-            store.jobs.change(moved)
+            store[JobTable].change(moved)
         if isinstance(job.trigger, FileTrigger) and isinstance(moved.trigger, FileTrigger):
             _move_marks(store, job.id, job.trigger.path, moved.trigger.path, move, root)
-    store.runs.rewrite(move.old.name, lambda run: _moved_run(run, jobs.get(run.job), move, root))
+    store[RunTable].rewrite(
+        move.old.name, lambda run: _moved_run(run, jobs.get(run.job), move, root)
+    )
 
 
 def _moved_job(job: Job, move: Move, root: Path) -> Job:
@@ -34,10 +39,10 @@ def _moved_job(job: Job, move: Move, root: Path) -> Job:
 def _move_marks(store: Store, job: str, before: str, after: str, move: Move, root: Path) -> None:
     """Carry over which files a job has seen, so that moving them does not start it."""
     if before != after:
-        seen = store.job_files.get(job, before) or {}
+        seen = store[JobFileTable].get(job, before) or {}
         marks = {move.apply_below(root, path): mark for path, mark in seen.items()}
         # the watcher forgets all files if it looks between the move and now
-        store.job_files.put(job, after, marks or look(root, after))
+        store[JobFileTable].put(job, after, marks or look(root, after))
 
 
 def _moved_run(run: JobRun, job: Job | None, move: Move, root: Path) -> JobRun:

@@ -29,7 +29,9 @@ from vgd_kernel.features.jobs.running import JobRunner
 from vgd_kernel.features.jobs.running.due_time import date_format
 from vgd_kernel.features.jobs.running.targets import kind_of
 from vgd_kernel.features.jobs.settings import ScheduleSettings
-from vgd_kernel.features.jobs.store.jobs import DueJob
+from vgd_kernel.features.jobs.store.jobs import DueJob, JobTable
+from vgd_kernel.features.jobs.store.notices import NoticeTable
+from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.timetable import due_text, next_due, read_time
 from vgd_kernel.features.jobs.topics import Topics
 from vgd_kernel.services.moves import Move
@@ -84,7 +86,7 @@ class Schedule:
         self._clock = clock
         self._limits = Limits(settings.late_limit_s, settings.caught_up_runs, settings.waiting_runs)
         self._calls = Calls(runner, self._checks)
-        self._notifier = Notifier(store.notices, settings, send, root)
+        self._notifier = Notifier(store[NoticeTable], settings, send, root)
         self.execution = self._execution = Execution(
             store,
             self._calls,
@@ -97,7 +99,7 @@ class Schedule:
         )
         self.backfills = Backfills(store, self._execution, self._checks, clock)
         self.calendar = Calendar(store, self._now, clock)
-        self._due = DueTimes(store.jobs, self._execution, self._limits, clock)
+        self._due = DueTimes(store[JobTable], self._execution, self._limits, clock)
         self._files = Files(self._checks.root, store, self._execution, settings.file_look_s)
         self._topics = Topics(store, self._execution, OwnMqttConnector(), settings.job_broker)
 
@@ -136,7 +138,7 @@ class Schedule:
         job = await asyncio.to_thread(self._checks.check, job, now)
         await self._check_order(job)
         due = None if job.paused else next_due(job, now)
-        await asyncio.to_thread(self._store.jobs.put, job, due=due)
+        await asyncio.to_thread(self._store[JobTable].put, job, due=due)
         await self._jobs_changed()
         return job
 
@@ -151,9 +153,9 @@ class Schedule:
         await self._check_order(job)
         if other_times:
             due = None if job.paused else next_due(job, now)
-            await asyncio.to_thread(self._store.jobs.put, job, due=due)
+            await asyncio.to_thread(self._store[JobTable].put, job, due=due)
         else:
-            await asyncio.to_thread(self._store.jobs.change, job)
+            await asyncio.to_thread(self._store[JobTable].change, job)
         await self._jobs_changed()
         return job
 
@@ -167,7 +169,7 @@ class Schedule:
         if job.paused != paused:
             job = job.model_copy(update={"paused": paused})
             due = None if paused else next_due(job, self._clock())
-            await asyncio.to_thread(self._store.jobs.put, job, due=due)
+            await asyncio.to_thread(self._store[JobTable].put, job, due=due)
             await self._jobs_changed()
 
     async def follow_move(self, move: Move) -> None:
@@ -190,7 +192,7 @@ class Schedule:
                     "an order with a beginning. Give one of them a schedule."
                 )
                 raise FieldError(("trigger.job", text))
-            found = await asyncio.to_thread(self._store.jobs.get, trigger.job)
+            found = await asyncio.to_thread(self._store[JobTable].get, trigger.job)
             if found is None:
                 text = (
                     f"no job {trigger.job!r}; expected the id of the job that this one starts "
@@ -207,7 +209,7 @@ class Schedule:
             FieldError: Other jobs start after it.
         """
         job = await self.get(id)
-        after = await asyncio.to_thread(self._store.jobs.after, id)
+        after = await asyncio.to_thread(self._store[JobTable].after, id)
         if after:
             names = ", ".join(each.name for each in after)
             text = (
@@ -215,10 +217,10 @@ class Schedule:
                 "them first, or give them another trigger."
             )
             raise FieldError(("id", text))
-        runs = await asyncio.to_thread(self._store.runs.of, id)
+        runs = await asyncio.to_thread(self._store[RunTable].of, id)
         unfinished = [run for run in runs if run.finished is None]
         await self._execution.cancel_all(unfinished, "its job was removed")
-        await asyncio.to_thread(self._store.jobs.remove, id)
+        await asyncio.to_thread(self._store[JobTable].remove, id)
         await self._jobs_changed()
 
     async def get(self, id: str) -> Job:
@@ -230,7 +232,7 @@ class Schedule:
         return (await self._found(id)).job
 
     async def _found(self, id: str) -> DueJob:
-        found = await asyncio.to_thread(self._store.jobs.get, id)
+        found = await asyncio.to_thread(self._store[JobTable].get, id)
         if found is None:
             raise UnknownJobError(
                 f"no job {id!r}; expected the id of one of the jobs. List them to see their ids."
@@ -241,7 +243,7 @@ class Schedule:
         """Return a job as JSON, with its next due time and its last run."""
         found = await self._found(id)
         problem = await asyncio.to_thread(self._checks.problem, found.job.target)
-        return describe(found, await asyncio.to_thread(self._store.runs.last_of, id), problem)
+        return describe(found, await asyncio.to_thread(self._store[RunTable].last_of, id), problem)
 
     async def describe_all(self) -> str:
         """Return all jobs as the text of a JSON array, oldest first.
@@ -256,8 +258,8 @@ class Schedule:
             version, problems, text = self._told
             if version == written and all(check(path) == was for path, was in problems.items()):
                 return text
-        last = self._store.runs.last()
-        rows = self._store.jobs.all()
+        last = self._store[RunTable].last()
+        rows = self._store[JobTable].all()
         problems = {target: check(target) for target in {row.job.target for row in rows}}
         text = json.dumps([describe(r, last.get(r.job.id), problems[r.job.target]) for r in rows])
         self._told = written, problems, text
@@ -298,7 +300,7 @@ class Schedule:
             UnknownJobError: There is no such job, or no such earlier run of it.
         """
         job = await self.get(id)
-        origin = await asyncio.to_thread(self._store.runs.get, within) if within else None
+        origin = await asyncio.to_thread(self._store[RunTable].get, within) if within else None
         if resumes:
             origin = await self.run(id, resumes)
             if kind_of(Path(job.target)) == "notebook":
@@ -321,7 +323,7 @@ class Schedule:
             traceparent=traceparent,
             parameters={**job.parameters, **given},
         )
-        await asyncio.to_thread(self._store.runs.add, run)
+        await asyncio.to_thread(self._store[RunTable].add, run)
         self._execution.add(job, [run])
         return run
 
@@ -350,7 +352,7 @@ class Schedule:
 
     async def _check_waiting(self, job: Job, within: str) -> None:
         """Refuse a run that a run of the same job waits for, itself or through other jobs."""
-        while within and (outer := await asyncio.to_thread(self._store.runs.get, within)):
+        while within and (outer := await asyncio.to_thread(self._store[RunTable].get, within)):
             if outer.job == job.id:
                 text = (
                     f"the job {job.name} would start itself and wait for that; expected the name "
@@ -362,7 +364,7 @@ class Schedule:
     async def runs(self, id: str) -> list[JobRun]:
         """Return the runs of a job, newest first."""
         await self.get(id)
-        return [self._now(run) for run in await asyncio.to_thread(self._store.runs.of, id)]
+        return [self._now(run) for run in await asyncio.to_thread(self._store[RunTable].of, id)]
 
     async def run(self, id: str, run_id: str) -> JobRun:
         """Return one run of a job.
@@ -370,7 +372,7 @@ class Schedule:
         Raises:
             UnknownJobError: There is none.
         """
-        found = await asyncio.to_thread(self._store.runs.get, run_id)
+        found = await asyncio.to_thread(self._store[RunTable].get, run_id)
         if found is None or found.job != id:
             raise UnknownJobError(
                 f"no run {run_id!r} of the job {id!r}; expected the id of one of its runs. "

@@ -42,4 +42,9 @@ class ScheduleSettings(BaseModel):
     """Name of the space of a JupyterHub that this server is; set by the hub's service."""
 
 
-__all__ = ("ScheduleSettings",)
+TABLES = {"schedule": ScheduleSettings}
+
+__all__ = (
+    "TABLES",
+    "ScheduleSettings",
+)

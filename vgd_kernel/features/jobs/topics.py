@@ -21,6 +21,9 @@ from pydantic import SecretStr
 
 from vgd_kernel.features.jobs.execution import ClosingError, Execution
 from vgd_kernel.features.jobs.model import JobRun, TopicTrigger
+from vgd_kernel.features.jobs.store.job_messages import JobMessageTable
+from vgd_kernel.features.jobs.store.jobs import JobTable
+from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.mqtt import (
     MqttClient,
     MqttConnector,
@@ -62,7 +65,7 @@ class Topics:
         """Subscribe to what the jobs wait for now; connect when one does."""
         if self._broker is None:
             return
-        jobs = await asyncio.to_thread(self._store.jobs.of_kind, "topic")
+        jobs = await asyncio.to_thread(self._store[JobTable].of_kind, "topic")
         wanted = frozenset(
             job.trigger.topic for job in jobs if isinstance(job.trigger, TopicTrigger)
         )
@@ -92,7 +95,7 @@ class Topics:
             value: What the message says.
             message: It, when a broker sent it; one that came before starts nothing.
         """
-        jobs = await asyncio.to_thread(self._store.jobs.of_kind, "topic")
+        jobs = await asyncio.to_thread(self._store[JobTable].of_kind, "topic")
         starting = [
             job
             for job in jobs
@@ -104,9 +107,9 @@ class Topics:
         if runs:
             new = [run for _, run in runs]
             if message is None:
-                await self._execution.write(partial(self._store.runs.add_all, new))
+                await self._execution.write(partial(self._store[RunTable].add_all, new))
             elif not await self._execution.write(
-                partial(self._store.job_messages.take, message, new)
+                partial(self._store[JobMessageTable].take, message, new)
             ):
                 return []
         for job, run in runs:

@@ -92,4 +92,14 @@ def own_address(settings: MeshSettings) -> str:
     return "127.0.0.1"
 
 
-__all__ = ("USUAL_PORT", "MeshSettings", "Pace", "join_address", "own_address", "split_address")
+TABLES = {"mesh": MeshSettings}
+
+__all__ = (
+    "TABLES",
+    "USUAL_PORT",
+    "MeshSettings",
+    "Pace",
+    "join_address",
+    "own_address",
+    "split_address",
+)

@@ -2,4 +2,4 @@
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("edge",))
+FEATURE = Feature(requires=("deployments", "edge", "jobs"))

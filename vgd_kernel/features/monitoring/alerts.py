@@ -24,11 +24,11 @@ from vgd_kernel.features.monitoring.alerting.alert import (
 from vgd_kernel.features.monitoring.alerting.book import AlertBook
 from vgd_kernel.features.monitoring.alerting.bulletins import Announcer
 from vgd_kernel.features.monitoring.rule_files import BUILTIN, RuleFiles
-from vgd_kernel.features.monitoring.settings import TelemetrySettings
-from vgd_kernel.features.monitoring.snapshot import Snapshot
+from vgd_kernel.features.monitoring.store import AlertTable
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.services.cluster.tasks import TaskSet
-from vgd_kernel.services.store.alerts import AlertTable
+from vgd_kernel.services.telemetry.config import TelemetrySettings
+from vgd_kernel.services.telemetry.snapshot import Snapshot
 
 Json = dict[str, Any]
 

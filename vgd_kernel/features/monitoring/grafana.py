@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from vgd_kernel.features.monitoring.metrics import METRICS, Metric
+from vgd_kernel.services.telemetry.metrics import METRICS, Metric
 
 _SOURCE = {"type": "prometheus", "uid": "${source}"}
 _ROWS = {"flow": "Flows", "node": "Nodes", "copy": "Copies", "worker": "Workers"}

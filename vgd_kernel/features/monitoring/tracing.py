@@ -12,10 +12,10 @@ from functools import cache
 from typing import Any
 
 from vgd_kernel.features.deployments.copies import deployment_of
-from vgd_kernel.features.monitoring.settings import TelemetrySettings
 from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.trace_context import TraceContext
 from vgd_kernel.model.tracing import TRACE_VARIABLE, Span, Tracing
+from vgd_kernel.services.telemetry.config import TelemetrySettings
 
 MOST_WAITING = 20_000
 """Spans that wait for the back end; then the oldest are dropped, and the flows go on."""

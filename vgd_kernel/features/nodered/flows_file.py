@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.equipment import make_services
+from vgd_kernel.features.nodered.settings import ServeSettings
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.network import HttpServer
 from vgd_kernel.model.registry import Registry
@@ -59,11 +60,11 @@ async def open_runtime(
         services=services,
         environment=policy.visible(process_environment()),
     )
-    secret = settings.serve.credential_secret
+    secret = settings[ServeSettings].credential_secret
     vault = Vault(
         files,
         secret.get_secret_value() if secret is not None else None,
-        encrypted=settings.serve.encrypt_credentials,
+        encrypted=settings[ServeSettings].encrypt_credentials,
     )
     server: FlowHttpServer = services[HttpServer]
     files.prepare()
@@ -71,7 +72,7 @@ async def open_runtime(
     stores = None
     try:
         stores = await ContextStores.open(settings.context, files.folder)
-        state = settings.serve.state
+        state = settings[ServeSettings].state
         keep = None if state is None else partial(FileKeeper, files.folder / state)
         spreading = _spreading(settings, files, stores)
         options = stores.options(options)
@@ -81,7 +82,7 @@ async def open_runtime(
             files,
             server,
             settings.network,
-            settings.serve,
+            settings[ServeSettings],
             closing=(stores.close, hold.close),
         )
         await served.open()
@@ -96,12 +97,12 @@ async def open_runtime(
 
 def _spreading(settings: Settings, files: RuntimeFiles, stores: ContextStores) -> Spreading | None:
     """Return what runs a flows file in several processes; None when this one runs it alone."""
-    if settings.serve.processes == 1:
+    if settings[ServeSettings].processes == 1:
         return None
     from vgd_kernel.features.nodered.processes.choosing import further_processes
     from vgd_kernel.features.nodered.processes.spread import Processes
 
-    count = further_processes(settings.serve.processes, stores.backends)
+    count = further_processes(settings[ServeSettings].processes, stores.backends)
     tables = settings.model_dump(mode="json", include={"flows", "network", "nodejs", "store"})
     setup = {"settings": tables, "folder": str(files.folder), "name": files.flows.name}
     command = (sys.executable, "-P", "-m", "vgd_kernel.features.nodered.share_process")

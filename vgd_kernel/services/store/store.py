@@ -6,14 +6,16 @@ import contextlib
 import os
 import secrets
 import sqlite3
+from collections.abc import Callable
 from pathlib import Path
+from typing import Any, TypeVar
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.store.alerts import AlertTable
-from vgd_kernel.services.store.config import StoreSettings
 from vgd_kernel.services.store.database import Database
 from vgd_kernel.services.store.lock import lock
 from vgd_kernel.services.store.recording import Sequencer, is_replica
+
+TableT = TypeVar("TableT")
 
 
 class StateInUseError(PlatformError):
@@ -25,24 +27,11 @@ class Store:
 
     Attributes:
         folder: The state folder.
-        deployments: Deployments and revisions.
-        alerts: What fires, and what is silenced.
-        outcomes: How each revision did.
-        copies: Where their copies were started last.
-        journal: Messages and log lines of deployments.
-        jobs: Jobs, and when they are due.
-        runs: Runs of jobs.
-        job_files: Files that started jobs.
-        job_messages: Messages of a broker that started jobs.
-        notices: What somebody is to be told of runs.
-        healing: Incidents, rules for remedies, and messages that are set aside.
-        state: Node states and contexts of deployments.
     """
 
     def __init__(
         self,
         folder: Path,
-        settings: StoreSettings | None = None,
         *,
         sequencer: Sequencer | None = None,
     ) -> None:
@@ -50,26 +39,12 @@ class Store:
 
         Args:
             folder: The state folder.
-            settings: How much is kept.
             sequencer: Commits on several servers; needed when the folder belongs to one of them.
 
         Raises:
             StateInUseError: Another process holds it.
             PlatformError: The database cannot be read.
         """
-        from vgd_kernel.features.deployments.store.copies import CopyTable
-        from vgd_kernel.features.deployments.store.deployments import DeploymentTable
-        from vgd_kernel.features.deployments.store.journal import JournalTable
-        from vgd_kernel.features.deployments.store.outcomes import OutcomeTable
-        from vgd_kernel.features.deployments.store.state import StateTable
-        from vgd_kernel.features.healing.store import HealingTables
-        from vgd_kernel.features.jobs.store.job_files import JobFileTable
-        from vgd_kernel.features.jobs.store.job_messages import JobMessageTable
-        from vgd_kernel.features.jobs.store.jobs import JobTable
-        from vgd_kernel.features.jobs.store.notices import NoticeTable
-        from vgd_kernel.features.jobs.store.runs import RunTable
-
-        settings = settings or StoreSettings()
         self.folder = folder
         if sequencer is None and is_replica(folder):
             raise StateInUseError(
@@ -84,18 +59,14 @@ class Store:
             self._lock.close()
             raise
         (folder / "pid").write_text(str(os.getpid()), encoding="ascii")
-        self.deployments = DeploymentTable(self._database)
-        self.alerts = AlertTable(self._database)
-        self.outcomes = OutcomeTable(self._database)
-        self.copies = CopyTable(self._database)
-        self.journal = JournalTable(self._database, settings.journal_size)
-        self.jobs = JobTable(self._database)
-        self.runs = RunTable(self._database)
-        self.job_files = JobFileTable(self._database)
-        self.job_messages = JobMessageTable(self._database)
-        self.notices = NoticeTable(self._database)
-        self.healing = HealingTables(self._database)
-        self.state = StateTable(self._database)
+        self._tables: dict[Callable[[Database], Any], Any] = {}
+
+    def __getitem__(self, table: Callable[[Database], TableT]) -> TableT:
+        """Return a feature's table, given its class: ``store[JobTable]``."""
+        if table not in self._tables:
+            self._tables.setdefault(table, table(self._database))
+        opened: TableT = self._tables[table]
+        return opened
 
     @property
     def written(self) -> int:

@@ -7,7 +7,7 @@ import pytest
 from npm_registry import NpmRegistry, pretended_runtime
 
 from vgd_kernel.cli.main import main
-from vgd_kernel.equipment import own_palette
+from vgd_kernel.features.community.installed import own_palette
 
 
 class Terminal(io.StringIO):

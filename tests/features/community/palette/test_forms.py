@@ -5,10 +5,10 @@ import json
 
 import pytest
 
-from vgd_kernel.features.community.palette.config import PaletteSettings
 from vgd_kernel.features.community.palette.errors import PackageError
 from vgd_kernel.features.community.palette.forms import EDITOR
 from vgd_kernel.features.community.palette.manager import PaletteManager
+from vgd_kernel.features.community.settings import PaletteSettings
 
 
 @pytest.fixture

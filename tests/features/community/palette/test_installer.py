@@ -2,11 +2,11 @@
 
 import pytest
 
-from vgd_kernel.features.community.palette.config import PaletteSettings
 from vgd_kernel.features.community.palette.errors import PackageError
 from vgd_kernel.features.community.palette.installation import Installation
 from vgd_kernel.features.community.palette.installer import Installer
 from vgd_kernel.features.community.palette.npm import explain
+from vgd_kernel.features.community.settings import PaletteSettings
 
 
 @pytest.fixture

@@ -13,13 +13,14 @@ from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.errors import RouteConflictError
 from vgd_kernel.features.deployments.gateway import service as gateway
 from vgd_kernel.features.deployments.gateway.ports import Ports
-from vgd_kernel.features.deployments.settings import ClusterSettings
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.worker import hosted_http
 from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
 from vgd_kernel.model import installed
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.network import HttpServer
 from vgd_kernel.model.placement import Placement
+from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.front import Front
@@ -261,7 +262,7 @@ async def test_stored_deployments_that_conflict_both_answer_and_can_be_updated(m
     store = Store(machine.folder / "server")
     for now, name in enumerate(("older", "newer")):
         flow = hook("/hook", name)
-        store.deployments.put(
+        store[DeploymentTable].put(
             name, flow=flow, placement=Placement(), environment={}, owner="", now=now
         )
     store.close()

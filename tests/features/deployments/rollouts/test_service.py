@@ -9,18 +9,19 @@ import pytest_asyncio
 from operations.numbered import account, handled, numbered_flow
 from processes import until
 
-from vgd_kernel.features.deployments.cluster_samples import ClusterSamples
 from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.rollouts import service as rollouts
 from vgd_kernel.features.deployments.rollouts import watching
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
-from vgd_kernel.features.deployments.settings import ClusterSettings
+from vgd_kernel.features.deployments.store.copies import CopyTable
 from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
-from vgd_kernel.features.monitoring.snapshot import Sample
+from vgd_kernel.features.monitoring.cluster_samples import ClusterSamples
 from vgd_kernel.model import installed
 from vgd_kernel.model.placement import Placement
+from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.store import Store
+from vgd_kernel.services.telemetry.snapshot import Sample
 
 pytestmark = pytest.mark.asyncio
 
@@ -185,19 +186,19 @@ async def test_a_rollout_outlives_its_server_and_a_jump_of_the_clock_and_refuses
     for change in (site.deploy(site.flow("third")), site.service.scale("plant", "main", 2)):
         with pytest.raises(DeploymentStateError, match="vgd rollout abort plant"):
             await change
-    canary = site.store.copies.all()[1]
+    canary = site.store[CopyTable].all()[1]
     await site.stop()
     await site.start()
     progress = site.plant["rollout"]["progress"]
     await until(lambda: site.plant["rollout"]["progress"] > progress)
     await site.has_handled("new", 5)
     assert (site.plant["rollout"]["phase"], site.plant["rollout"]["share"]) == ("judging", 10)
-    assert site.store.copies.all()[1] == canary, "it was found running, not started again"
+    assert site.store[CopyTable].all()[1] == canary, "it was found running, not started again"
     await site.service.end_rollout("plant", keep=False, owner="bob")
     history = await site.ended()
     assert verdicts(history)[1:] == [("aborted", None), ("not judged", 1)]
     assert history["figures"]["failed"] == 0
-    assert [copy.id for copy in site.store.copies.all()] == ["plant"]
+    assert [copy.id for copy in site.store[CopyTable].all()] == ["plant"]
     result = await site.account()
     assert (result.doubled, result.late) == (0, 0)
 

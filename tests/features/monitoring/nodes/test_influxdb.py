@@ -13,10 +13,10 @@ import pytest
 from counterparts import free_port, until
 from series_servers import influxdb, influxql, metricsql, victoria
 
-from vgd_kernel.features.monitoring.series.config import SeriesSettings
 from vgd_kernel.features.monitoring.series.recorder import Recorder
-from vgd_kernel.features.monitoring.snapshot import Sample, Snapshot
+from vgd_kernel.features.monitoring.settings import SeriesSettings
 from vgd_kernel.model import Node, NodeSpec, installed
+from vgd_kernel.services.telemetry.snapshot import Sample, Snapshot
 from vgd_kernel.testing import VirtualClock
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.integration]

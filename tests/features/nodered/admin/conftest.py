@@ -9,8 +9,8 @@ from typing import Any
 import httpx
 import pytest_asyncio
 
-from vgd_kernel.app import open_runtime
 from vgd_kernel.features.nodered.admin import ServedRuntime
+from vgd_kernel.features.nodered.flows_file import open_runtime
 from vgd_kernel.features.nodered.runtime import RuntimeFiles
 from vgd_kernel.model import installed
 from vgd_kernel.settings import read_settings

@@ -9,7 +9,7 @@ import sys
 import aiohttp
 import pytest
 
-from vgd_kernel.app import open_runtime
+from vgd_kernel.features.nodered.flows_file import open_runtime
 from vgd_kernel.features.nodered.runtime import RuntimeFiles
 from vgd_kernel.model import installed
 from vgd_kernel.settings import read_settings

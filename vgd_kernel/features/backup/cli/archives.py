@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.cli.progress import Progress
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.sizes import size_text
 from vgd_kernel.settings import Settings, read_settings, secrets_folder, state_folder
@@ -55,7 +56,7 @@ def hub_in(folder: Path) -> HubNote | None:
 
     if (note := read_note(folder)) is not None:
         return note
-    spaces = read_settings(folder).spaces
+    spaces = read_settings(folder)[SpaceSettings]
     if spaces.spaces_dir is None or not (folder / "jupyterhub_config.py").exists():
         return None
     files = spaces.spaces_files and str(folder / spaces.spaces_files)

@@ -69,7 +69,7 @@ def _manager(name: str) -> Iterator[Ask]:
         with space(name) as client:
             yield client.packages
     else:
-        from vgd_kernel.equipment import own_palette
+        from vgd_kernel.features.community.installed import own_palette
 
         yield own_palette().answer
 

@@ -17,7 +17,6 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from vgd_kernel.features.community.palette import manifests
-from vgd_kernel.features.community.palette.config import PaletteSettings
 from vgd_kernel.features.community.palette.errors import InstallCancelledError, PackageError
 from vgd_kernel.features.community.palette.manifests import Json, read_json, table
 from vgd_kernel.features.community.palette.npm import Cancellation, Npm
@@ -28,6 +27,7 @@ from vgd_kernel.features.community.palette.specs import (
     not_allowed,
     parse_spec,
 )
+from vgd_kernel.features.community.settings import PaletteSettings
 from vgd_kernel.services.private_files import locked, write_private
 
 INSTALL_LIMIT_S = 1800.0

@@ -9,7 +9,6 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Protocol
 
-from vgd_kernel.features.community.palette.config import PaletteSettings
 from vgd_kernel.features.community.palette.errors import PackageError
 from vgd_kernel.features.community.palette.forms import EDITOR, OriginalForms
 from vgd_kernel.features.community.palette.installation import Installation
@@ -18,6 +17,7 @@ from vgd_kernel.features.community.palette.lookup import Lookup, checked
 from vgd_kernel.features.community.palette.manifests import Json
 from vgd_kernel.features.community.palette.npm import Npm
 from vgd_kernel.features.community.palette.specs import as_allowed, parse_spec
+from vgd_kernel.features.community.settings import PaletteSettings
 
 LONGEST_WAIT_S = 0.5
 """How long ``progress`` waits for the end, so that who asks again and again needs no pause."""

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.cli.ending import end_for_certain
 from vgd_kernel.cli.pairs import read_pairs
+from vgd_kernel.features.mesh.settings import MeshSettings
 from vgd_kernel.model.errors import FlowError, PlatformError
 
 if TYPE_CHECKING:
@@ -123,9 +124,9 @@ def _work(
     from vgd_kernel.app import deployment_services
     from vgd_kernel.features.deployments.worker.worker import WorkerOptions, serve
     from vgd_kernel.features.edge.tables.table_file import TableFile
-    from vgd_kernel.features.monitoring.logs import json_handler
     from vgd_kernel.model.registry import installed
     from vgd_kernel.services.discretion import print_no_secrets
+    from vgd_kernel.services.telemetry.logs import json_handler
     from vgd_kernel.settings import process_environment, read_settings, tables_file
 
     print_no_secrets()
@@ -151,7 +152,7 @@ def _work(
         embedded=arguments.embedded,
         telemetry=None if arguments.embedded else telemetry,  # its server has the port
         home=_open_home(arguments, scheduler, identity),
-        mesh=settings.mesh,
+        mesh=settings[MeshSettings],
         tables=TableFile(tables_file(settings)),
     )
     if arguments.json:
@@ -199,7 +200,7 @@ def _find_cluster(arguments: argparse.Namespace) -> tuple[str, Identity | None]:
     from vgd_kernel.settings import identity_folder, read_settings
 
     settings = read_settings(Path.cwd())
-    folder, mesh = arguments.identity or identity_folder(settings), settings.mesh
+    folder, mesh = arguments.identity or identity_folder(settings), settings[MeshSettings]
     identity = None
     if arguments.join or arguments.identity or folder.exists():
         from vgd_kernel.features.deployments.joining import join

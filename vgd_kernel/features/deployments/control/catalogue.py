@@ -10,7 +10,7 @@ from vgd_kernel.features.deployments.copies import Part
 from vgd_kernel.features.deployments.errors import UnknownDeploymentError
 from vgd_kernel.features.deployments.modules import needed_modules
 from vgd_kernel.features.deployments.origin import Origin
-from vgd_kernel.features.deployments.store.deployments import Deployment, Revision
+from vgd_kernel.features.deployments.store.deployments import Deployment, DeploymentTable, Revision
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.partitions import Crossing, Cut, check_copies, cut
 from vgd_kernel.model.placement import Placement
@@ -61,7 +61,7 @@ class Catalogue:
 
     async def load(self) -> None:
         """Read all that is in the store."""
-        for row in await asyncio.to_thread(self._store.deployments.all):
+        for row in await asyncio.to_thread(self._store[DeploymentTable].all):
             await self.refresh(row.name)
 
     async def refresh(self, name: str) -> Known:
@@ -79,12 +79,14 @@ class Catalogue:
         return known
 
     def _read(self, name: str) -> Known | None:
-        row = self._store.deployments.get(name)
-        revision = None if row is None else self._store.deployments.revision(name, row.revision)
+        row = self._store[DeploymentTable].get(name)
+        revision = (
+            None if row is None else self._store[DeploymentTable].revision(name, row.revision)
+        )
         if row is None or revision is None:
             return None
         split = self.splits.get(name)
-        stable = split and self._store.deployments.revision(name, split.stable)
+        stable = split and self._store[DeploymentTable].revision(name, split.stable)
         known = (
             _with_canary(row, stable, revision, split) if split and stable else shape(row, revision)
         )

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Protocol
 
 from vgd_kernel.features.deployments.control.dashboard import PAGE, has_bokeh
 from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
-from vgd_kernel.features.deployments.settings import ClusterSettings
 from vgd_kernel.features.deployments.worker.meshing import leading
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.cluster.addresses import choose_identity, is_local
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.cluster.directory import DaskDirectory, OnCards, Sightings
 
 if TYPE_CHECKING:

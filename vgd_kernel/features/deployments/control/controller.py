@@ -44,7 +44,8 @@ from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, LEASE_S
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.packages import as_modules
 from vgd_kernel.features.deployments.states import StateBook
-from vgd_kernel.features.deployments.store.copies import PlacedCopy
+from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
+from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.deployments.vitals import Vitals, keep_beating
 from vgd_kernel.model.errors import WorkerLostError
 from vgd_kernel.model.flow import Entry
@@ -114,7 +115,7 @@ class Controller:
         self._silent_after_s = silent_after_s
         self.leading = Leading()
         self._states = StateBook(
-            store.state,
+            store[StateTable],
             write=self.leading.write,
             on_commit=lambda *frame: self._orders.confirm(*frame),
             on_gap=lambda *copy: self._orders.follow_again(*copy),
@@ -146,7 +147,7 @@ class Controller:
         """Take up the deployments of before and look whether their workers still run them."""
         workers: dict[str, WorkerCard] = {}
         epochs: defaultdict[str, dict[str, int]] = defaultdict(dict)
-        for copy in await asyncio.to_thread(self._store.copies.all):
+        for copy in await asyncio.to_thread(self._store[CopyTable].all):
             epochs[copy.deployment][copy.id] = copy.epoch
             if copy.worker:
                 workers[copy.id] = WorkerCard.from_text(copy.worker)
@@ -327,7 +328,7 @@ class Controller:
                 card = self.machine.workers[address].to_text()
                 copy = PlacedCopy(name, deployment_of(name), epoch, card)
                 try:
-                    await self.leading.write(self._store.copies.place, copy)
+                    await self.leading.write(self._store[CopyTable].place, copy)
                 except sqlite3.Error as error:
                     logger.exception("the placement of %s cannot be written down", name)
                     self.post(Refused(name, epoch, f"the store cannot be written: {error}"))

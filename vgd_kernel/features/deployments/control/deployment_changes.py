@@ -19,7 +19,7 @@ from vgd_kernel.features.deployments.errors import UnknownWorkerError
 from vgd_kernel.features.deployments.origin import Origin, stored_path
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.rollouts.service import Rollouts
-from vgd_kernel.features.deployments.store.deployments import Revision
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.features.jobs.moved_nodes import retarget
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
@@ -133,7 +133,7 @@ class DeploymentChanges(DeploymentViews):
 
         def update() -> dict[str, list[int]]:
             before, after = _located(self.root, old), _located(self.root, new)
-            table, root = self._store.deployments, self.root
+            table, root = self._store[DeploymentTable], self.root
 
             def retargeted(revision: Revision) -> list[Entry]:
                 origin = revision.origin
@@ -184,7 +184,7 @@ class DeploymentChanges(DeploymentViews):
             if running:
                 await admit_routes(await self.revision(name, known.row.revision))
             await asyncio.to_thread(
-                self._store.deployments.set_desired,
+                self._store[DeploymentTable].set_desired,
                 name,
                 "running" if running else "stopped",
                 now=self._clock(),
@@ -221,7 +221,7 @@ class DeploymentChanges(DeploymentViews):
         async with self.rollouts.changing(name):
             self.rollouts.refuse_during(name)
             await asyncio.to_thread(
-                self._store.deployments.set_replicas, name, wanted, now=self._clock()
+                self._store[DeploymentTable].set_replicas, name, wanted, now=self._clock()
             )
             return await self._changed(name)
 
@@ -263,7 +263,7 @@ class DeploymentChanges(DeploymentViews):
         self._catalogue.get(name)
         async with self.rollouts.changing(name):
             self._catalogue.get(name)
-            await asyncio.to_thread(self._store.deployments.remove, name)
+            await asyncio.to_thread(self._store[DeploymentTable].remove, name)
             self._catalogue.forget(name)
             self.rollouts.forget(name)
             self._conversations.forget(name)

@@ -21,7 +21,7 @@ from vgd_kernel.features.deployments.control.journals import Journal, JournalBoo
 from vgd_kernel.features.deployments.control.watching import Frame, Watchers
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
 from vgd_kernel.features.deployments.gateway.service import Gateway
-from vgd_kernel.features.deployments.store.deployments import Revision
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.features.deployments.vitals import Vitals
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message
@@ -114,7 +114,7 @@ class DeploymentViews:
     async def revisions(self, name: str) -> list[Revision]:
         """Return the revisions of a deployment, oldest first."""
         self._catalogue.get(name)
-        return await asyncio.to_thread(self._store.deployments.revisions, name)
+        return await asyncio.to_thread(self._store[DeploymentTable].revisions, name)
 
     async def revision(self, name: str, number: int) -> Revision:
         """Return one revision.
@@ -123,7 +123,7 @@ class DeploymentViews:
             UnknownDeploymentError: There is no such deployment or revision.
         """
         newest = self._catalogue.get(name).row.revision
-        found = await asyncio.to_thread(self._store.deployments.revision, name, number)
+        found = await asyncio.to_thread(self._store[DeploymentTable].revision, name, number)
         if found is None:
             raise UnknownDeploymentError(
                 f'"{name}" has no revision {number}; expected 1 to {newest}. List its revisions.'

@@ -19,7 +19,7 @@ from vgd_kernel.features.deployments.control.watching import Frame, Watchers
 from vgd_kernel.features.deployments.copies import deployment_of
 from vgd_kernel.features.deployments.gateway.service import Gateway
 from vgd_kernel.features.deployments.rollouts.service import Rollouts
-from vgd_kernel.features.deployments.settings import ClusterSettings
+from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.store import Store

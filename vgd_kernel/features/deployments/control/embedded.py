@@ -23,10 +23,10 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 from vgd_kernel.features.deployments.announcing import await_card
 from vgd_kernel.features.deployments.control.dashboard import Dashboard
 from vgd_kernel.features.deployments.ending import runs
-from vgd_kernel.features.deployments.settings import ClusterSettings
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.cluster.addresses import LOOPBACK, is_local
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.services.cluster.tasks import TaskSet
 

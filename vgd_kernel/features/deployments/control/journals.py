@@ -9,11 +9,11 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any
 
-from vgd_kernel.features.deployments.store.journal import Cursor, Record
-from vgd_kernel.features.monitoring.logs import log_deployment_line
+from vgd_kernel.features.deployments.store.journal import Cursor, JournalTable, Record
 from vgd_kernel.model.events import LogLevel, LogRecord
 from vgd_kernel.services.exact import without_exact
 from vgd_kernel.services.store import Store
+from vgd_kernel.services.telemetry.logs import log_deployment_line
 
 WRITE_EVERY_S = 0.5
 """Records of half a second go into one transaction. A server that is killed in between reads
@@ -122,7 +122,7 @@ class JournalBook:
     async def open(self, name: str) -> Journal:
         """Return the journal of a deployment, read from the store the first time."""
         if name not in self._journals:
-            records, cursor = await asyncio.to_thread(self._store.journal.load, name)
+            records, cursor = await asyncio.to_thread(self._store[JournalTable].load, name)
             journal = Journal(
                 records, cursor, size=self._size, on_change=self._changed.set, name=name
             )
@@ -150,7 +150,9 @@ class JournalBook:
         for name, journal in tuple(self._journals.items()):
             records, cursor = journal.take_unwritten(), journal.cursor
             if records:
-                await asyncio.to_thread(self._store.journal.append, name, records, cursor)
+                await asyncio.to_thread(
+                    self._store[JournalTable].append, name, records, cursor, size=self._size
+                )
 
 
 __all__ = ("WRITE_EVERY_S", "Journal", "JournalBook")

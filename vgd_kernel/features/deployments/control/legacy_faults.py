@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.deployments.control.machine_events import Reported
 from vgd_kernel.features.deployments.copies import Copy, deployment_of
 from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.model.errors import Problem, VgdError
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.registry import has_type
@@ -84,7 +85,7 @@ async def watch_legacy(link: Link, controller: Controller, store: Store) -> None
         key = copy.id, copy.epoch
         if key not in known:  # the first look waits a turn: some sources fail a moment later
             name = deployment_of(copy.id)
-            revision = await asyncio.to_thread(store.deployments.revision, name, copy.runs)
+            revision = await asyncio.to_thread(store[DeploymentTable].revision, name, copy.runs)
             flow = revision.flow if revision is not None else ()
             known[key] = time.monotonic(), [entry for entry in flow if has_type(entry, *_SOURCES)]
             if known[key][1]:

@@ -27,7 +27,7 @@ from vgd_kernel.features.deployments.folders import problems_of_old_worker
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.packages import bring_packages
 from vgd_kernel.features.deployments.states import StateBook, parts, to_rows
-from vgd_kernel.features.deployments.store.deployments import Revision
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.features.deployments.type_names import named_for
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.shipping import ship
@@ -115,7 +115,7 @@ class Orders:
     async def _start_on(self, order: StartOn) -> None:
         deployment = deployment_of(order.name)
         revision = await asyncio.to_thread(
-            self._store.deployments.revision, deployment, order.revision
+            self._store[DeploymentTable].revision, deployment, order.revision
         )
         await self.settled(order.name)
         self._stopping.pop(order.name, None)
@@ -182,7 +182,7 @@ class Orders:
         """Restart a replica whose folder moved while it was starting."""
         if not revision.origin.folder:
             return
-        read = self._store.deployments.revision
+        read = self._store[DeploymentTable].revision
         now = await asyncio.to_thread(read, revision.deployment, revision.number)
         if now is not None and not now.origin.runs_like(revision.origin):
             self._controller.post(Restart(order.name))

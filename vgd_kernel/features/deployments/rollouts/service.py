@@ -24,7 +24,8 @@ from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.rollouts.outcomes import Outcome
 from vgd_kernel.features.deployments.rollouts.splitting import Splitting, splitting
 from vgd_kernel.features.deployments.rollouts.watching import Watching
-from vgd_kernel.features.deployments.store.deployments import Revision
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
+from vgd_kernel.features.deployments.store.outcomes import OutcomeTable
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.shifting import canary_partition
 from vgd_kernel.services.cluster.tasks import TaskSet
@@ -133,7 +134,7 @@ class Rollouts(Watching):
         if before is not None:
             await self._history.write([outcome])
         await asyncio.to_thread(
-            self._store.deployments.put,
+            self._store[DeploymentTable].put,
             name,
             flow=revision.flow,
             placement=revision.placement,
@@ -203,7 +204,7 @@ class Rollouts(Watching):
         copies = list(item.wanted()) if item is not None else []
         # the newest revision may have been refused, and an older one have gone on
         base = min((c.runs for c in copies if c.phase == "running"), default=known.row.revision)
-        old = await asyncio.to_thread(self._store.deployments.revision, name, base)
+        old = await asyncio.to_thread(self._store[DeploymentTable].revision, name, base)
         assert old is not None, f"{name}: what runs is in the store"
         former, goals = await asyncio.to_thread(lambda: (goals_of(old.flow), goals_of(new.flow)))
         readings = self._follow(name).readings
@@ -217,7 +218,7 @@ class Rollouts(Watching):
             division = await asyncio.to_thread(splitting, old, new, plan.key, installed(), pinned)
         for copy in copies if division.sources else ():
             twin = copy_id(name, canary_partition(new.number, partition_of(copy.id)), copy.replica)
-            await asyncio.to_thread(self._store.outcomes.seed_copy, twin, copy.id)
+            await asyncio.to_thread(self._store[OutcomeTable].seed_copy, twin, copy.id)
         return Course(
             plan=plan.model_copy(update={"key": division.key}),
             base=base,
@@ -304,7 +305,7 @@ class Rollouts(Watching):
             id for id in (item.copies if item and course.plan.splits else ()) if is_canary(id)
         ]
         if course.goes_back:
-            old = await asyncio.to_thread(self._store.deployments.revision, name, course.base)
+            old = await asyncio.to_thread(self._store[DeploymentTable].revision, name, course.base)
             assert old is not None, f"{name}: revisions are never removed"
             await self._restore(old, outcome.owner)
             number = outcome.revision + 1
@@ -316,14 +317,14 @@ class Rollouts(Watching):
         self._catalogue.splits.pop(name, None)
         try:
             if course.goes_back and is_stopped:
-                set_desired = self._store.deployments.set_desired
+                set_desired = self._store[DeploymentTable].set_desired
                 await asyncio.to_thread(set_desired, name, "stopped", now=self._clock())
             await self.arrange(name)
         finally:
             outcome.course = None
         await self._history.write([outcome])
         if canaries:
-            await asyncio.to_thread(self._store.outcomes.forget_copies, canaries)
+            await asyncio.to_thread(self._store[OutcomeTable].forget_copies, canaries)
 
     async def _restore(self, old: Revision, owner: str) -> None:
         text = f"A rollback to revision {old.number}."

@@ -16,6 +16,8 @@ from vgd_kernel.features.deployments.rollouts.history import History
 from vgd_kernel.features.deployments.rollouts.judge import Check, health
 from vgd_kernel.features.deployments.rollouts.outcomes import Outcome, last_good
 from vgd_kernel.features.deployments.rollouts.readings import Readings
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+from vgd_kernel.features.deployments.store.outcomes import OutcomeTable
 from vgd_kernel.model.events import LogLevel
 from vgd_kernel.model.faults import Fault, failures
 from vgd_kernel.services.store import Store
@@ -74,7 +76,7 @@ class Watching:
         self._controller = controller
         self._journals = journals
         self._clock = clock
-        self._history = History(store.outcomes, clock)
+        self._history = History(store[OutcomeTable], clock)
         self._followed: dict[str, Followed] = {}
         self.server_faults: Callable[[str], Sequence[Fault]] = lambda name: ()
 
@@ -180,7 +182,7 @@ class Watching:
     async def _goals(self, name: str, number: int) -> tuple[Goal, ...]:
         followed = self._follow(name)
         if followed.goals_of != number:
-            revision = await asyncio.to_thread(self._store.deployments.revision, name, number)
+            revision = await asyncio.to_thread(self._store[DeploymentTable].revision, name, number)
             goals = await asyncio.to_thread(goals_of, revision.flow if revision else ())
             followed.goals, followed.goals_of, followed.checks = goals, number, []
         return followed.goals

@@ -44,10 +44,9 @@ class Cursor:
 class JournalTable:
     """Reads and writes journals; every method is one transaction."""
 
-    def __init__(self, database: Database, size: int) -> None:
-        """Keep the last ``size`` records of each deployment."""
+    def __init__(self, database: Database) -> None:
+        """Use an open database."""
         self._database = database
-        self._size = size
 
     def load(self, deployment: str) -> tuple[list[Record], Cursor]:
         """Return what is kept of a deployment, oldest first, and how far it has come."""
@@ -66,8 +65,10 @@ class JournalTable:
             found[0][0] if found else 0, {copy: (epoch, seq) for copy, epoch, seq in sources}
         )
 
-    def append(self, deployment: str, records: Sequence[Record], cursor: Cursor) -> bool:
-        """Add records, drop the oldest, move the cursor; False when the deployment is gone."""
+    def append(
+        self, deployment: str, records: Sequence[Record], cursor: Cursor, *, size: int
+    ) -> bool:
+        """Add records, keep the last ``size``, move the cursor; False for a removed deployment."""
         with self._database.transaction(local=True) as connection:
             known = connection.execute(
                 "SELECT 1 FROM deployment WHERE name = ?", (deployment,)
@@ -80,7 +81,7 @@ class JournalTable:
             )
             connection.execute(
                 "DELETE FROM journal WHERE deployment = ? AND seq <= ?",
-                (deployment, cursor.seq - self._size),
+                (deployment, cursor.seq - size),
             )
             connection.execute(
                 "INSERT OR REPLACE INTO journal_cursor VALUES (?, ?)", (deployment, cursor.seq)

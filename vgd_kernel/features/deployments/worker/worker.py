@@ -38,8 +38,6 @@ from vgd_kernel.features.deployments.worker.worker_options import (
     used_identity,
 )
 from vgd_kernel.features.edge.table_model import EdgeTables
-from vgd_kernel.features.monitoring.metrics_port import metrics_port
-from vgd_kernel.features.monitoring.readings import worker_samples
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.services import HeavyWork
@@ -50,6 +48,8 @@ from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.services.security.curve import CurveKeys, to_z85
 from vgd_kernel.services.security.reasons import JOIN
+from vgd_kernel.services.telemetry.metrics_port import metrics_port
+from vgd_kernel.services.telemetry.readings import worker_samples
 from vgd_kernel.services.wires import Exchange
 from vgd_kernel.services.wires.sockets import Authorize
 from vgd_kernel.services.wires.spill import own_folder

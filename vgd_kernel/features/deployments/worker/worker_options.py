@@ -13,10 +13,10 @@ from vgd_kernel.features.deployments.reaching import route_to
 from vgd_kernel.features.deployments.worker.home import Home
 from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.features.mesh.settings import MeshSettings
-from vgd_kernel.features.monitoring.settings import TelemetrySettings
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.cluster.addresses import LOOPBACK, choose_identity, is_local
 from vgd_kernel.services.security.reasons import JOIN
+from vgd_kernel.services.telemetry.config import TelemetrySettings
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity

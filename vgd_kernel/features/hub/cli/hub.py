@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.cli.remote import take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.hub.cli import hub_user
+from vgd_kernel.features.hub.settings import HubSettings
+from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.model.errors import PlatformError, VgdError
 
 if TYPE_CHECKING:
@@ -71,7 +73,8 @@ def run(arguments: argparse.Namespace) -> int:
     """Carry out one verb."""
     from vgd_kernel.features.hub.folder import HubFolder
     from vgd_kernel.features.hub.process import HubProcess
-    from vgd_kernel.settings import read_settings, spaces_folder, whole_environment
+    from vgd_kernel.features.hub.spaces.folder import spaces_folder
+    from vgd_kernel.settings import read_settings, whole_environment
 
     if find_spec("jupyterhub") is None:
         raise PlatformError(
@@ -82,7 +85,9 @@ def run(arguments: argparse.Namespace) -> int:
     folder = HubFolder.at(arguments.folder)
     with contextlib.chdir(folder.path):  # the paths of its settings begin there
         settings = read_settings(folder.path)
-        process = HubProcess(folder, settings.hub, spaces_folder(settings), whole_environment())
+        process = HubProcess(
+            folder, settings[HubSettings], spaces_folder(settings), whole_environment()
+        )
         match arguments.verb:
             case "user":
                 return hub_user.run(arguments, folder, settings, process)
@@ -109,7 +114,7 @@ def _init(arguments: argparse.Namespace) -> int:
 
     accounts = arguments.accounts or ("system" if is_root() else "one")
     values = {"hub": {"hub_address": arguments.address, "hub_accounts": accounts}}
-    own = Settings().with_values(values).hub
+    own = Settings().with_values(values)[HubSettings]
     path = arguments.target or arguments.folder
     folder = create_hub(path, own.hub_address, own.hub_accounts, arguments.spaces_account)
     apart = (
@@ -132,7 +137,7 @@ def _restart(
     from vgd_kernel.features.hub.renewing import database_of, rotate_tokens
 
     has_new_password = arguments.verb == "rotate" and arguments.password
-    if has_new_password and settings.hub.hub_accounts == "system":
+    if has_new_password and settings[HubSettings].hub_accounts == "system":
         raise PlatformError(
             "this hub has no shared password; expected one for --password. People have those of "
             "their accounts: passwd NAME"
@@ -162,8 +167,10 @@ def _start(
     from vgd_kernel.settings import read_settings
 
     spaces = f"http://127.0.0.1:{process.start().service_port}/services/vgd/spaces"
-    for name in settings.hub.listening_spaces():
-        port = read_settings(folder.path, settings.hub.variables_of(name)).cluster.join_port
+    for name in settings[HubSettings].listening_spaces():
+        port = read_settings(
+            folder.path, settings[HubSettings].variables_of(name)
+        ).cluster.join_port
         try:
             with Client(f"{spaces}/{name}/", folder.key("admin-token")) as space:
                 problem = await_joining(space, port)
@@ -181,11 +188,11 @@ def _workers_by_space(settings: Settings) -> dict[str, list[psutil.Process]]:
     from vgd_kernel.features.hub.renewing import workers_in
     from vgd_kernel.features.hub.space_lists import RUNNING, read_names
     from vgd_kernel.features.hub.spaces import home_of
-    from vgd_kernel.settings import spaces_folder
+    from vgd_kernel.features.hub.spaces.folder import spaces_folder
 
     spaces = spaces_folder(settings)
     return {
-        name: workers_in(home_of(name, settings.spaces, spaces).root)
+        name: workers_in(home_of(name, settings[SpaceSettings], spaces).root)
         for name in read_names(spaces / RUNNING)
     }
 
@@ -193,14 +200,15 @@ def _workers_by_space(settings: Settings) -> dict[str, list[psutil.Process]]:
 def _run_as_space(name: str, words: list[str], settings: Settings) -> int:
     from vgd_kernel.features.hub.process import search_path
     from vgd_kernel.features.hub.spaces import home_of
-    from vgd_kernel.settings import process_environment, spaces_folder
+    from vgd_kernel.features.hub.spaces.folder import spaces_folder
+    from vgd_kernel.settings import process_environment
 
     if not words:
         raise PlatformError(f"saw no command; expected one, as in: vgd hub exec {name} vgd ps")
-    home = home_of(name, settings.spaces, spaces_folder(settings))
+    home = home_of(name, settings[SpaceSettings], spaces_folder(settings))
     own = process_environment()  # ours may hold what the space's people must not see
     variables: dict[str, str] = {key: own[key] for key in ("LANG", "TERM", "TZ") if key in own}
-    variables |= {"PATH": search_path(own), **settings.hub.variables_of(name)}
+    variables |= {"PATH": search_path(own), **settings[HubSettings].variables_of(name)}
     variables |= {"VGD_STATE_DIR": home.state, **(home.account.variables() if home.account else {})}
     try:
         return subprocess.run(  # noqa: S603 - the administrator's own command

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.cli.remote import print_rows, take_json
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.hub.settings import HubSettings
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.rights import ROLES
 
@@ -53,7 +54,7 @@ def run(
 ) -> int:
     """Do it, note it in the audit log of the hub, and print who there is then."""
     from vgd_kernel.features.audit.log import AuditLog
-    from vgd_kernel.settings import spaces_folder
+    from vgd_kernel.features.hub.spaces.folder import spaces_folder
 
     with process.api() as api:
         before, name, advice = api.members(), "", {}
@@ -88,8 +89,8 @@ def _change(
     from vgd_kernel.features.hub.accounts import give_account
     from vgd_kernel.features.hub.process import wait_for
     from vgd_kernel.features.hub.space_lists import KNOWN, read_names
+    from vgd_kernel.features.hub.spaces.folder import spaces_folder
     from vgd_kernel.features.hub.spaces.locks import SpaceLocks
-    from vgd_kernel.settings import spaces_folder
 
     if (name in members) == (arguments.deed == "add"):
         seen, verb = ("is a user already", "set") if name in members else ("is no user", "add")
@@ -97,7 +98,10 @@ def _change(
             f"{name[:60]!r} {seen} of this hub; expected another name. `vgd hub user list` tells "
             f"who is, and `vgd hub user {verb}` may be what you want."
         )
-    locks, has_accounts = SpaceLocks(spaces_folder(settings)), settings.hub.hub_accounts == "system"
+    locks, has_accounts = (
+        SpaceLocks(spaces_folder(settings)),
+        settings[HubSettings].hub_accounts == "system",
+    )
     if arguments.deed == "rm":
         api.remove(name)
         locks.add(name)
@@ -122,7 +126,7 @@ def _change(
     password = give_account(name) if has_accounts else folder.key("password")
     api.assign(api.add(name), roles, groups)
     how = f"the password {password}" if password else "the password of their account"
-    text = f"{name} logs in at {settings.hub.hub_address} with {how}"
+    text = f"{name} logs in at {settings[HubSettings].hub_address} with {how}"
     return {"text": text, "password": password}
 
 

@@ -34,8 +34,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Do it, and print what is locked then."""
+    from vgd_kernel.features.hub.spaces.folder import spaces_folder
     from vgd_kernel.features.hub.spaces.locks import SpaceLocks
-    from vgd_kernel.settings import read_settings, spaces_folder
+    from vgd_kernel.settings import read_settings
 
     locks = SpaceLocks(arguments.folder or spaces_folder(read_settings(Path.cwd())))
     match arguments.verb:

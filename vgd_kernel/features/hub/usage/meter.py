@@ -18,11 +18,13 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.hub.usage.processes import Family, families, is_own_worker
 from vgd_kernel.features.hub.usage.rulings import Use
 from vgd_kernel.features.jobs.running.going import Going
+from vgd_kernel.features.jobs.store.jobs import JobTable
+from vgd_kernel.features.jobs.store.runs import RunTable
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.deployments import Deployments
-    from vgd_kernel.features.monitoring.snapshot import Snapshot
     from vgd_kernel.services.store import Store
+    from vgd_kernel.services.telemetry.snapshot import Snapshot
 
 SHORTEST_S = 0.25
 """Between two looks: processor time is counted in steps of 10 ms."""
@@ -95,8 +97,8 @@ class Meter:
     def _measure(self, going: list[Going], workers: dict[int, str]) -> dict[int, Family]:
         for each in going:
             if self._going[each] is None:
-                run = self._store.runs.get(each.run)
-                stored = None if run is None else self._store.jobs.get(run.job)
+                run = self._store[RunTable].get(each.run)
+                stored = None if run is None else self._store[JobTable].get(run.job)
                 self._going[each] = "(removed)" if stored is None else stored.job.name
         pids = {pid for pid, name in workers.items() if is_own_worker(pid, name)}
         return families(pids | {each.pid for each in going if each.pid and each.ended_s is None})

@@ -36,6 +36,7 @@ from vgd_kernel.features.hub.usage.meter import Key, Meter, Reading
 from vgd_kernel.features.hub.usage.rulings import Judge, Kind, Ruling, Use
 from vgd_kernel.features.hub.usage.throttle import Throttle
 from vgd_kernel.features.jobs.model import Job
+from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.cluster.tasks import TaskSet
 
@@ -156,7 +157,7 @@ class Usage:
         await self._write()
         span = days_of(begin_s, end_s, time.time())
         days = await asyncio.to_thread(self._ledger.between, *span)
-        jobs = await asyncio.to_thread(self._store.jobs.all)
+        jobs = await asyncio.to_thread(self._store[JobTable].all)
         idle = [self._use("job", each.job.name) for each in jobs]
         present = [
             {
@@ -225,7 +226,7 @@ class Usage:
             self._trouble = str(error)
         if not any(each.jobs_at_once for each in (*self._own.values(), *self._of_hub.values())):
             return {}
-        jobs = (each.job for each in self._store.jobs.all())
+        jobs = (each.job for each in self._store[JobTable].all())
         return {job.id: most for job in jobs if (most := self.limits_of(job.name).jobs_at_once)}
 
     def _has_disk_limit(self) -> bool:

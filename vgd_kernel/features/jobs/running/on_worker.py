@@ -12,11 +12,17 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.features.jobs.model import Progress
+from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running import JobRunner
 from vgd_kernel.features.jobs.running.folder import read_record
 from vgd_kernel.features.jobs.running.node_types import missing_package
+from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.model.errors import VgdError
+from vgd_kernel.settings import whole_environment
+
+_ADDRESS = "vgd_kernel.services.schedule.running.on_worker"
 
 CAPABILITY = "job-runs"
 """Of a worker that has typed due times, the grace period, output limits, and fails on left-out
@@ -26,6 +32,7 @@ LOOK_S = 0.5
 """A cancelled run is ended after so long: Dask does not interrupt what a task does."""
 
 
+@pickled_as(_ADDRESS)
 @dataclass(frozen=True, slots=True)
 class Order:
     """What a worker is to run.
@@ -53,6 +60,7 @@ class Order:
     traceparent: str = ""
 
 
+@pickled_as(_ADDRESS)
 @dataclass(frozen=True, slots=True)
 class Delivery:
     """What came of it.
@@ -73,6 +81,12 @@ class Delivery:
 def topic_of(order: Order) -> str:
     """Return the topic of Dask's events on which a worker logs ``started`` and ``ended``."""
     return f"vgd-run-{order.run}"
+
+
+@pickled_as("vgd_kernel.app")
+def deliver_here(order: Order) -> Delivery:
+    """Carry out the run of a job for a server; called on a worker of its Dask cluster."""
+    return deliver(order, Runner(FLOW_COMMAND, {**whole_environment(), **order.environment}))
 
 
 def deliver(order: Order, runner: JobRunner) -> Delivery:
@@ -130,4 +144,4 @@ async def _run(
         return {}, str(error)
 
 
-__all__ = ("CAPABILITY", "LOOK_S", "Delivery", "Order", "deliver", "topic_of")
+__all__ = ("CAPABILITY", "LOOK_S", "Delivery", "Order", "deliver", "deliver_here", "topic_of")

@@ -46,7 +46,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Operate until a signal ends it."""
-    from vgd_kernel.features.monitoring.logs import json_handler
+    from vgd_kernel.services.telemetry.logs import json_handler
     from vgd_kernel.settings import read_settings
 
     as_json = arguments.json or read_settings(Path.cwd()).telemetry.log_format == "json"

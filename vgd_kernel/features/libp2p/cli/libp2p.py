@@ -8,6 +8,7 @@ from pathlib import Path
 from vgd_kernel.cli.remote import print_rows, take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.community.cli.palette import confirm
+from vgd_kernel.features.community.settings import PaletteSettings
 
 NAME = "libp2p"
 HELP = "install js-libp2p for the libp2p nodes of this machine, or say where it is"
@@ -25,15 +26,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Do it; 1 when it is not installed."""
-    from vgd_kernel.equipment import js_libp2p
     from vgd_kernel.features.community.palette.specs import as_allowed, parse_spec
+    from vgd_kernel.features.libp2p.run_services import js_libp2p
     from vgd_kernel.features.libp2p.service import JS_LIBP2P
     from vgd_kernel.settings import read_settings
 
     settings = read_settings(Path.cwd())
     service = js_libp2p(settings)
     if arguments.verb == "install" and not JS_LIBP2P.are_in(service.folder):
-        as_allowed(parse_spec("libp2p"), settings.palette.palette_allow)
+        as_allowed(parse_spec("libp2p"), settings[PaletteSettings].palette_allow)
         service.installation.nodejs()
         question = "js-libp2p has about 140 packages and 70 MB; no install script runs. Install?"
         confirm(question, arguments)

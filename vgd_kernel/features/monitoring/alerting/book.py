@@ -21,7 +21,7 @@ from vgd_kernel.features.monitoring.alerting.templates import render
 from vgd_kernel.features.monitoring.promql.evaluation import Vector, evaluate
 from vgd_kernel.features.monitoring.promql.history import MOST_POINTS, History
 from vgd_kernel.features.monitoring.promql.syntax import PromqlError, selectors
-from vgd_kernel.features.monitoring.snapshot import Sample, Snapshot
+from vgd_kernel.services.telemetry.snapshot import Sample, Snapshot
 
 MOST_PER_RULE = 2000
 """A rule that yields more series is refused: it has forgotten to aggregate."""

@@ -25,7 +25,7 @@ from vgd_kernel.features.monitoring.promql.syntax import (
     Selector,
     kind_of,
 )
-from vgd_kernel.features.monitoring.snapshot import quantile
+from vgd_kernel.services.telemetry.snapshot import quantile
 
 Vector = dict[Labels, float]
 """A number is a vector with one value, without labels."""

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 
 from vgd_kernel.features.monitoring.promql.functions import Window
 from vgd_kernel.features.monitoring.promql.syntax import Selector
-from vgd_kernel.features.monitoring.snapshot import Sample
+from vgd_kernel.services.telemetry.snapshot import Sample
 
 Labels = frozenset[tuple[str, str]]
 """Without those that are empty, which Prometheus does not tell from missing ones."""

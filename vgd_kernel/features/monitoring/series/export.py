@@ -17,10 +17,10 @@ from collections.abc import Callable
 from vgd_kernel.features.edge.model import Queue
 from vgd_kernel.features.monitoring.influx import Influx, InfluxError, check
 from vgd_kernel.features.monitoring.line_protocol import MOST_NS, line
-from vgd_kernel.features.monitoring.snapshot import Snapshot
 from vgd_kernel.model.errors import PlatformError, RequestError
 from vgd_kernel.model.network import HttpSession
 from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.services.telemetry.snapshot import Snapshot
 
 LINES = 5000
 """In one request, as InfluxDB's documentation advises."""

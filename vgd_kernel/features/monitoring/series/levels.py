@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator
 
-from vgd_kernel.features.monitoring.metrics import is_counter
 from vgd_kernel.features.monitoring.series.store import Key, series_key
-from vgd_kernel.features.monitoring.snapshot import Snapshot, quantile
+from vgd_kernel.services.telemetry.metrics import is_counter
+from vgd_kernel.services.telemetry.snapshot import Snapshot, quantile
 
 ALL_FLOWS = ""
 

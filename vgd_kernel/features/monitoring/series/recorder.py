@@ -11,14 +11,14 @@ from pathlib import Path
 from vgd_kernel.features.edge.outbox import Outbox
 from vgd_kernel.features.monitoring.alerts import Alerts
 from vgd_kernel.features.monitoring.influx import Influx, Version
-from vgd_kernel.features.monitoring.series.config import SeriesSettings
 from vgd_kernel.features.monitoring.series.export import Export
 from vgd_kernel.features.monitoring.series.levels import levels_of
 from vgd_kernel.features.monitoring.series.store import DAY_S, Retention, SeriesStore
-from vgd_kernel.features.monitoring.snapshot import Snapshot
+from vgd_kernel.features.monitoring.settings import SeriesSettings
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.network.http_client import AiohttpSession
+from vgd_kernel.services.telemetry.snapshot import Snapshot
 
 _ALERT = "MetricsNotExported"
 _VERSIONS: Mapping[str, Version] = {"1": "1.x", "2": "2.0", "3": "3", "victoria": "victoria"}

@@ -15,9 +15,9 @@ from typing import Any
 
 from vgd_kernel.features.nodered.admin.pages import refuse_strange_pages
 from vgd_kernel.features.nodered.admin.request import User
-from vgd_kernel.features.nodered.runtime.config import ServeSettings
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
+from vgd_kernel.features.nodered.settings import ServeSettings
 from vgd_kernel.services.rights.passwords import password_matches
 
 TOKEN_BYTES = 128

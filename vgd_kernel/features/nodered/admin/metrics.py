@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import socket
 
-from vgd_kernel.features.monitoring.exposition import CONTENT_TYPE, expose
-from vgd_kernel.features.monitoring.readings import process_samples, run_samples, served_samples
-from vgd_kernel.features.monitoring.snapshot import Sample
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest
 from vgd_kernel.features.nodered.runtime import Runtime
 from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.services.telemetry.exposition import CONTENT_TYPE, expose
+from vgd_kernel.services.telemetry.readings import process_samples, run_samples, served_samples
+from vgd_kernel.services.telemetry.snapshot import Sample
 
 
 async def runtime_samples(flow: str, runtime: Runtime) -> list[Sample]:

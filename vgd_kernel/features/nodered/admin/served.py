@@ -15,8 +15,8 @@ from vgd_kernel.features.nodered.admin.comms import Comms
 from vgd_kernel.features.nodered.admin.mount import AdminMount
 from vgd_kernel.features.nodered.admin.table import METRICS, ROUTES
 from vgd_kernel.features.nodered.runtime import Runtime, RuntimeFiles
-from vgd_kernel.features.nodered.runtime.config import ServeSettings
 from vgd_kernel.features.nodered.runtime.entry_texts import EntryTexts
+from vgd_kernel.features.nodered.settings import ServeSettings
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.network.claims import Claim
 from vgd_kernel.services.network.config import NetworkSettings

@@ -13,8 +13,6 @@ from typing import Any
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.collector import collector
 from vgd_kernel.engine.differences import DeployKind
-from vgd_kernel.features.monitoring.metrics import LATENCY_BOUNDS_S
-from vgd_kernel.features.monitoring.readings import read_process
 from vgd_kernel.features.nodered.admin.context_query import ContextQuery
 from vgd_kernel.features.nodered.admin.encoding import encode
 from vgd_kernel.features.nodered.processes.link import Link
@@ -26,6 +24,8 @@ from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.network import HttpServer
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.contexts.keeping import IDLE_SHARE
+from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
+from vgd_kernel.services.telemetry.readings import read_process
 
 VALUES_S = 0.5
 """How often changed contexts go to the main process: what a killed process loses of them."""

@@ -6,9 +6,9 @@ import logging
 from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.monitoring.logs import LEVELS, about
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.events import Event, LogRecord, StatusChanged
+from vgd_kernel.services.telemetry.logs import LEVELS, about
 
 if TYPE_CHECKING:
     from vgd_kernel.features.nodered.runtime.runtime import Runtime

@@ -6,8 +6,8 @@ import math
 from collections import defaultdict
 from collections.abc import Iterable
 
-from vgd_kernel.features.monitoring.metrics import METRICS, metric_of
-from vgd_kernel.features.monitoring.snapshot import Sample
+from vgd_kernel.services.telemetry.metrics import METRICS, metric_of
+from vgd_kernel.services.telemetry.snapshot import Sample
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 

@@ -7,9 +7,9 @@ import logging
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from vgd_kernel.features.monitoring.readings import copy_labels, process_samples, run_samples
-from vgd_kernel.features.monitoring.snapshot import Sample
 from vgd_kernel.model.errors import VgdError
+from vgd_kernel.services.telemetry.readings import copy_labels, process_samples, run_samples
+from vgd_kernel.services.telemetry.snapshot import Sample
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.deployments import Deployments

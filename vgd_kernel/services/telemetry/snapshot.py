@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
 
-from vgd_kernel.features.monitoring.metrics import is_counter
+from vgd_kernel.services.telemetry.metrics import is_counter
 
 SeriesKey = tuple[str, frozenset[tuple[str, str]]]
 

@@ -26,4 +26,9 @@ class PaletteSettings(BaseModel):
         return () if patterns == ["none"] else patterns
 
 
-__all__ = ("PaletteSettings",)
+TABLES = {"palette": PaletteSettings}
+
+__all__ = (
+    "TABLES",
+    "PaletteSettings",
+)

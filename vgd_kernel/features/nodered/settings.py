@@ -99,4 +99,6 @@ class ServeSettings(BaseModel):
         return next((user for user in self.admin_users if user.username == name), None)
 
 
-__all__ = ("AdminToken", "AdminUser", "Permissions", "ServeSettings")
+TABLES = {"serve": ServeSettings}
+
+__all__ = ("TABLES", "AdminToken", "AdminUser", "Permissions", "ServeSettings")

@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.copies import deployment_of
-from vgd_kernel.features.monitoring.metrics import LATENCY_BOUNDS_S
-from vgd_kernel.features.monitoring.snapshot import Sample
+from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
+from vgd_kernel.services.telemetry.snapshot import Sample
 
 if TYPE_CHECKING:
     from vgd_kernel.engine import Run

@@ -1,0 +1,39 @@
+"""What agent nodes ask their context for: outgoing calls and published tools."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING
+
+from vgd_kernel.features.agents.offers import Offers
+from vgd_kernel.features.agents.router import Router
+from vgd_kernel.services.late import Late
+from vgd_kernel.settings import (
+    Settings,
+    secrets_folder,
+)
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.agents.routing.router import CallRouter
+
+
+def services(settings: Settings) -> dict[type, object]:
+    """Return the implementation of each protocol."""
+    return {Router: Late(partial(_router, settings)), Offers: Late(_offers)}
+
+
+def _router(settings: Settings) -> CallRouter:
+    """Return the way out for calls in any protocol."""
+    from vgd_kernel.features.agents.routing.router import CallRouter
+
+    return CallRouter(secrets_folder(settings) / "sign-ins")
+
+
+def _offers() -> Offers:
+    """Return the way in for callers of the flows in this process."""
+    from vgd_kernel.features.agents.offering.service import FlowOffers
+
+    return FlowOffers()
+
+
+__all__ = ("services",)

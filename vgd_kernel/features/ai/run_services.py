@@ -1,0 +1,31 @@
+"""What AI nodes ask their context for: language models and graphs."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from vgd_kernel.features.ai.chat_models import ChatModels
+from vgd_kernel.features.ai.graphs import LangGraphs
+from vgd_kernel.model.graphs import Graphs
+from vgd_kernel.services.late import Late
+from vgd_kernel.settings import (
+    Settings,
+)
+
+if TYPE_CHECKING:
+    pass
+
+
+def services(settings: Settings) -> dict[type, object]:
+    """Return the implementation of each protocol."""
+    return {Graphs: LangGraphs(), ChatModels: Late(_chat_models)}
+
+
+def _chat_models() -> ChatModels:
+    """Return what connects the flows in this process to language models."""
+    from vgd_kernel.features.ai.models.service import Models
+
+    return Models()
+
+
+__all__ = ("services",)

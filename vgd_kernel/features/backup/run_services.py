@@ -1,0 +1,31 @@
+"""What the backup node asks its context for."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from vgd_kernel.features.backup.model import Backups
+from vgd_kernel.services.late import Late
+from vgd_kernel.settings import (
+    Settings,
+    whole_environment,
+)
+
+if TYPE_CHECKING:
+    pass
+
+
+def services(settings: Settings) -> dict[type, object]:
+    """Return the implementation of each protocol."""
+    return {Backups: Late(_backups)}
+
+
+def _backups() -> Backups:
+    """Return what backs up the folder that this process works in."""
+    from vgd_kernel.features.backup.command import BackupCommand
+
+    return BackupCommand(Path.cwd(), whole_environment())
+
+
+__all__ = ("services",)

@@ -1,0 +1,96 @@
+"""Deployments in a server: their controller, the workers of its own cluster, and the gateway."""
+
+from __future__ import annotations
+
+import sys
+
+from vgd_kernel.app import Hooks, Platform
+from vgd_kernel.features.deployments.control.cluster import DaskCluster
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
+from vgd_kernel.features.deployments.gateway.ports import Ports
+from vgd_kernel.features.deployments.trust import Trust
+from vgd_kernel.features.mesh.opening import is_wanted
+from vgd_kernel.features.mesh.settings import MeshSettings
+from vgd_kernel.features.mesh.survey import Survey
+from vgd_kernel.features.serving.registry import Registry
+from vgd_kernel.services.cluster.addresses import is_local
+from vgd_kernel.services.confinement.entries import confined
+from vgd_kernel.services.network.port_holders import PortHolders
+from vgd_kernel.settings import (
+    Settings,
+    identity_folder,
+    models_folder,
+    ports_folder,
+    security_folder,
+    whole_environment,
+)
+
+WORKER_COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.cli.main", "worker")
+"""Starts a worker of the own cluster; ``-P`` keeps its working directory from hiding modules."""
+
+
+def open_trust(settings: Settings) -> Trust | None:
+    """Return who this machine is for others, None when it has no identity.
+
+    Raises:
+        PlatformError: It has one that is damaged.
+    """
+    folder = identity_folder(settings)
+    if not folder.exists():
+        return None
+    return Trust.open(folder, security_folder(settings) / "authority")
+
+
+def setup(platform: Platform) -> Hooks:
+    """Provide `Deployments`; the option ``cluster`` replaces the one that the settings describe."""
+    settings, root, folder = platform.settings, platform.root, platform.store.folder
+    trust, mesh = open_trust(settings), settings[MeshSettings]
+    cluster_id = "" if trust is None else platform.store.cluster_id()
+    embedded = None
+    if not settings.cluster.scheduler:
+        embedded = EmbeddedCluster(settings.cluster, folder, WORKER_COMMAND, root, trust=trust)
+        platform.provide(own_cluster=embedded)
+    deployments = Deployments(
+        platform.store,
+        settings.cluster,
+        platform.options.get("cluster")
+        or DaskCluster(settings.cluster, embedded, trust, mesh, cluster_id),
+        journal_size=settings.store.journal_size,
+        contexts=settings.context,
+        root=root,
+    )
+    platform.provide(deployments=deployments)
+    controller, policy = deployments.controller, settings.sandbox.policy("deployments")
+    controller.give = lambda entries: confined(platform.secrets.give(entries), policy, "platform")
+    controller.trust = trust
+    controller.models = Registry(models_folder(settings))
+    controller.leading.cluster_id = cluster_id
+
+    # the spaces of a hub share one machine's ports, unless each is a pod
+    is_pod = "KUBERNETES_SERVICE_HOST" in whole_environment()
+    is_space = bool(settings.value("space_name")) and not is_pod
+    holders = PortHolders(ports_folder(settings))
+    ports = Ports(settings.network, folder, root, holders, is_space=is_space)
+    listen = settings.cluster.listen
+    accepts_other_machines = not is_local(listen) or (trust is not None and is_wanted(mesh, listen))
+
+    async def start() -> None:
+        await deployments.start()
+        await deployments.gateway.start(ports)
+        if accepts_other_machines:
+            deployments.ensure_cluster()
+
+    survey = Survey(deployments, folder, servers=lambda: platform.servers())
+    platform.provide(survey=survey)
+    return Hooks(
+        start=start,
+        after_start=survey.start,
+        before_stop=survey.close,
+        stop=deployments.close,
+        follow_move=lambda move: deployments.follow_move(move.old, move.new),
+        has_work=deployments.is_wanted,
+    )
+
+
+__all__ = ("WORKER_COMMAND", "open_trust", "setup")

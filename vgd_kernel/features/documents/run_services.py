@@ -1,0 +1,30 @@
+"""What document nodes ask their context for: a reader and vector stores."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from vgd_kernel.features.documents.model import DocumentReader, Vectors
+from vgd_kernel.features.documents.vectors.service import SharedVectors
+from vgd_kernel.services.late import Late
+from vgd_kernel.settings import (
+    Settings,
+)
+
+if TYPE_CHECKING:
+    pass
+
+
+def services(settings: Settings) -> dict[type, object]:
+    """Return the implementation of each protocol."""
+    return {DocumentReader: Late(_document_reader), Vectors: SharedVectors()}
+
+
+def _document_reader() -> DocumentReader:
+    """Return what reads files and pages for the flows in this process."""
+    from vgd_kernel.features.documents.reading.reader import Reader
+
+    return Reader()
+
+
+__all__ = ("services",)

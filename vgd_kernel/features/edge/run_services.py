@@ -1,0 +1,44 @@
+"""What edge nodes ask their context for: their files and tables."""
+
+from __future__ import annotations
+
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from vgd_kernel.features.edge.model import EdgeFiles
+from vgd_kernel.features.edge.table_model import EdgeTables
+from vgd_kernel.services.late import Late
+from vgd_kernel.settings import (
+    Settings,
+    state_folder,
+    tables_file,
+)
+
+if TYPE_CHECKING:
+    pass
+
+
+def services(settings: Settings) -> dict[type, object]:
+    """Return the implementation of each protocol."""
+    return {
+        EdgeTables: Late(partial(_edge_tables, settings)),
+        EdgeFiles: Late(partial(_edge_files, settings)),
+    }
+
+
+def _edge_files(settings: Settings) -> EdgeFiles:
+    """Return where outboxes and caches keep their files."""
+    from vgd_kernel.features.edge.files import LocalFiles
+
+    return LocalFiles(state_folder(settings, Path.cwd()) / "edge")
+
+
+def _edge_tables(settings: Settings) -> EdgeTables:
+    """Return the tables of this machine."""
+    from vgd_kernel.features.edge.tables.table_file import TableFile
+
+    return TableFile(tables_file(settings))
+
+
+__all__ = ("services",)

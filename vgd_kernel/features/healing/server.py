@@ -1,0 +1,30 @@
+"""Healing in a server."""
+
+from __future__ import annotations
+
+from vgd_kernel.app import Hooks, Platform
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.healing.service import Healing
+from vgd_kernel.features.healing.settings import HealingSettings
+from vgd_kernel.features.healing.store import HealingTables
+from vgd_kernel.features.monitoring.alerts import Alerts
+from vgd_kernel.features.monitoring.collector import Collector
+from vgd_kernel.features.monitoring.series.store import SeriesStore
+
+
+def setup(platform: Platform) -> Hooks:
+    """Provide `Healing`."""
+    healing = Healing(
+        platform[Deployments],
+        platform.store[HealingTables],
+        platform.settings[HealingSettings],
+        collector=platform[Collector],
+        series=platform[SeriesStore],
+        alerts=platform[Alerts],
+        most_workers=platform.settings.cluster.most_workers,
+    )
+    platform.provide(healing=healing)
+    return Hooks(start=healing.start, stop=healing.close)
+
+
+__all__ = ("setup",)

@@ -1,0 +1,17 @@
+"""Where a hub keeps the spaces of people without an account."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from vgd_kernel.features.hub.spaces.config import SpaceSettings
+from vgd_kernel.settings import Settings, user_state_folder
+
+
+def spaces_folder(settings: Settings) -> Path:
+    """Return the folder of the spaces that a service keeps for people without an account."""
+    folder = settings[SpaceSettings].spaces_dir
+    return user_state_folder() / "spaces" if folder is None else folder.expanduser().resolve()
+
+
+__all__ = ("spaces_folder",)

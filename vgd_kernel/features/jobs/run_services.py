@@ -1,0 +1,62 @@
+"""What the notebook and job nodes ask their context for."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Mapping
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from vgd_kernel.model.services import (
+    JobStarter,
+    NotebookRunner,
+)
+from vgd_kernel.services.late import Late
+from vgd_kernel.settings import (
+    Settings,
+    whole_environment,
+)
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.jobs.running.notebooks import Notebooks
+    from vgd_kernel.features.jobs.running.server_jobs import ServerJobs
+    from vgd_kernel.services.client import Client
+
+FLOW_COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.cli.flow_process")
+"""Starts the process that runs the flow of a job."""
+
+
+def services(settings: Settings) -> dict[type, object]:
+    """Return the implementation of each protocol."""
+    return {
+        NotebookRunner: Late(partial(_notebooks, settings.flows.heavy_workers)),
+        JobStarter: Late(_server_jobs),
+    }
+
+
+def _notebooks(at_once: int) -> Notebooks:
+    """Return what runs the notebooks of flows in this process, so many at once."""
+    from vgd_kernel.features.jobs.running.notebooks import Notebooks
+    from vgd_kernel.features.jobs.running.runner import Runner
+
+    environment = whole_environment()
+    return Notebooks(Runner(FLOW_COMMAND, environment), at_once, environment)
+
+
+def _server_jobs() -> ServerJobs:
+    """Return what starts jobs for the flows in this process."""
+    from vgd_kernel.features.jobs.running.server_jobs import ServerJobs
+
+    environment = whole_environment()
+    return ServerJobs(partial(_connect, environment), environment)
+
+
+def _connect(environment: Mapping[str, str]) -> Client:
+    """Return a client of the server that this process belongs to, or of the present folder's."""
+    from vgd_kernel.services.client import Client  # few flows start jobs
+
+    return Client.connect(environment, near=Path.cwd())
+
+
+__all__ = ("FLOW_COMMAND", "services")

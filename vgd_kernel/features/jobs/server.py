@@ -1,0 +1,74 @@
+"""Jobs in a server: the scheduler, and where its runs are carried out."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from functools import partial
+
+from vgd_kernel.app import Hooks, Platform
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
+from vgd_kernel.features.jobs.running.cluster_runs import ClusterRuns
+from vgd_kernel.features.jobs.running.folder import KERNEL_START_VARIABLE
+from vgd_kernel.features.jobs.running.on_worker import deliver_here
+from vgd_kernel.features.jobs.running.runner import Runner
+from vgd_kernel.features.jobs.service import Schedule
+from vgd_kernel.features.jobs.settings import ScheduleSettings
+from vgd_kernel.features.jobs.store.jobs import JobTable
+from vgd_kernel.features.jobs.store.runs import RunTable
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.settings import identity_folder, whole_environment
+
+CLUSTER_START_S = 30.0
+"""Longest wait for the scheduler of the own cluster; it takes a second on an idle machine."""
+
+
+def setup(platform: Platform) -> Hooks:
+    """Provide `Schedule` and its `Runner`."""
+    settings, store, deployments = platform.settings, platform.store, platform[Deployments]
+    own = settings[ScheduleSettings]
+    client = settings.cluster.client_identity or identity_folder(settings)
+    environment = {**platform.notebook_environment, **settings.sandbox.for_jobs()}
+    runner = Runner(
+        FLOW_COMMAND,
+        {**whole_environment(), KERNEL_START_VARIABLE: str(own.kernel_start_s), **environment},
+        ClusterRuns(partial(_dask_scheduler, deployments), client, deliver_here, environment),
+    )
+    schedule = Schedule(
+        store,
+        runner,
+        platform.root,
+        own,
+        send=deployments.send,
+        may_run=platform.standing.refusal,
+        leading=deployments.controller.leading,
+    )
+    platform.provide(schedule=schedule, runner=runner)
+    return Hooks(
+        start=schedule.start,
+        stop=schedule.close,
+        follow_move=schedule.follow_move,
+        has_work=lambda: store[JobTable].waits() or bool(store[RunTable].unfinished()),
+    )
+
+
+async def _dask_scheduler(deployments: Deployments) -> str:
+    """Start the cluster when it is not there; return the address of its Dask scheduler.
+
+    Raises:
+        PlatformError: It cannot be used, or does not start in time.
+    """
+    until_s = time.monotonic() + CLUSTER_START_S
+    while not (cluster := deployments.workers())["scheduler"]:
+        if cluster["problem"] or time.monotonic() > until_s:
+            reason = cluster["problem"] or "its scheduler does not start"
+            raise PlatformError(
+                f"there is no Dask cluster to run on: {reason}; expected one. The server's log "
+                "says more; without a placement the job runs beside the server."
+            )
+        await asyncio.sleep(0.05)
+    return str(cluster["scheduler"])
+
+
+__all__ = ("setup",)

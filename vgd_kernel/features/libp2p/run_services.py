@@ -1,0 +1,32 @@
+"""What libp2p nodes ask their context for."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING
+
+from vgd_kernel.features.libp2p.model import Libp2p
+from vgd_kernel.services.late import Late
+from vgd_kernel.settings import (
+    Settings,
+    secrets_folder,
+)
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.libp2p.service import JsLibp2p
+
+
+def services(settings: Settings) -> dict[type, object]:
+    """Return the implementation of each protocol."""
+    return {Libp2p: Late(partial(js_libp2p, settings))}
+
+
+def js_libp2p(settings: Settings) -> JsLibp2p:
+    """Return what installs js-libp2p, and runs it for libp2p nodes."""
+    from vgd_kernel.features.community.installed import installation
+    from vgd_kernel.features.libp2p.service import JsLibp2p
+
+    return JsLibp2p(installation(settings), secrets_folder(settings))
+
+
+__all__ = ("js_libp2p", "services")

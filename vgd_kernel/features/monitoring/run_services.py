@@ -1,0 +1,23 @@
+"""What the engine asks for in order to export traces."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from vgd_kernel.features.monitoring.tracing import make_tracing
+from vgd_kernel.model.tracing import Tracing
+from vgd_kernel.settings import (
+    Settings,
+    whole_environment,
+)
+
+if TYPE_CHECKING:
+    pass
+
+
+def services(settings: Settings) -> dict[type, object]:
+    """Return the implementation of each protocol."""
+    return {Tracing: make_tracing(settings.telemetry, whole_environment())}
+
+
+__all__ = ("services",)

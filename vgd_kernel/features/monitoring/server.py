@@ -1,0 +1,41 @@
+"""Monitoring in a server: snapshots of all metrics go to the alerts and to the time series."""
+
+from __future__ import annotations
+
+from vgd_kernel.app import Hooks, Platform
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.jobs.courier import Courier
+from vgd_kernel.features.jobs.settings import ScheduleSettings
+from vgd_kernel.features.monitoring.alerts import Alerts
+from vgd_kernel.features.monitoring.cluster_samples import ClusterSamples
+from vgd_kernel.features.monitoring.collector import Collector
+from vgd_kernel.features.monitoring.series.recorder import Recorder
+from vgd_kernel.features.monitoring.settings import SeriesSettings
+from vgd_kernel.features.monitoring.store import AlertTable
+
+
+def setup(platform: Platform) -> Hooks:
+    """Provide `Collector`, `Alerts`, `Recorder` and its `SeriesStore`."""
+    settings, deployments = platform.settings, platform[Deployments]
+    collector = Collector(settings.telemetry.metrics_interval_s)
+    collector.add_source(ClusterSamples(deployments))
+    courier = Courier(settings[ScheduleSettings], deployments.send)
+    alerts = Alerts(platform.store[AlertTable], settings.telemetry, platform.root, courier)
+    collector.subscribe(alerts.observe)
+    recorder = Recorder(platform.store.folder, settings[SeriesSettings], alerts)
+    collector.subscribe(recorder.take)
+    platform.provide(collector=collector, alerts=alerts, recorder=recorder, series=recorder.store)
+
+    async def start() -> None:
+        await alerts.start()
+        recorder.start()
+
+    async def stop() -> None:
+        await alerts.close()
+        await recorder.close()
+
+    # other features subscribe when they start, and get no snapshot once they have stopped
+    return Hooks(start=start, after_start=collector.start, before_stop=collector.close, stop=stop)
+
+
+__all__ = ("setup",)

@@ -1,0 +1,32 @@
+"""What the predict node asks its context for."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING
+
+from vgd_kernel.features.serving.model import Predictions
+from vgd_kernel.services.late import Late
+from vgd_kernel.settings import (
+    Settings,
+    models_folder,
+)
+
+if TYPE_CHECKING:
+    pass
+
+
+def services(settings: Settings) -> dict[type, object]:
+    """Return the implementation of each protocol."""
+    return {Predictions: Late(partial(_predictions, settings))}
+
+
+def _predictions(settings: Settings) -> Predictions:
+    """Return the trained models of this machine."""
+    from vgd_kernel.features.serving.registry import Registry
+    from vgd_kernel.features.serving.service import RegisteredModels
+
+    return RegisteredModels(Registry(models_folder(settings)))
+
+
+__all__ = ("services",)

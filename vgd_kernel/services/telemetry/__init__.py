@@ -1,0 +1,1 @@
+"""What every process reports about itself: its log, its metrics, and the port that serves them."""
