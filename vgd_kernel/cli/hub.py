@@ -6,7 +6,6 @@ import argparse
 import contextlib
 import json
 import shlex
-import subprocess
 from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -15,6 +14,7 @@ from vgd_kernel.cli import hub_user
 from vgd_kernel.cli.remote import take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.model.errors import PlatformError, VgdError
+from vgd_kernel.system.process import run as run_command
 
 if TYPE_CHECKING:
     import psutil  # type: ignore[import-untyped]  # it has no types
@@ -203,8 +203,8 @@ def _run_as_space(name: str, words: list[str], settings: Settings) -> int:
     variables |= {"PATH": search_path(own), **settings.hub.variables_of(name)}
     variables |= {"VGD_STATE_DIR": home.state, **(home.account.variables() if home.account else {})}
     try:
-        return subprocess.run(  # noqa: S603 - the administrator's own command
-            words, cwd=home.root, env=variables, check=False,
+        return run_command(
+            words, cwd=home.root, env=variables, stdin=None, stdout=None, stderr=None,
             start_new_session=True,  # else the space's account could type into our terminal
             **(home.account.process() if home.account else {}),
         ).returncode  # fmt: skip

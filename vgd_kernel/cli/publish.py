@@ -11,7 +11,6 @@ import importlib.util
 import json
 import os
 import shutil
-import subprocess
 import sys
 import tempfile
 import zipfile
@@ -88,6 +87,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 def _check(folder: Path, scratch: Path, arguments: argparse.Namespace) -> Iterator[Finding]:
     from vgd_kernel.settings import whole_environment
+    from vgd_kernel.system import process
 
     unpacked, report = scratch / "wheel", scratch / "findings.json"
     environment = whole_environment()
@@ -96,15 +96,18 @@ def _check(folder: Path, scratch: Path, arguments: argparse.Namespace) -> Iterat
         if not arguments.json:
             say(f"{title}…", error=True)
         try:
-            done = subprocess.run(  # noqa: S603 - this Python, and no shell
-                [sys.executable, "-P", "-m", *command], cwd=folder, env=environment, check=False,
-                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                timeout=arguments.timeout,
-            )  # fmt: skip
-        except subprocess.TimeoutExpired:
+            words = [sys.executable, "-P", "-m", *command]
+            done = process.run(
+                words,
+                cwd=folder,
+                env=environment,
+                stderr=process.STDOUT,
+                timeout_s=arguments.timeout,
+            )
+        except process.TimeoutExpired:
             return 1, f"  It took longer than {arguments.timeout:g} s; --timeout allows more."
-        lines = done.stdout.decode(errors="replace").strip().splitlines()
-        return done.returncode, "\n".join(f"  {line}" for line in lines[-SHOWN_LINES:])
+        lines = process.last_lines(done.stdout, SHOWN_LINES).splitlines()
+        return done.returncode, "\n".join(f"  {line}" for line in lines)
 
     isolation = ["--no-build-isolation"] if arguments.no_isolation else []
     code, output = step(

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import os
 import re
-import signal
 import tempfile
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -17,6 +15,7 @@ import httpx
 
 from vgd_kernel.operator.document import too_large
 from vgd_kernel.operator.spec import GitFile, ResourceError
+from vgd_kernel.system.process import PIPE, kill_group, start
 
 MOST_REDIRECTS = 5
 
@@ -141,12 +140,10 @@ class _Git:
 
     async def run(self, *arguments: str) -> bytes:
         """Return what git prints; it is ended when the repository outgrows its limit."""
-        pipe = asyncio.subprocess.PIPE
         try:
-            process = await asyncio.create_subprocess_exec(
-                "git", *arguments, cwd=self.folder, env=self.variables,
-                stdin=asyncio.subprocess.DEVNULL, stdout=pipe, stderr=pipe, start_new_session=True,
-            )  # fmt: skip
+            process = await start(
+                ("git", *arguments), cwd=self.folder, env=self.variables, stdout=PIPE, stderr=PIPE
+            )
         except FileNotFoundError:
             raise _failed(self.url, "the operator's image has no git") from None
         output = asyncio.ensure_future(process.communicate())
@@ -157,8 +154,7 @@ class _Git:
                     raise too_large(f"the commit at {_shown(self.url)} is large", self.limit_bytes)
         finally:
             if not output.done():
-                with contextlib.suppress(ProcessLookupError):
-                    os.killpg(process.pid, signal.SIGKILL)
+                kill_group(process.popen)
             printed, complaint = await output
         if process.returncode:
             last = complaint.decode(errors="replace").strip().rpartition("fatal: ")[2]

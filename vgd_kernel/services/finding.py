@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass
@@ -13,6 +12,7 @@ from urllib.parse import quote, urlsplit, urlunsplit
 
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.process import pid_exists
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,7 +110,7 @@ def local_servers() -> Iterator[LocalServer]:
     for file in sorted(Path(jupyter_runtime_dir()).glob("jpserver-*.json")):
         info = _read(file)
         pid = _number(str(info.get("pid", "")))
-        if info.get("url") and pid and _is_alive(pid):
+        if info.get("url") and pid and pid_exists(pid):
             place = ServerPlace(_with_slash(str(info["url"])), str(info.get("token", "")))
             root = Path(str(info.get("root_dir", "/"))).resolve()
             yield LocalServer(pid, place, root, lasts=PRIVATE not in info)
@@ -159,16 +159,6 @@ def _read(file: Path) -> dict[str, Any]:
     except (OSError, ValueError):
         return {}  # the server has just ended, or is just writing it
     return info if isinstance(info, dict) else {}
-
-
-def _is_alive(pid: int) -> bool:
-    try:
-        os.kill(pid, 0)
-    except ProcessLookupError:
-        return False
-    except OSError:
-        return True
-    return True
 
 
 def _reachable(netloc: str) -> str:

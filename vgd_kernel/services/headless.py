@@ -25,6 +25,8 @@ from typing import IO, Any, NamedTuple
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.telemetry.logs import about
+from vgd_kernel.system.process import PIPE, last_lines, wait_or_kill
+from vgd_kernel.system.process import spawn as spawn_process
 
 START_LIMIT_S = 60.0
 """Time until it listens; two to five seconds are usual."""
@@ -79,12 +81,11 @@ def spawn(
 ) -> Waiting:
     """Start the process of a server; the arguments are those of `HeadlessServer`."""
     log = tempfile.NamedTemporaryFile(prefix="vgd-server-", suffix=".log")  # noqa: SIM115 - lives as long as the process
-    process = subprocess.Popen(
+    process = spawn_process(
         [sys.executable, "-P", "-m", "vgd_server.headless"],
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
+        stdin=PIPE,
+        stdout=PIPE,
         stderr=log,
-        start_new_session=True,
         env=None if environment is None else dict(environment),
         cwd=root,
         **(account or {}),
@@ -132,12 +133,11 @@ class HeadlessServer:
         finally:
             timer.cancel()
         if place is None:
-            text = self.log_file.read_text(encoding="utf-8", errors="replace")
+            reason = last_lines(self.log_file.read_bytes()) or "no message"
             self.close()
-            lines = text.strip().splitlines()
             raise ServerError(
-                f"the headless Jupyter server did not start: {lines[-1] if lines else 'no message'}"
-                "; expected it to listen on 127.0.0.1. Is jupyter_server installed here?"
+                f"the headless Jupyter server did not start: {reason}; expected it to listen on "
+                "127.0.0.1. Is jupyter_server installed here?"
             )
         self.place = ServerPlace(place, order.token)
         atexit.register(self.close)
@@ -182,11 +182,7 @@ class HeadlessServer:
             if pipe is not None:
                 with contextlib.suppress(BrokenPipeError):
                     pipe.close()
-        try:
-            self._process.wait(STOP_LIMIT_S)
-        except subprocess.TimeoutExpired:
-            self._process.kill()
-            self._process.wait()
+        wait_or_kill(self._process, STOP_LIMIT_S)
         with contextlib.suppress(FileNotFoundError):
             self._log.close()
 

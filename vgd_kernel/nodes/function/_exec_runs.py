@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import re
-from asyncio.subprocess import Process
 from pathlib import Path
 from typing import Any
 
@@ -17,11 +16,11 @@ from vgd_kernel.nodes.function._processes import (
     TooMuchOutputError,
     chunks,
     gather,
-    signal_name,
     start_program,
     start_shell,
     text_or_bytes,
 )
+from vgd_kernel.system.process import Process, signal_name
 
 _ARGUMENT = re.compile(r'(?:[^\s"]+|"[^"]*")+')
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import signal
-from asyncio.subprocess import PIPE, Process
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 from typing import Any
@@ -13,6 +12,7 @@ from typing import Any
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.javascript_text import readable
 from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.system.process import PIPE, Process, start
 
 MOST_BYTES = 10_000_000
 """How much of an output is gathered before the command is ended; Node-RED's default."""
@@ -38,16 +38,9 @@ def _let_commands_hear_interrupts() -> None:
 
 async def start_shell(line: str, directory: Path | None = None) -> Process:
     """Start a line in a shell: bash where there is one."""
-    _let_commands_hear_interrupts()
     has_bash = await asyncio.to_thread(Path(_BASH).exists)
-    return await asyncio.create_subprocess_shell(
-        well_formed(line),
-        stdin=PIPE,
-        stdout=PIPE,
-        stderr=PIPE,
-        cwd=directory,
-        executable=_BASH if has_bash else None,
-    )
+    shell = _BASH if has_bash else None
+    return await _start(well_formed(line), cwd=directory, shell=True, executable=shell)  # noqa: S604 - the node's purpose
 
 
 async def start_program(arguments: list[str], directory: Path | None = None) -> Process:
@@ -56,10 +49,13 @@ async def start_program(arguments: list[str], directory: Path | None = None) -> 
     Raises:
         OSError: There is no such program, or it must not be started.
     """
+    return await _start(well_formed([*arguments]), cwd=directory)
+
+
+async def _start(command: str | list[str], **options: Any) -> Process:
     _let_commands_hear_interrupts()
-    own = well_formed([*arguments])
-    return await asyncio.create_subprocess_exec(
-        *own, stdin=PIPE, stdout=PIPE, stderr=PIPE, cwd=directory
+    return await start(
+        command, stdin=PIPE, stdout=PIPE, stderr=PIPE, start_new_session=False, **options
     )
 
 
@@ -104,11 +100,6 @@ def text_or_bytes(data: bytes) -> str | bytes:
     return data if text is None else text
 
 
-def signal_name(returncode: int | None) -> str | None:
-    """Return the name of the signal that ended a process, None when it ended by itself."""
-    return signal.Signals(-returncode).name if returncode is not None and returncode < 0 else None
-
-
 class Processes:
     """The running processes of a node, by id of the process."""
 
@@ -124,10 +115,10 @@ class Processes:
         """
         self._running[process.pid] = process
         try:
-            yield lambda: _send_signal(process, signal.SIGTERM)
+            yield process.popen.terminate
         finally:
             del self._running[process.pid]
-            await _end(process)
+            await process.stop(GRACE_S)
 
     def kill(self, name: Any, pid: Any) -> bool:
         """Send a signal to one process, or to the only one; False when there is none.
@@ -148,43 +139,15 @@ class Processes:
             return False
         if wanted not in signal.Signals.__members__:
             raise ExpressionError(f"Unknown signal: {wanted}")
-        _send_signal(found, signal.Signals[wanted])
+        found.popen.send_signal(signal.Signals[wanted])
         return True
-
-
-def _send_signal(process: Process, number: signal.Signals) -> None:
-    with contextlib.suppress(ProcessLookupError):
-        process.send_signal(number)
-
-
-def close_outputs(process: Process) -> None:
-    """Read no more of a process that was told to end: its children may hold its outputs open."""
-    transport = vars(process)["_transport"]  # a Process has no public way
-    for output in (1, 2):
-        transport.get_pipe_transport(output).close()
-
-
-async def _end(process: Process) -> None:
-    """End a process that still runs, and let go of its pipes, which its children may hold open."""
-    try:
-        if process.returncode is None:
-            _send_signal(process, signal.SIGTERM)
-            try:
-                await asyncio.wait_for(process.wait(), GRACE_S)
-            except TimeoutError:
-                _send_signal(process, signal.SIGKILL)
-                await process.wait()
-    finally:
-        vars(process)["_transport"].close()  # a Process has no public way
 
 
 __all__ = (
     "Processes",
     "TooMuchOutputError",
     "chunks",
-    "close_outputs",
     "gather",
-    "signal_name",
     "start_program",
     "start_shell",
     "text_or_bytes",

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import json
 import sys
 from collections.abc import Mapping
@@ -12,6 +11,7 @@ from typing import Any
 
 from vgd_kernel.model.backups import BackupOrder
 from vgd_kernel.services.backup.manifest import BackupError
+from vgd_kernel.system.process import PIPE, last_lines, start
 
 COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.cli.main", "backup", "--json")
 
@@ -26,27 +26,24 @@ class BackupCommand:
 
     async def make(self, order: BackupOrder) -> dict[str, Any]:
         """See `Backups.make`."""
-        process = await asyncio.create_subprocess_exec(
-            *COMMAND,
-            *order.arguments(),
-            str(self._folder),
-            stdin=asyncio.subprocess.DEVNULL,
-            stdout=asyncio.subprocess.PIPE,
-            stderr=asyncio.subprocess.PIPE,
+        process = await start(
+            [*COMMAND, *order.arguments(), self._folder],
+            stdout=PIPE,
+            stderr=PIPE,
             cwd=self._folder,
             env=self._environment,
+            start_new_session=False,
         )
         try:
             output, errors = await process.communicate()
         except asyncio.CancelledError:
-            with contextlib.suppress(ProcessLookupError):
-                process.terminate()  # it removes what it has begun
+            process.popen.terminate()  # it removes what it has begun
             await process.communicate()
             raise
         if process.returncode in (0, 1) and output:
             summary: dict[str, Any] = json.loads(output)
             return summary
-        last_line = errors.decode(errors="replace").strip().rpartition("\n")[2]
+        last_line = last_lines(errors)
         try:
             reason = str(json.loads(last_line)["error"])
         except (ValueError, TypeError, KeyError):

@@ -11,7 +11,6 @@ import contextlib
 import itertools
 import json
 import logging
-import os
 import signal
 import time
 from collections.abc import Callable, Sequence
@@ -27,8 +26,8 @@ from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.cluster.dashboard import Dashboard
 from vgd_kernel.services.cluster.dask_import import import_distributed
-from vgd_kernel.services.cluster.ending import runs
 from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.system.process import Process, runs, send_signal, start
 
 if TYPE_CHECKING:
     from vgd_kernel.services.cluster.trust import Trust
@@ -143,8 +142,7 @@ class EmbeddedCluster:
         for name in by_number[self._most :] if self._most else ():
             self._names.discard(name)
             if name in self._pids:
-                with contextlib.suppress(ProcessLookupError):
-                    os.kill(self._pids[name], signal.SIGTERM)
+                send_signal(self._pids[name], signal.SIGTERM)
 
     def grow(self) -> None:
         """Have one worker more, unless that is over the limit."""
@@ -156,8 +154,7 @@ class EmbeddedCluster:
     def end(self, card: WorkerCard) -> None:
         """Have one worker less: one that is empty."""
         self._names.discard(card.name)
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(card.pid, signal.SIGTERM)
+        send_signal(card.pid, signal.SIGTERM)
 
     def _begin(self, name: str, process: psutil.Process | None) -> None:
         self._names.add(name)
@@ -220,7 +217,7 @@ class EmbeddedCluster:
         if (
             self._closing.is_set() or name not in self._names
         ):  # that came while it was being started
-            child.terminate()
+            child.popen.terminate()
 
         async def greet() -> None:
             card = await await_card(self._scratch, name, child.pid)
@@ -240,7 +237,7 @@ class EmbeddedCluster:
         while runs(process):  # noqa: ASYNC110 - there is no event to wait for
             await asyncio.sleep(self._settings.look_every_s)
 
-    async def _spawn(self, name: str) -> asyncio.subprocess.Process:
+    async def _spawn(self, name: str) -> Process:
         arguments = [
             *self._command,
             "--scheduler", str(self._scheduler.address),
@@ -256,14 +253,7 @@ class EmbeddedCluster:
             identity = await asyncio.to_thread(self._trust.identity_for, name, folder)
             arguments += ["--identity", str(identity)]
         with self._open_log(name) as log:
-            return await asyncio.create_subprocess_exec(
-                *arguments,
-                stdin=asyncio.subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-                cwd=self._work_dir,
-                start_new_session=True,  # Ctrl+C in the server's terminal is not for workers
-            )
+            return await start(arguments, stdout=log, stderr=log, cwd=self._work_dir)
 
     def _open_log(self, name: str) -> IO[bytes]:
         path = self._folder / "logs" / f"{name}.log"
@@ -274,8 +264,7 @@ class EmbeddedCluster:
     def lost(self, card: WorkerCard) -> None:
         """End a worker that the server has lost but that may still be there, say frozen."""
         if card.pid in self._pids.values():
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(card.pid, signal.SIGKILL)
+            send_signal(card.pid, signal.SIGKILL)
 
     async def close(self) -> None:
         """Stop the workers and the scheduler."""
@@ -292,8 +281,7 @@ class EmbeddedCluster:
 
     def _signal(self, number: signal.Signals) -> None:
         for pid in self._pids.values():
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, number)
+            send_signal(pid, number)
 
     def _note(self, name: str, process: psutil.Process) -> None:
         self._pids[name] = process.pid

@@ -10,6 +10,7 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel.services.cluster.addresses import is_local
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.system.process import runs
 
 REFUSAL_LIMIT_S = 1.0
 """A machine that is there refuses a connection to a closed port at once."""
@@ -67,12 +68,4 @@ def _ends_within(process: psutil.Process, limit_s: float) -> bool:
     return True
 
 
-def runs(process: psutil.Process) -> bool:
-    """Tell whether a process lives; one that has ended but was not reaped does not."""
-    try:
-        return bool(process.is_running() and process.status() != psutil.STATUS_ZOMBIE)
-    except psutil.NoSuchProcess:
-        return False
-
-
-__all__ = ("GRACE_S", "REFUSAL_LIMIT_S", "has_ended", "runs")
+__all__ = ("GRACE_S", "REFUSAL_LIMIT_S", "has_ended")

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
-import subprocess
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.system.process import TimeoutExpired, run
 
 SYSTEM_FOLDER = Path("/etc/systemd/system")
 
@@ -144,10 +144,8 @@ def control(*command: str) -> None:
         PlatformError: It is not there, or fails.
     """
     try:
-        done = subprocess.run(  # noqa: S603 - our own words
-            command, capture_output=True, text=True, check=False, timeout=COMMAND_LIMIT_S
-        )
-    except (OSError, subprocess.TimeoutExpired) as error:
+        done = run(command, stdin=None, text=True, timeout_s=COMMAND_LIMIT_S)  # polkit may prompt
+    except (OSError, TimeoutExpired) as error:
         answer = str(error)
     else:
         if not done.returncode:

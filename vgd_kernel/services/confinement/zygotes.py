@@ -21,6 +21,7 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.services.confinement.orders import FORK, ORDER, REAP, REPLY
 from vgd_kernel.services.confinement.view import View, import_path
+from vgd_kernel.system.process import DEVNULL, last_lines, run, spawn, wait_or_kill
 
 ANSWER_S = 120.0
 """Longest wait for a zygote; importing pandas takes long on a small, busy machine."""
@@ -136,11 +137,7 @@ class Zygote:
             (process, control, folder), self._running = self._running, None
             self._workers.clear()
             control.close()
-            try:
-                process.communicate(timeout=5)
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
+            wait_or_kill(process, 5)
             _remove(folder)
 
     def _ask(self, order: bytes, descriptors: Sequence[int] = ()) -> tuple[int, ...]:
@@ -175,14 +172,12 @@ class Zygote:
         wrapping = view.wrapping(bubblewrap, folder) if bubblewrap else []
         with tempfile.TemporaryFile() as errors:
             with theirs:
-                process = subprocess.Popen(  # noqa: S603 - our own command
+                process = spawn(
                     [*wrapping, sys.executable, "-I", "-c", _START, arguments],
-                    stdin=subprocess.DEVNULL,
-                    stdout=subprocess.DEVNULL,
+                    stdout=DEVNULL,
                     stderr=errors,
                     pass_fds=(theirs.fileno(),),
                     env=self._variables,
-                    start_new_session=True,
                 )
             self._running = process, control, folder
             try:
@@ -190,8 +185,7 @@ class Zygote:
             except OSError as error:
                 self.close()
                 errors.seek(0)
-                lines = errors.read().decode(errors="replace").strip().splitlines()
-                raise ChildProcessError(lines[-1] if lines else str(error)) from None
+                raise ChildProcessError(last_lines(errors.read()) or str(error)) from None
 
 
 def _reply(control: socket.socket) -> tuple[int, ...]:
@@ -207,7 +201,7 @@ def _remove(folder: str) -> None:
     if Path(folder).exists():  # folders without permissions, or nested too deeply for Python
         for command in (["chmod", "-R", "u+rwx", folder], ["rm", "-rf", folder]):
             with suppress(OSError):
-                subprocess.run(command, capture_output=True, check=False)  # noqa: S603 - our words
+                run(command)
 
 
 _zygotes: dict[View, Zygote] = {}

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import subprocess
 import sys
 from typing import Any
 
@@ -11,6 +10,7 @@ from vgd_kernel.model.errors import NodeMemoryError
 from vgd_kernel.services.heavy.pickling import pack, pack_message, unpack
 from vgd_kernel.services.heavy.pipe import read, write
 from vgd_kernel.services.interrupts import INTERRUPT
+from vgd_kernel.system.process import PIPE, spawn
 
 COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.services.heavy.child")
 
@@ -29,9 +29,7 @@ class WorkProcess:
             OSError: The machine has no room for another process.
         """
         self.has_ended = False
-        self._process = subprocess.Popen(  # noqa: S603 - our own command
-            COMMAND, stdin=subprocess.PIPE, stdout=subprocess.PIPE
-        )
+        self._process = spawn(COMMAND, stdin=PIPE, stdout=PIPE, start_new_session=False)
         assert self._process.stdin is not None
         assert self._process.stdout is not None
         self._requests, self._answers = self._process.stdin, self._process.stdout

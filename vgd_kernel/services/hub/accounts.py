@@ -5,13 +5,13 @@ from __future__ import annotations
 import os
 import re
 import shutil
-import subprocess
 import sys
 from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.hub.folder import new_password
 from vgd_kernel.services.spaces.home import FIRST_PERSON, Account, find_account
+from vgd_kernel.system.process import run
 
 _NAME = re.compile(r"[a-z_][a-z0-9._-]{0,31}")
 
@@ -64,10 +64,8 @@ def check_reach(account: Account, folder: Path) -> None:
     """
     program = "import os, sys, vgd_server; sys.exit(0 if os.access(sys.argv[1], os.X_OK) else 3)"
     try:
-        code = subprocess.run(  # noqa: S603 - our own Python
-            [sys.executable, "-P", "-c", program, str(folder)],
-            cwd="/", capture_output=True, check=False, **account.process(),
-        ).returncode  # fmt: skip
+        command = [sys.executable, "-P", "-c", program, str(folder)]
+        code = run(command, cwd="/", **account.process()).returncode
     except PermissionError:
         code = 1
     if code == 3:
@@ -98,9 +96,7 @@ def _call(program: str, *arguments: str, text: str = "") -> None:
             f"this machine has no {program}; expected it for making an account. Make the account "
             "by the machine's own means, and run this again."
         )
-    done = subprocess.run(  # noqa: S603 - names are checked, and there is no shell
-        [path, *arguments], input=text, capture_output=True, text=True, check=False
-    )
+    done = run([path, *arguments], input=text, text=True)  # names are checked; there is no shell
     if done.returncode:
         raise PlatformError(
             f"{program} failed: {done.stderr.strip()}; expected it to make an account. Make the "

@@ -10,7 +10,6 @@ import contextlib
 import json
 import os
 import shutil
-import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator, Mapping
@@ -26,6 +25,7 @@ from vgd_kernel.services.hub.config import HubSettings
 from vgd_kernel.services.hub.creating import is_free
 from vgd_kernel.services.hub.folder import HAND_OVER, SERVICE, HubFolder
 from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.process import last_lines, spawn
 
 LIMIT_S = 180.0
 """Time for a start or a stop; five seconds are usual."""
@@ -112,10 +112,9 @@ class HubProcess:
         self._folder.run.mkdir(mode=0o700, exist_ok=True)
         command = [*jupyter_command("jupyterhub.app"), "-f", str(self._folder.config)]
         with self._folder.log.open("ab") as log:
-            process = psutil.Popen(
-                command, cwd=self._folder.path, env=self._environment, start_new_session=True,
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-            )  # fmt: skip
+            process = spawn(
+                command, cwd=self._folder.path, env=self._environment, stdout=log, stderr=log
+            )
         own = self._settings
         hub = RunningHub(process.pid, own.hub_address, own.hub_api_port, own.hub_service_port)
         write_private(self._note, json.dumps(asdict(hub)).encode())
@@ -123,11 +122,10 @@ class HubProcess:
             is_over = wait_for(lambda: process.poll() is not None or _serves(api))
         if is_over and process.poll() is None:
             return hub
-        with contextlib.suppress(psutil.NoSuchProcess):
-            process.terminate()
-        lines = self._folder.log.read_text("utf-8", "replace").splitlines()[-LOG_LINES:]
+        process.terminate()
+        end = last_lines(self._folder.log.read_bytes(), LOG_LINES)
         raise PlatformError(
-            "\n".join([f"the hub did not start; expected it to. {self._folder.log} ends:", *lines])
+            f"the hub did not start; expected it to. {self._folder.log} ends:\n{end}"
         )
 
     def stop(self) -> None:

@@ -13,6 +13,8 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Literal
 
+from vgd_kernel.system.process import runs
+
 Role = Literal["run", "server", "standby"]
 """``standby`` is a worker that holds its server's port while that server is down."""
 
@@ -80,7 +82,7 @@ def _read(path: Path) -> Holder | None:
 
     try:
         holder = Holder(**json.loads(path.read_bytes()))
-        is_alive = psutil.Process(holder.pid).status() != psutil.STATUS_ZOMBIE
+        is_alive = runs(psutil.Process(holder.pid))
     except (OSError, ValueError, TypeError, psutil.Error):
         return None
     return holder if is_alive else None

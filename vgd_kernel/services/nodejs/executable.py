@@ -6,7 +6,6 @@ import importlib.util
 import os
 import re
 import shutil
-import subprocess
 import sys
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -14,6 +13,7 @@ from functools import lru_cache
 from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.system.process import TimeoutExpired, run
 
 OLDEST = (22, 9, 0)
 """What Node-RED 5 asks for."""
@@ -106,10 +106,8 @@ def _from_wheel() -> NodeJs | None:
 @lru_cache(maxsize=8)
 def _version(program: str, _modified_ns: int) -> tuple[int, ...]:
     try:
-        result = subprocess.run(  # noqa: S603 - the program that the settings name
-            (program, "--version"), capture_output=True, timeout=30, check=False
-        )
-    except (OSError, subprocess.TimeoutExpired):
+        result = run((program, "--version"), timeout_s=30)
+    except (OSError, TimeoutExpired):
         return ()
     text = result.stdout.decode(errors="replace")
     return _numbers(text[1:]) if text.startswith("v") else ()

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import hashlib
 import shutil
-import subprocess
 import sys
 import tempfile
 from collections.abc import Mapping
@@ -18,6 +17,7 @@ from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.nodejs.executable import NodeJs
+from vgd_kernel.system.process import TimeoutExpired, run
 
 INSTALL_S = 900.0
 """Longest wait for npm; it takes 15 s on a laptop."""
@@ -81,20 +81,13 @@ class LockedPackages:
                 except OSError:
                     if not self.are_in(target):  # else another process was faster
                         raise
-        except (OSError, subprocess.TimeoutExpired) as error:
+        except (OSError, TimeoutExpired) as error:
             raise self._failure(str(error)) from None
 
     def _fill(self, staging: Path, nodejs: NodeJs, environment: Mapping[str, str]) -> None:
         stand_ins = [each.parent for each in staging.glob("*/package.json")]
-        result = subprocess.run(  # noqa: S603 - npm, with fixed arguments
-            (*nodejs.npm(), *_NPM_CI),
-            cwd=staging,
-            env=nodejs.environment(environment),
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            timeout=INSTALL_S,
-            check=False,
-        )
+        command = (*nodejs.npm(), *_NPM_CI)
+        result = run(command, cwd=staging, env=nodejs.environment(environment), timeout_s=INSTALL_S)
         if result.returncode:
             lines = result.stderr.decode(errors="replace").replace("npm error", "").splitlines()
             raise self._failure("; ".join([each.strip() for each in lines if each.strip()][:4]))

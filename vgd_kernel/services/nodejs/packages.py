@@ -17,6 +17,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.nodejs.installation import Installation
+from vgd_kernel.system.process import run
 
 DESCRIBE_S = 60.0
 """Longest time for the forms of one package; each script of them has a second."""
@@ -74,13 +75,8 @@ def describe(package: Package, installation: Installation) -> Mapping[str, Any]:
     readable = (f"--allow-fs-read={path}" for path in (package.folder, _DESCRIBE.parent))
     options = ("--permission", *readable) if nodejs.version >= _HAS_PERMISSIONS else ()
     try:
-        result = subprocess.run(  # noqa: S603 - Node.js and a script of ours
-            (nodejs.path, *options, _DESCRIBE, package.folder),
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            timeout=DESCRIBE_S,
-            check=True,
-        )
+        result = run((nodejs.path, *options, _DESCRIBE, package.folder), timeout_s=DESCRIBE_S)
+        result.check_returncode()
         description = dict(json.loads(result.stdout))
     except (OSError, ValueError, subprocess.SubprocessError) as error:
         output = getattr(error, "stderr", None) or b""

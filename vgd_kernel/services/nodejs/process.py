@@ -11,7 +11,6 @@ from __future__ import annotations
 import asyncio
 import atexit
 import logging
-import os
 import select
 import signal
 import subprocess
@@ -27,7 +26,7 @@ from typing import Any
 from vgd_kernel.services.nodejs.channel import Channel, selector_of
 from vgd_kernel.services.nodejs.codec import Codec
 from vgd_kernel.services.nodejs.executable import NodeJs
-from vgd_kernel.services.nodejs.lifeline import lifeline
+from vgd_kernel.system.process import PIPE, STDOUT, describe_exit, kill_group, lifeline, spawn
 
 logger = logging.getLogger(__name__)
 
@@ -188,7 +187,7 @@ class NodeProcess:
         self._kill_reason = self._kill_reason or reason
         child = self._child
         if child is not None and child.returncode is None:
-            _kill_group(child)
+            kill_group(child)
 
     async def stop(self, grace_s: float = 0.0) -> None:
         """Give the process some time to end by itself, then kill it; returns when it is gone."""
@@ -265,15 +264,13 @@ class NodeProcess:
             *launch.arguments,
         )
         try:
-            child = self._child = subprocess.Popen(  # noqa: S603 - Node.js and a script of ours
+            child = self._child = spawn(
                 command,
                 cwd=launch.folder,
                 env=launch.environment,
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.PIPE,
-                stderr=subprocess.STDOUT,
+                stdout=PIPE,
+                stderr=STDOUT,
                 pass_fds=[number for channel in channels for number in channel.inherited],
-                start_new_session=True,  # an interrupt of the kernel is not for it
             )
         except (OSError, ValueError) as error:
             self._on_loop(self._end, f"could not be started ({error})")
@@ -288,12 +285,12 @@ class NodeProcess:
         reader.start()
         with lifeline(child.pid):
             code = child.wait()
-            _kill_group(child)
+            kill_group(child)
         atexit.unregister(self.kill)
         reader.join(1.0)
         for cleanup in self.cleanups:
             cleanup()
-        self._on_loop(self._end, f"ended with code {code}" if code >= 0 else _signalled(-code))
+        self._on_loop(self._end, describe_exit(code, explain_signal=True))
 
     def _read_output(self, child: subprocess.Popen[bytes]) -> None:
         assert child.stdout is not None
@@ -324,18 +321,6 @@ class NodeProcess:
         if any("heap out of memory" in line for line in output):
             reason = "ran out of memory"
         self.ended.set_result(Ending(self._kill_reason or reason, self._is_hung, output))
-
-
-def _kill_group(child: subprocess.Popen[bytes]) -> None:
-    with suppress(OSError):
-        if sys.platform == "win32":
-            child.kill()
-        else:
-            os.killpg(child.pid, signal.SIGKILL)
-
-
-def _signalled(number: int) -> str:
-    return f"was ended by signal {number} ({signal.strsignal(number)})"
 
 
 def restart_delay_s(failures: int) -> float:

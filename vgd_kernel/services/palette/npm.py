@@ -4,11 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import json
-import os
 import re
-import signal
 import subprocess
-import sys
 import tempfile
 import threading
 from collections import deque
@@ -19,6 +16,7 @@ from typing import Any
 
 from vgd_kernel.services.nodejs.executable import find_nodejs
 from vgd_kernel.services.palette.errors import InstallCancelledError, PackageError
+from vgd_kernel.system.process import PIPE, kill_group, spawn
 
 LOG_LINES = 12
 """Lines of npm's complaint that an error repeats."""
@@ -62,7 +60,7 @@ class Cancellation:
         """End the process that runs, and each that would follow."""
         self.is_cancelled = True
         if (process := self._process) is not None:
-            _kill(process)
+            kill_group(process)  # with the compilers that it has started
 
     def check(self) -> None:
         """Raise `InstallCancelledError` once it is cancelled."""
@@ -77,7 +75,7 @@ class Cancellation:
             self.check()
             yield
         except BaseException:
-            _kill(process)
+            kill_group(process)
             raise
         finally:
             self._process = None
@@ -127,7 +125,7 @@ class Npm:
             self._start([str(script or self.cli), *arguments], folder, output) as process,
             (cancellation or Cancellation()).covering(process),
         ):
-            timer = threading.Timer(limit_s, _kill, [process])
+            timer = threading.Timer(limit_s, kill_group, [process])
             timer.daemon = True
             timer.start()
             try:
@@ -159,16 +157,14 @@ class Npm:
 
     def _start(self, arguments: Sequence[str], folder: Path, output: Any) -> subprocess.Popen[str]:
         try:
-            return subprocess.Popen(  # noqa: S603 - no shell; names are checked by parse_spec
+            return spawn(  # no shell; names are checked by parse_spec
                 [str(self.node), *arguments],
                 cwd=folder,
                 env={**self.environment, **_OPTIONS},
-                stdin=subprocess.DEVNULL,
                 stdout=output,
-                stderr=subprocess.PIPE,
+                stderr=PIPE,
                 encoding="utf-8",
                 errors="replace",
-                start_new_session=True,  # so that compilers end with it
             )
         except OSError as error:
             raise PackageError(f"{self.node} cannot be started: {error.strerror}.") from None
@@ -204,14 +200,6 @@ def explain(log: Sequence[str]) -> str:
             "Install them and try again.\n" + "\n".join(causes)
         ).rstrip()
     return "npm failed:\n" + "\n".join(lines[:LOG_LINES])
-
-
-def _kill(process: subprocess.Popen[str]) -> None:
-    with contextlib.suppress(OSError):
-        if sys.platform == "win32":
-            process.kill()
-        elif process.returncode is None:
-            os.killpg(process.pid, signal.SIGKILL)
 
 
 __all__ = ("UNREACHABLE", "Cancellation", "Npm", "explain", "find_npm")

@@ -4,10 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import os
-import signal
 import socket
-import subprocess
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -24,6 +21,7 @@ from vgd_kernel.services.nodejs.process import restart_delay_s
 from vgd_kernel.services.processes.link import Link, LinkError
 from vgd_kernel.services.processes.values import Value
 from vgd_kernel.services.processes.web import FarRoutes
+from vgd_kernel.system.process import describe_exit, kill_group, start
 
 logger = logging.getLogger(__name__)
 
@@ -154,13 +152,7 @@ class Child:
         """Run one process to its end, and return how it ended."""
         near, far = socket.socketpair()
         with near, far:
-            process = await asyncio.create_subprocess_exec(
-                *self._command,
-                str(far.fileno()),
-                stdin=subprocess.DEVNULL,
-                pass_fds=(far.fileno(),),
-                start_new_session=True,  # Ctrl-C is for the main process, which stops the others
-            )
+            process = await start([*self._command, str(far.fileno())], pass_fds=(far.fileno(),))
             far.close()
             link = Link(self._handlers())
             try:
@@ -170,15 +162,14 @@ class Child:
             finally:
                 self.pid = 0
                 link.close()
-                with suppress(ProcessLookupError, PermissionError):
-                    os.killpg(process.pid, signal.SIGKILL)  # with what its nodes have started
+                kill_group(process.popen)  # with what its nodes have started
                 self.routes.detach()
                 for id in tuple(self._with_status):
                     self._on_events([[id, "", "", "", 0.0]], [], [])
                 code = await process.wait()
         if is_hung:
             return f"did not answer for {HUNG_BEATS * BEAT_S:g} s and was killed"
-        return f"ended with code {code}" if code >= 0 else f"was ended by signal {-code}"
+        return describe_exit(code)
 
     async def _serve(self, link: Link, pid: int) -> bool:
         """Start its flows and wait until the link closes, or return True when the process hangs."""

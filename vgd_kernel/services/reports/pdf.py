@@ -5,16 +5,14 @@ Source of the switches: Chromium, ``headless/README.md`` and ``components/headle
 
 from __future__ import annotations
 
-import contextlib
 import os
 import re
 import shutil
-import signal
-import subprocess
 import tempfile
 from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.system.process import TimeoutExpired, last_lines, run
 
 BROWSERS = (
     "chromium-headless-shell", "chrome-headless-shell", "chromium", "chromium-browser",
@@ -77,33 +75,25 @@ def to_pdf(html: str, *, browser: str = "", timeout_s: float = 120) -> bytes:
             command.append("--no-sandbox")  # Chromium does not start as root with it
         output = _run([*command, f"--print-to-pdf={pdf}", page.as_uri()], timeout_s)
         if not pdf.exists():
-            last = output.strip().rpartition("\n")[2] or "no message"
+            last = last_lines(output) or "no message"
             raise PdfError(f"no PDF: {program} ended without one ({last}). Check that it starts.")
         return pdf.read_bytes()
 
 
-def _run(command: list[str], timeout_s: float) -> str:
+def _run(command: list[str], timeout_s: float) -> bytes:
     """Return what the browser says; it and its helpers have ended then."""
     with tempfile.TemporaryFile() as log:
         try:
-            process = subprocess.Popen(  # noqa: S603 - a browser, with our own arguments
-                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
-            )
-        except OSError as error:
-            raise PdfError(f"no PDF: {command[0]} does not start: {error.strerror}.") from None
-        try:
-            process.wait(timeout_s)
-        except subprocess.TimeoutExpired:
-            with contextlib.suppress(AttributeError, ProcessLookupError):  # Windows has no groups
-                os.killpg(process.pid, signal.SIGKILL)
-            process.kill()
-            process.wait()
+            run(command, timeout_s=timeout_s, stdout=log, stderr=log, start_new_session=True)
+        except TimeoutExpired:
             raise PdfError(
                 f"no PDF: {command[0]} had not printed the page after {timeout_s:g} s. Put fewer "
                 "points or rows on it."
             ) from None
+        except OSError as error:
+            raise PdfError(f"no PDF: {command[0]} does not start: {error.strerror}.") from None
         log.seek(0)
-        return log.read().decode(errors="replace")
+        return log.read()
 
 
 __all__ = ("BROWSERS", "PdfError", "find_browser", "to_pdf")

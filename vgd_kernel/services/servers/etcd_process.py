@@ -7,17 +7,16 @@ import logging
 import os
 import platform
 import shutil
-import subprocess
 import threading
 import time
 from pathlib import Path
 
-from vgd_kernel.services.nodejs.lifeline import lifeline
 from vgd_kernel.services.servers.errors import EtcdRefusedError, NoMajorityError
 from vgd_kernel.services.servers.etcd import Etcd, Json
 from vgd_kernel.services.servers.keys import Keys
 from vgd_kernel.services.servers.log import MAX_ENTRY_BYTES
 from vgd_kernel.services.servers.seat import CLIENTS, MEMBERS, Address, Seat
+from vgd_kernel.system.process import lifeline, spawn, wait_or_kill
 
 LOOK_S = 0.2
 """How often the process is looked at."""
@@ -97,14 +96,9 @@ class EtcdProcess:
 
     def _run_once(self, options: list[str], stop: threading.Event) -> None:
         with self._log.open("ab") as log:
-            process = subprocess.Popen(  # noqa: S603 - the program of the settings
-                [shutil.which(self._program) or self._program, *self._options(), *options],
-                env=_environment(),
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-                start_new_session=True,  # Ctrl+C is for the server, which still has to resign
-            )
+            command = [shutil.which(self._program) or self._program, *self._options(), *options]
+            # in its own session: Ctrl+C is for the server, which still has to resign
+            process = spawn(command, env=_environment(), stdout=log, stderr=log)
         self.pid, has_vote = process.pid, False
         with lifeline(process.pid):
             try:
@@ -115,10 +109,7 @@ class EtcdProcess:
                             os.truncate(self._log, 0)
             finally:
                 process.terminate()
-                with contextlib.suppress(subprocess.TimeoutExpired):
-                    process.wait(STOP_LIMIT_S)
-                process.kill()
-                process.wait()
+                wait_or_kill(process, STOP_LIMIT_S)
                 self.pid = 0
         if not stop.is_set():
             self._report(f"its etcd ended with code {process.returncode}; {self._log} says why")

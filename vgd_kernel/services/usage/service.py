@@ -11,7 +11,6 @@ import asyncio
 import contextlib
 import logging
 import math
-import os
 import signal
 import sqlite3
 import threading
@@ -38,6 +37,7 @@ from vgd_kernel.services.usage.limits import (
 from vgd_kernel.services.usage.meter import Key, Meter, Reading
 from vgd_kernel.services.usage.rulings import Judge, Kind, Ruling, Use
 from vgd_kernel.services.usage.throttle import Throttle
+from vgd_kernel.system.process import send_signal
 
 if TYPE_CHECKING:
     from vgd_kernel.services.cluster.deployments import Deployments
@@ -289,8 +289,7 @@ class Usage:
                 await self._deployments.stop_for(flow.name, ruling.text)
             # Python seldom gives memory back; the worker starts again, and so do its other flows
             for pid in reading.workers[flow.kind, flow.name] * (ruling.resource == "memory"):
-                with contextlib.suppress(ProcessLookupError):
-                    os.kill(pid, signal.SIGTERM)
+                send_signal(pid, signal.SIGTERM)
         self._day(flow.kind, flow.name)["note"] = ruling.text
 
     # -- disk and ledger -----------------------------------------------------------------------

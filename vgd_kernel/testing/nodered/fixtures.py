@@ -13,6 +13,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from vgd_kernel.system.process import DEVNULL, Process, run, start
 from vgd_kernel.testing.nodered.actions import end_connections
 
 FIXTURES = frozenset({"mqtt", "cert", "proxy"})
@@ -124,7 +125,7 @@ class Broker:
             f"listener {port} 127.0.0.1\nallow_anonymous true\npersistence false\n"
             f"log_type none\nuser root\n{extra}"
         )
-        self._process: asyncio.subprocess.Process | None = None
+        self._process: Process | None = None
 
     async def __aenter__(self) -> Broker:
         """Start it; it accepts connections.
@@ -136,9 +137,9 @@ class Broker:
         if program is None:
             raise FileNotFoundError("no mosquitto; expected it for MQTT. Install Debian's package.")
         self._config.write_text(self._text, encoding="utf-8")
-        null = asyncio.subprocess.DEVNULL
-        self._process = await asyncio.create_subprocess_exec(
-            program, "-c", str(self._config), stdout=null, stderr=null
+        command = (program, "-c", self._config)
+        self._process = await start(
+            command, stdout=DEVNULL, stderr=DEVNULL, start_new_session=False
         )
         async with asyncio.timeout(60):
             while not await _accepts(self._port):  # noqa: ASYNC110 - another process's state
@@ -148,9 +149,7 @@ class Broker:
     async def __aexit__(self, *error: object) -> None:
         """End it at once."""
         if self._process is not None:
-            with contextlib.suppress(ProcessLookupError):
-                self._process.kill()
-            await self._process.wait()
+            await self._process.stop()
 
 
 async def _accepts(port: int) -> bool:
@@ -164,14 +163,12 @@ async def _accepts(port: int) -> bool:
 
 async def make_certificate(folder: Path) -> None:
     """Write ``cert.pem`` and ``key.pem`` for localhost, signed by themselves."""
-    null = asyncio.subprocess.DEVNULL
-    process = await asyncio.create_subprocess_exec(
+    command = (
         "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
         "-keyout", str(folder / "key.pem"), "-out", str(folder / "cert.pem"), "-days", "30",
         "-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost,IP:127.0.0.1",
-        stdout=null, stderr=null,
     )  # fmt: skip
-    if await process.wait():
+    if (await asyncio.to_thread(run, command)).returncode:
         raise RuntimeError("openssl made no certificate; expected openssl 1.1.1 or newer")
 
 

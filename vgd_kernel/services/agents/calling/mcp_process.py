@@ -15,13 +15,13 @@ from collections.abc import AsyncIterator
 from typing import Any
 
 import anyio
-import psutil  # type: ignore[import-untyped]  # it has no types
 from anyio.streams.memory import MemoryObjectReceiveStream, MemoryObjectSendStream
 from mcp.client.stdio import get_default_environment
 from mcp.shared.message import SessionMessage
 from mcp.types import ErrorData, JSONRPCError, jsonrpc_message_adapter
 
 from vgd_kernel.model.calls import CallFailedError, Target, too_large
+from vgd_kernel.system.process import PIPE, Process, descendants, kill_all, start
 
 TOO_LARGE = -31999
 """JSON-RPC code that stands in for an answer beyond the limit; outside of the reserved range."""
@@ -75,22 +75,17 @@ class ServerProcess:
                     await asyncio.gather(*pumps, return_exceptions=True)
                     await _end(process)
 
-    async def _start(self) -> asyncio.subprocess.Process:
+    async def _start(self) -> Process:
         options, login = self._target.options, self._target.login
         program, *arguments = options["command"]
         environment = {**get_default_environment(), **options.get("env", {})}
         if login.kind == "key":
             environment[login.name or "API_KEY"] = login.secret
         try:
-            return await asyncio.create_subprocess_exec(
-                shutil.which(program, path=environment.get("PATH")) or program,
-                *arguments,
-                stdin=asyncio.subprocess.PIPE,
-                stdout=asyncio.subprocess.PIPE,
-                stderr=asyncio.subprocess.PIPE,
-                env=environment,
-                cwd=options.get("cwd") or None,
-                start_new_session=True,  # Ctrl+C in a notebook is not meant for it
+            command = [shutil.which(program, path=environment.get("PATH")) or program, *arguments]
+            folder = options.get("cwd") or None
+            return await start(
+                command, stdin=PIPE, stdout=PIPE, stderr=PIPE, env=environment, cwd=folder
             )
         except (OSError, ValueError) as error:
             raise CallFailedError(
@@ -99,7 +94,7 @@ class ServerProcess:
                 "ENOENT",
             ) from None
 
-    async def _hear(self, process: asyncio.subprocess.Process) -> None:
+    async def _hear(self, process: Process) -> None:
         assert process.stderr is not None
         while chunk := await process.stderr.read(_CHUNK_BYTES):
             self._remember(chunk[-2000:])
@@ -110,7 +105,7 @@ class ServerProcess:
 
     async def _read(
         self,
-        process: asyncio.subprocess.Process,
+        process: Process,
         arriving: MemoryObjectSendStream[SessionMessage | Exception],
         complaints: asyncio.Future[None],
     ) -> None:
@@ -157,9 +152,7 @@ class ServerProcess:
         return JSONRPCError(jsonrpc="2.0", id=int(id[1]), error=error)
 
 
-async def _write(
-    process: asyncio.subprocess.Process, leaving: MemoryObjectReceiveStream[SessionMessage]
-) -> None:
+async def _write(process: Process, leaving: MemoryObjectReceiveStream[SessionMessage]) -> None:
     assert process.stdin is not None
     async for outgoing in leaving:
         text = outgoing.message.model_dump_json(by_alias=True, exclude_unset=True)
@@ -168,24 +161,17 @@ async def _write(
             await process.stdin.drain()
 
 
-async def _end(process: asyncio.subprocess.Process) -> None:
+async def _end(process: Process) -> None:
     """Close its input, as the protocol says; then kill it, and what launchers such as npx began."""
     assert process.stdin is not None
-    family: list[Any] = []
-    if process.returncode is None:
-        with contextlib.suppress(psutil.Error):
-            family.append(psutil.Process(process.pid))
-            family += await asyncio.to_thread(family[0].children, recursive=True)
+    family = await asyncio.to_thread(descendants, process.pid) if process.returncode is None else []
     process.stdin.close()
     try:
         with contextlib.suppress(TimeoutError):
-            await asyncio.wait_for(process.wait(), END_S)
+            await asyncio.wait_for(process.communicate(), END_S)
     finally:
-        for member in family:
-            with contextlib.suppress(psutil.Error):
-                member.kill()
-    with contextlib.suppress(TimeoutError):
-        await asyncio.wait_for(process.communicate(), END_S)
+        kill_all(family)
+        await process.stop()
 
 
 __all__ = ("END_S", "TOO_LARGE", "ServerProcess")

@@ -11,6 +11,7 @@ from typing import Any
 
 from vgd_kernel.services.schedule.running.results import RESULTS
 from vgd_kernel.services.schedule.running.written import WRITTEN
+from vgd_kernel.system.process import last_lines
 
 RUNS = "runs"
 """Name of the folder, beside a target, that holds the folders of its runs."""
@@ -74,8 +75,7 @@ def read_record(folder: Path) -> dict[str, Any]:
 
 def last_line(folder: Path) -> str:
     """Return the last line of a run's log, empty when there is none."""
-    lines = (folder / LOG).read_text(encoding="utf-8", errors="replace").strip().splitlines()
-    return lines[-1] if lines else ""
+    return last_lines((folder / LOG).read_bytes())
 
 
 __all__ = (

@@ -6,7 +6,7 @@ import contextlib
 import time
 from dataclasses import dataclass, field
 
-from vgd_kernel.services.schedule.running.ending import end_tree
+from vgd_kernel.system.process import end_tree
 
 
 @dataclass(slots=True, eq=False)

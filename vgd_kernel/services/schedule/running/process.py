@@ -12,12 +12,12 @@ from typing import Any
 from vgd_kernel.model.job import Progress
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.services.schedule.running import Tell
-from vgd_kernel.services.schedule.running.ending import end_tree
 from vgd_kernel.services.schedule.running.folder import FOLDER_VARIABLE, LOG, last_line
 from vgd_kernel.services.schedule.running.going import Going
 from vgd_kernel.services.schedule.running.parameters import TargetError
 from vgd_kernel.services.schedule.running.processes import Processes
 from vgd_kernel.services.schedule.running.run_log import RunLog
+from vgd_kernel.system.process import Process, end_tree
 
 EXIT_S = 2.0
 """Time after the grace period in which a process ends itself; then it is killed from outside."""
@@ -82,7 +82,7 @@ async def carry_out(
     return results
 
 
-async def _stop(process: asyncio.subprocess.Process, log: RunLog) -> None:
+async def _stop(process: Process, log: RunLog) -> None:
     """Ask a process to stop, kill it if it has not after the grace period, and finish its log."""
     assert process.stdin is not None
     process.stdin.close()
@@ -93,7 +93,7 @@ async def _stop(process: asyncio.subprocess.Process, log: RunLog) -> None:
         if process.returncode is None:
             end_tree(process.pid)  # on the loop: who cancels must be able to count on it
         await asyncio.to_thread(log.finish)
-        await process.wait()
+        await process.stop()
 
 
 async def despite_cancellation(cleanup: Coroutine[Any, Any, None]) -> None:

@@ -12,6 +12,8 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
+from vgd_kernel.system.process import PIPE, Process, start
+
 MOST_BYTES = 256 * 1024 * 1024
 """Longest line of results; results are values to compare, not data sets."""
 
@@ -27,7 +29,7 @@ class Started(NamedTuple):
         output: Reading end of the pipe that is its standard error; whoever takes it closes it.
     """
 
-    process: asyncio.subprocess.Process
+    process: Process
     output: int
 
 
@@ -72,13 +74,12 @@ class Processes:
     async def _start(self, command: Sequence[str]) -> Started:
         output, stderr = os.pipe()
         try:
-            process = await asyncio.create_subprocess_exec(
-                *command,
-                stdin=asyncio.subprocess.PIPE,
-                stdout=asyncio.subprocess.PIPE,
+            process = await start(
+                command,
+                stdin=PIPE,
+                stdout=PIPE,
                 stderr=stderr,
                 env=self._environment,
-                start_new_session=True,
                 limit=MOST_BYTES,
             )
         except BaseException:

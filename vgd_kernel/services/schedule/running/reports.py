@@ -18,7 +18,7 @@ from vgd_kernel.model.secrecy import redact
 from vgd_kernel.services.discretion import print_no_secrets
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.services.schedule.running import written
-from vgd_kernel.services.schedule.running.ending import end_children
+from vgd_kernel.system.process import descendants, end_children, kill_all, runs
 
 
 class Reports:
@@ -44,12 +44,10 @@ class Reports:
     def wait_for_stop(self) -> None:
         """Wait until the standard input closes; then interrupt the run, and exit in time."""
         sys.stdin.read()
-        import psutil  # type: ignore[import-untyped]  # it has no types
-
         deadline = time.monotonic() + STOP_GRACE_S
         try:
             # an interrupt may orphan some of them
-            self._children = psutil.Process().children(recursive=True)
+            self._children = descendants(os.getpid())
             self.is_stopping = True
             _say(f"the run is being stopped; it has {STOP_GRACE_S:g} s to clean up")
             if self.on_stop():
@@ -60,14 +58,11 @@ class Reports:
 
     def exit(self) -> NoReturn:
         """End this process now, with all that it started."""
-        import psutil
-
         try:
-            end_children(psutil.Process())
-            for child in self._children:
-                with contextlib.suppress(psutil.Error):
-                    end_children(child)
-                    child.kill()
+            end_children(os.getpid())
+            for child in filter(runs, self._children):
+                end_children(child.pid)
+            kill_all(self._children)
         finally:
             os._exit(1)
 
