@@ -19,6 +19,11 @@ MECHANISMS = {
             "confinement/inside/",  # runs in the sandbox
         ),
     ),
+    "rpc": (
+        r"readexactly\(4\)|len\((data|text)\)\.to_bytes\(4|from_bytes\(\w+\[:4\]"
+        r"|dict\[(int|bytes), asyncio\.Future",
+        ("functions/isolate_host.py",),  # runs in the sandbox, without asyncio
+    ),
 }
 
 

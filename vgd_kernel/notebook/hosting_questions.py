@@ -8,7 +8,6 @@ handed on, commands and questions go there.
 from __future__ import annotations
 
 import asyncio
-import itertools
 import json
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future
@@ -23,6 +22,7 @@ from vgd_kernel.model.flow import Change
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.finding import path_on_server
 from vgd_kernel.services.inspection import Ask, Questions
+from vgd_kernel.system.rpc import PendingRequests
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
@@ -68,8 +68,7 @@ class Hosting(Questions):
         self._edited = False
         self._task: Future[None] | None = None
         self._socket: Any = None
-        self._numbers = itertools.count(1)
-        self._answers: dict[str, asyncio.Future[dict[str, Any]]] = {}
+        self._pending = PendingRequests()
         self._forget = flow.observe(self._changed)
         self.own: dict[str, Ask] = {
             "hosting.placement": self._placement,
@@ -256,8 +255,7 @@ class Hosting(Questions):
                     async for text in self._socket:
                         await self._take(name, json.loads(text))
             self._socket = None
-            for answer in self._answers.values():
-                answer.cancel()
+            self._pending.cancel_all()
             try:
                 await asyncio.to_thread(self._server().deployment, name)
             except ServerError as error:
@@ -270,8 +268,7 @@ class Hosting(Questions):
 
     async def _take(self, name: str, frame: dict[str, Any]) -> None:
         if frame["kind"] == "answer":
-            if (answer := self._answers.get(frame["id"])) and not answer.done():
-                answer.set_result(frame)
+            self._pending.settle(frame["id"], frame)
         elif frame["kind"] == "state":
             self._status = await asyncio.to_thread(self._server().deployment, name)
             self.show()
@@ -286,14 +283,11 @@ class Hosting(Questions):
         """
         if self._socket is None:
             raise FlowError("the deployment cannot be reached; expected its server. Try again.")
-        id = f"canvas-{next(self._numbers)}"
-        future = self._answers[id] = asyncio.get_running_loop().create_future()
+        id = f"canvas-{self._pending.next_number()}"
         frame = {"kind": "ask", "id": id, "question": question, "args": dict(args)}
-        try:
+        with self._pending.expect(id) as future:
             await self._socket.send(json.dumps(frame))
-            answer = await future
-        finally:
-            del self._answers[id]
+            answer: dict[str, Any] = await future
         if error := answer.get("error"):
             raise FlowError(str(error["message"]))
         return answer.get("value")

@@ -7,6 +7,8 @@ import contextlib
 import json
 from typing import Any
 
+from vgd_kernel.system.rpc import FramedStream, read_framed
+
 MAX_FRAME_BYTES = 256 * 1024 * 1024
 """A longer frame is nonsense or an attack; a flow of 25,000 nodes is about 10 MB."""
 
@@ -14,27 +16,20 @@ MAX_UNSENT_BYTES = 64 * 1024 * 1024
 """A peer that lets more pile up is too slow and is cut off; it can come back and catch up."""
 
 
-class Channel:
+class Channel(FramedStream):
     """One connection. Reading ends with None; writing to a closed one does nothing."""
-
-    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """Wrap an open connection."""
-        self._reader = reader
-        self._writer = writer
 
     @property
     def local_host(self) -> str:
         """The address of this end."""
-        return str((self._writer.get_extra_info("sockname") or ("",))[0])
+        return str((self.writer.get_extra_info("sockname") or ("",))[0])
 
     async def read(self) -> dict[str, Any] | None:
         """Return the next object; None when the other side is gone or talks nonsense."""
+        text = await read_framed(self.reader, MAX_FRAME_BYTES)
         try:
-            size = int.from_bytes(await self._reader.readexactly(4))
-            if size > MAX_FRAME_BYTES:
-                return None
-            data = json.loads(await self._reader.readexactly(size))
-        except (asyncio.IncompleteReadError, OSError, ValueError, RecursionError):
+            data = text and json.loads(text)
+        except (ValueError, RecursionError):
             return None
         return data if isinstance(data, dict) else None
 
@@ -44,27 +39,26 @@ class Channel:
         Raises:
             ValueError: It is longer than `MAX_FRAME_BYTES`.
         """
-        if self._writer.is_closing():
+        if self.writer.is_closing():
             return
         text = json.dumps(data, separators=(",", ":")).encode()
         if len(text) > MAX_FRAME_BYTES:
             raise ValueError(f"a frame of {len(text)} bytes; expected at most {MAX_FRAME_BYTES}")
-        self._writer.write(len(text).to_bytes(4) + text)
-        if self._writer.transport.get_write_buffer_size() > MAX_UNSENT_BYTES:
-            self._writer.transport.abort()
+        self.write_framed(text)
+        if self.writer.transport.get_write_buffer_size() > MAX_UNSENT_BYTES:
+            self.abort()
 
     async def send(self, data: dict[str, Any]) -> None:
         """Write an object, and wait until the peer has taken most of what was written."""
         self.write(data)
-        with contextlib.suppress(OSError):  # the reader sees the end
-            await self._writer.drain()
+        await self.drain()
 
     async def close(self) -> None:
         """Send what is left, at most for a second, and close."""
-        self._writer.close()
+        self.writer.close()
         try:
             async with asyncio.timeout(1.0):
-                await self._writer.wait_closed()
+                await self.writer.wait_closed()
         except OSError:
             return  # the other side was faster
         except TimeoutError:
@@ -74,11 +68,7 @@ class Channel:
         """Close without sending what is left."""
         self.abort()
         with contextlib.suppress(OSError):
-            await self._writer.wait_closed()
-
-    def abort(self) -> None:
-        """Begin to close without sending what is left; the reader sees the end."""
-        self._writer.transport.abort()
+            await self.writer.wait_closed()
 
 
 __all__ = ("MAX_FRAME_BYTES", "MAX_UNSENT_BYTES", "Channel")

@@ -17,6 +17,7 @@ from vgd_kernel.services.cluster.errors import WorkerRefusedError
 from vgd_kernel.services.cluster.pulse import listen_to_pulse
 from vgd_kernel.services.network.tunnel import Streams, open_tunnel
 from vgd_kernel.services.security.reasons import JOIN, tls_reason
+from vgd_kernel.system.rpc import PendingRequests
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity
@@ -66,8 +67,7 @@ class Link:
         self.doom = ""
         self._context = context
         self._channel = channel
-        self._waiting: dict[int, asyncio.Future[Any]] = {}
-        self._last_id = 0
+        self._pending = PendingRequests()
         self._lost = False
 
     @classmethod
@@ -149,14 +149,9 @@ class Link:
         while (data := await self._channel.read()) is not None:
             if "push" in data:
                 on_push(data)
-                continue
-            future = self._waiting.pop(data.get("id", 0), None)
-            if future is None or future.done():
-                continue
-            if "error" in data:
-                future.set_exception(_rebuild(data["error"]))
             else:
-                future.set_result(data.get("result"))
+                error = _rebuild(data["error"]) if "error" in data else None
+                self._pending.settle(data.get("id"), data.get("result"), error)
         return "its connection closed"
 
     async def request(self, op: str, **fields: Any) -> Any:
@@ -168,21 +163,17 @@ class Link:
         """
         if self._lost:
             raise self._lost_error()
-        self._last_id += 1
-        future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
-        self._waiting[self._last_id] = future
-        id = self._last_id
+        id = self._pending.next_number()
         try:
-            self._channel.write({"id": id, "op": op, **fields})
-            async with asyncio.timeout(REQUEST_LIMIT_S):
-                return await future
+            with self._pending.expect(id) as answer:
+                self._channel.write({"id": id, "op": op, **fields})
+                async with asyncio.timeout(REQUEST_LIMIT_S):
+                    return await answer
         except TimeoutError:
             raise WorkerLostError(
                 f"the worker {self.card.name} did not answer {op!r} within {REQUEST_LIMIT_S:g} s; "
                 "expected an answer. A node may block its event loop."
             ) from None
-        finally:
-            self._waiting.pop(id, None)
 
     def notify(self, op: str, **fields: Any) -> None:
         """Send a request whose answer is of no interest, ahead of all later ones."""
@@ -201,9 +192,7 @@ class Link:
         """Close at once; open requests fail."""
         self._lost = True
         self._channel.abort()
-        for future in self._waiting.values():
-            if not future.done():
-                future.set_exception(self._lost_error())
+        self._pending.fail_all(self._lost_error)
 
     def _lost_error(self) -> WorkerLostError:
         return WorkerLostError(

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import itertools
 import logging
 import sqlite3
 import time
@@ -17,6 +16,7 @@ from vgd_kernel.model.libp2p import MOST_BYTES, Arrival, PeerOptions
 from vgd_kernel.services.libp2p import census
 from vgd_kernel.services.libp2p.identity import Identity
 from vgd_kernel.services.nodejs.process import Launch, NodeProcess, restart_delay_s
+from vgd_kernel.system.rpc import PendingRequests
 
 logger = logging.getLogger(__name__)
 
@@ -65,8 +65,7 @@ class RunningPeer:
         self.routes: dict[int, _Route] = {}
         self._options, self._prepare = options, prepare
         self._process: NodeProcess | None = None
-        self._numbers = itertools.count(1)
-        self._answers: dict[int, asyncio.Future[Any]] = {}
+        self._pending = PendingRequests()
         self._watchers: list[Callable[[], None]] = []
         self._settled = asyncio.Event()  # it runs, or has said why not
         self._leaving = asyncio.Event()
@@ -81,7 +80,7 @@ class RunningPeer:
         self, take: Callable[[Arrival], None], refuse: Callable[[str], None], **what: str
     ) -> _Route:
         """Have messages come, also after a restart."""
-        route = _Route(self, next(self._numbers), what, take, refuse)
+        route = _Route(self, self._pending.next_number(), what, take, refuse)
         self.routes[route.number] = route
         self.tell("route", route.number, what)
         return route
@@ -100,13 +99,10 @@ class RunningPeer:
         await self._settled.wait()
         if not self.facts:
             raise PeerError(f"the peer does not run: {self.problem or 'it was stopped.'}")
-        number = next(self._numbers)
-        answer = self._answers[number] = asyncio.get_running_loop().create_future()
-        try:
+        number = self._pending.next_number()
+        with self._pending.expect(number) as answer:
             self.tell("ask", number, verb, arguments, timeout_s)
             return await answer
-        finally:
-            del self._answers[number]
 
     async def close(self) -> None:
         """Leave the network, and end the process."""
@@ -158,8 +154,7 @@ class RunningPeer:
             census.note(self, {})
         died = f"Node.js {ending.reason}; expected it to go on. It is started again."
         problem = "" if self._leaving.is_set() else refusals[0] if refusals else died
-        for number in tuple(self._answers):
-            self._answer(number, problem or "the peer was stopped.", None)
+        self._pending.fail_all(lambda: PeerError(problem or "the peer was stopped."))
         self._change({}, problem)
 
     def _change(self, facts: Mapping[str, Any], problem: str) -> None:
@@ -170,13 +165,7 @@ class RunningPeer:
             changed()
 
     def _answer(self, number: int, error: str | None, value: Any) -> None:
-        answer = self._answers.get(number)
-        if answer is None or answer.done():
-            return
-        if error:
-            answer.set_exception(PeerError(error))
-        else:
-            answer.set_result(value)
+        self._pending.settle(number, value, PeerError(error) if error else None)
 
     def _arrival(self, route: int, peer: str, data: bytes, stream: str) -> None:
         if route in self.routes:

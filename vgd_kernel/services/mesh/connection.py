@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import itertools
 import logging
 import time
 from collections.abc import Awaitable, Callable
@@ -17,6 +16,7 @@ import msgspec
 
 from vgd_kernel.model.errors import PeerError, VgdError
 from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.system.rpc import FramedStream, PendingRequests, read_framed
 
 MOST_BYTES = 16 * 1024 * 1024
 """Largest request or answer; much data belongs on wires, or into several requests."""
@@ -31,20 +31,15 @@ logger = logging.getLogger(__name__)
 _decode = msgspec.msgpack.Decoder(Frame).decode
 
 
-class Stream:
-    """Both directions of a connection."""
-
-    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """Wrap an open connection."""
-        self.reader = reader
-        self.writer = writer
+class Stream(FramedStream):
+    """A connection to a member."""
 
     async def read(self) -> Frame | None:
         """Return the next frame; None when the other side is gone or talks nonsense."""
+        data = await read_framed(self.reader, MOST_BYTES)
         try:
-            size = int.from_bytes(await self.reader.readexactly(4))
-            return _decode(await self.reader.readexactly(size)) if size <= MOST_BYTES else None
-        except (EOFError, OSError, msgspec.DecodeError, RecursionError):
+            return None if data is None else _decode(data)
+        except (msgspec.DecodeError, RecursionError):
             return None
 
     def write(self, frame: Frame) -> None:
@@ -62,17 +57,7 @@ class Stream:
                 f"saw {len(data):,} bytes for a member; expected at most {MOST_BYTES:,}. Send it "
                 "in parts."
             )
-        if not self.writer.is_closing():
-            self.writer.write(len(data).to_bytes(4) + data)
-
-    async def drain(self) -> None:
-        """Wait until the other side has taken most of what was written, or is gone."""
-        with contextlib.suppress(OSError):
-            await self.writer.drain()
-
-    def abort(self) -> None:
-        """Close at once; the reader sees the end."""
-        self.writer.transport.abort()
+        self.write_framed(data)
 
 
 async def splice(near: Stream, far: Stream) -> int:
@@ -114,23 +99,19 @@ class Caller:
         self.used_s = time.monotonic()
         self.is_open = True
         self._stream = stream
-        self._numbers = itertools.count(1)
-        self._waiting: dict[int, asyncio.Future[Frame | None]] = {}
+        self._pending = PendingRequests()
         self._is_retired = False
 
     async def run(self) -> None:
         """Read answers until the connection ends."""
         try:
             while (frame := await self._stream.read()) is not None:
-                future = self._waiting.get(frame[0])
-                if future is not None and not future.done():
-                    future.set_result(frame)
+                number, error, body = frame
+                self._pending.settle(number, body, PeerError(error) if error else None)
         finally:
             self.is_open = False
             self._stream.abort()
-            for future in self._waiting.values():
-                if not future.done():
-                    future.set_result(None)
+            self._pending.fail_all(_broken)
 
     async def request(self, topic: str, body: Any) -> Any:
         """Ask, and return the answer.
@@ -138,29 +119,28 @@ class Caller:
         Raises:
             PeerError: The connection broke, or the other end answered with an error.
         """
-        number, frame = next(self._numbers), None
+        number = self._pending.next_number()
         self.used_s = time.monotonic()
-        self._waiting[number] = future = asyncio.get_running_loop().create_future()
+        if not self.is_open:
+            raise _broken()
         try:
-            if self.is_open:
+            with self._pending.expect(number) as answer:
                 self._stream.write((number, topic, body))
-                frame = await future
+                return await answer
         finally:
-            del self._waiting[number]
             if self._is_retired:
                 self.retire()
-        if frame is None:
-            raise PeerError("the connection broke before the answer came")
-        if frame[1]:
-            raise PeerError(frame[1])
-        return frame[2]
 
     def retire(self) -> None:
         """Close when no request waits for its answer any more."""
         self._is_retired = True
         self.is_open = False
-        if not self._waiting:
+        if not self._pending:
             self._stream.abort()
+
+
+def _broken() -> PeerError:
+    return PeerError("the connection broke before the answer came")
 
 
 async def answer_requests(stream: Stream, answer: Callable[[str, Any], Awaitable[Any]]) -> None:

@@ -18,6 +18,7 @@ from typing import Any
 
 from vgd_kernel.model.network import AsgiApp
 from vgd_kernel.services.network.answers import Receive, Send, send_answer
+from vgd_kernel.system.rpc import framed, read_framed
 
 logger = logging.getLogger(__name__)
 
@@ -56,7 +57,7 @@ def write_frame(writer: asyncio.StreamWriter, event: Mapping[str, Any]) -> None:
         head["headers"] = _as_text(head["headers"])
     text = json.dumps(head, separators=(",", ":")).encode()
     if not writer.is_closing():
-        writer.write(len(text).to_bytes(4) + text + data)
+        writer.write(framed(text) + data)
 
 
 async def read_frame(reader: asyncio.StreamReader, *, has_body: bool = True) -> Event | None:
@@ -66,11 +67,10 @@ async def read_frame(reader: asyncio.StreamReader, *, has_body: bool = True) -> 
         reader: The connection.
         has_body: False for a peer that has not shown its token yet.
     """
+    if (head := await read_framed(reader, LARGEST_HEAD_BYTES)) is None:
+        return None
     try:
-        size = int.from_bytes(await reader.readexactly(4))
-        if size > LARGEST_HEAD_BYTES:
-            return None
-        event: Event = dict(json.loads(await reader.readexactly(size)))
+        event: Event = dict(json.loads(head))
         if has_body and "field" in event:
             field, data = event.pop("field"), await reader.readexactly(event.pop("size"))
             event[field] = data.decode() if field == "text" else data

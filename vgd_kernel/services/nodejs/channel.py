@@ -16,6 +16,8 @@ from contextlib import suppress
 from multiprocessing.connection import Listener
 from typing import Any
 
+from vgd_kernel.system.rpc import framed, take_frames
+
 _CHUNK_BYTES = 2**16
 
 
@@ -61,8 +63,7 @@ class Channel:
 
     def put(self, data: bytes) -> None:
         """Queue a frame; `flush` sends it."""
-        self._outgoing += len(data).to_bytes(4, "little")
-        self._outgoing += data
+        self._outgoing += framed(data, "little")
 
     def flush(self) -> None:
         """Send as much as the socket takes, and the rest when it has room."""
@@ -93,11 +94,7 @@ class Channel:
 
     def frames(self) -> Iterator[bytearray]:
         """Yield the frames that have come whole."""
-        incoming = self._incoming
-        while len(incoming) >= (end := int.from_bytes(incoming[:4], "little") + 4):
-            frame = incoming[4:end]
-            del incoming[:end]
-            yield frame
+        return take_frames(self._incoming, "little")
 
     def close(self) -> None:
         """Close both ends."""

@@ -6,13 +6,13 @@ A frame is four bytes of length and a list in the encoding of kept values: name,
 from __future__ import annotations
 
 import asyncio
-import itertools
 import logging
 from collections.abc import Callable, Mapping
 from typing import Any, cast
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.contexts.encoding import decode, encode
+from vgd_kernel.system.rpc import PendingRequests, framed, take_frames
 
 logger = logging.getLogger(__name__)
 
@@ -39,8 +39,7 @@ class Link(asyncio.Protocol):
         self.closed: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._transport: asyncio.Transport | None = None
         self._incoming = bytearray()
-        self._numbers = itertools.count()
-        self._open: dict[int, asyncio.Future[Any]] = {}
+        self._pending = PendingRequests(first_number=0)
         self._answering: set[asyncio.Task[None]] = set()
 
     @property
@@ -56,18 +55,15 @@ class Link(asyncio.Protocol):
             ValueError: An argument is no plain data.
         """
         if self._transport is not None and not self._transport.is_closing():
-            data = encode(list(call))
-            self._transport.write(len(data).to_bytes(4, "little") + data)
+            self._transport.write(framed(encode(list(call)), "little"))
 
     def ask(self, *call: Any) -> asyncio.Future[Any]:
         """Call a handler now; the future gives what it returns, or raises `LinkError`."""
-        answer: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
-        if self._transport is None:
-            answer.set_exception(LinkError("it has ended"))
-            return answer
-        number = next(self._numbers)
+        number = self._pending.next_number()
         self.tell("?", number, *call)
-        self._open[number] = answer
+        answer = self._pending.add(number)
+        if self._transport is None:
+            self._pending.fail_all(_ended)
         return answer
 
     def close(self) -> None:
@@ -81,13 +77,10 @@ class Link(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         """Handle the frames that have come whole."""
-        incoming = self._incoming
-        incoming += data
-        while len(incoming) >= (end := int.from_bytes(incoming[:4], "little") + 4):
-            frame = bytes(incoming[4:end])
-            del incoming[:end]
+        self._incoming += data
+        for frame in take_frames(self._incoming, "little"):
             try:
-                name, *arguments = decode(frame)
+                name, *arguments = decode(bytes(frame))
                 self.handlers[name](*arguments)
             except Exception:  # the boundary of a peer
                 logger.exception("a call of another process failed")
@@ -95,8 +88,7 @@ class Link(asyncio.Protocol):
     def connection_lost(self, exc: Exception | None) -> None:
         """Fail what waits for an answer."""
         self._transport = None
-        for number in tuple(self._open):
-            self._answered(number, "it has ended", None)
+        self._pending.fail_all(_ended)
         self.closed.set_result(None)
 
     def _asked(self, number: int, name: str, *arguments: Any) -> None:
@@ -111,13 +103,11 @@ class Link(asyncio.Protocol):
         task.add_done_callback(self._answering.discard)
 
     def _answered(self, number: int, error: str, value: Any) -> None:
-        answer = self._open.pop(number)
-        if answer.done():
-            return
-        if error:
-            answer.set_exception(LinkError(error))
-        else:
-            answer.set_result(value)
+        self._pending.settle(number, value, LinkError(error) if error else None)
+
+
+def _ended() -> LinkError:
+    return LinkError("it has ended")
 
 
 __all__ = ("Link", "LinkError")

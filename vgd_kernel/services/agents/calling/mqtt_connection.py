@@ -24,6 +24,7 @@ from vgd_kernel.model.mqtt import (
 )
 from vgd_kernel.model.tls import as_usual
 from vgd_kernel.services.agents.calling.payloads import decode, encode
+from vgd_kernel.system.rpc import PendingRequests
 
 _FLAG = {"": True, "true": True, "1": True, "false": False, "0": False}
 _QUERY: Mapping[str, Mapping[str, Any]] = {
@@ -44,47 +45,37 @@ class _Session:
         self.reply_topic = f"vgd/replies/{options.client_id}"
         self.is_subscribed = False
         self.has_ended = False
-        self._waiting: dict[bytes, asyncio.Future[Any]] = {}
-        self.accepted = self.expect(b"")
+        self.pending = PendingRequests()  # errors are results
+        self.accepted = self.pending.add(b"")
         self.client: MqttClient = connector.connect(options, self)
-
-    def expect(self, key: bytes) -> asyncio.Future[Any]:
-        """Return a future that `settle` ends, or the end of the connection; errors are results."""
-        future = self._waiting[key] = asyncio.get_running_loop().create_future()
-        future.add_done_callback(
-            lambda _: self._waiting.get(key) is future and self._waiting.pop(key)
-        )
-        return future
-
-    def settle(self, key: bytes, result: Any) -> None:
-        if (future := self._waiting.get(key)) is not None and not future.done():
-            future.set_result(result)
 
     def connecting(self) -> None:
         pass
 
     def connected(self, properties: Mapping[str, Any]) -> None:
-        self.settle(b"", None)
+        self.pending.settle(b"", None)
 
     def disconnected(self, reason: str) -> None:
         self.has_ended = True
         text = f"the broker went away ({reason}); expected it to confirm the message."
-        for key in tuple(self._waiting):
-            self.settle(key, CallFailedError(text, "ECONNRESET", "unknown"))
+        for key in self.pending:
+            self.pending.settle(key, CallFailedError(text, "ECONNRESET", "unknown"))
 
     def failed(self, reason: str) -> None:
         self.has_ended = True
         if any(word in reason.lower() for word in ("authori", "password")):
             advice = "expected credentials that it accepts. Enter them in the config node."
-            self.settle(b"", CallFailedError(f"the broker refused: {reason}; {advice}", "EAUTH"))
+            self.pending.settle(
+                b"", CallFailedError(f"the broker refused: {reason}; {advice}", "EAUTH")
+            )
         else:
             text = (
                 f"{reason}; expected a broker that listens there. Start it, or correct the address."
             )
-            self.settle(b"", CallFailedError(text, "ECONNREFUSED", "unsent"))
+            self.pending.settle(b"", CallFailedError(text, "ECONNREFUSED", "unsent"))
 
     def received(self, message: MqttMessage) -> None:
-        self.settle(bytes(message.properties.get("correlationData") or b"?"), message)
+        self.pending.settle(bytes(message.properties.get("correlationData") or b"?"), message)
 
 
 class MqttConnection:
@@ -164,9 +155,9 @@ class MqttConnection:
 
         def published(error: BaseException | None) -> None:
             if error is not None or not wants_reply:
-                session.settle(key, error and _refusal(error))
+                session.pending.settle(key, error and _refusal(error))
 
-        ended = session.expect(key)
+        ended = session.pending.add(key)
         message = MqttMessage(topic, data, qos, query.get("retain", False), properties)
         session.client.publish(message, published)
         reply = await _result(ended)
@@ -182,9 +173,10 @@ class MqttConnection:
             raise CallFailedError(text, "EPROTO")
         async with self._opening:
             if not session.is_subscribed:
-                taken, subscription = session.expect(b"+"), MqttSubscription(session.reply_topic, 1)
+                taken = session.pending.add(b"+")
                 session.client.subscribe(
-                    subscription, lambda error: session.settle(b"+", error and _refusal(error))
+                    MqttSubscription(session.reply_topic, 1),
+                    lambda error: session.pending.settle(b"+", error and _refusal(error)),
                 )
                 await _result(taken)
                 session.is_subscribed = True
