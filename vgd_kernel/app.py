@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.equipment import FLOW_COMMAND, deployment_services, make_services, runtime_services
-from vgd_kernel.flows_file import open_runtime
+from vgd_kernel.features.nodered.flows_file import open_runtime
 from vgd_kernel.model.errors import FlowInvalidError, PlatformError, Problem
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.graph import check, refuse
@@ -37,10 +37,10 @@ from vgd_kernel.settings import (
 )
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.cluster.cluster import Cluster
-    from vgd_kernel.services.cluster.trust import Trust
+    from vgd_kernel.features.deployments.control.cluster import Cluster
+    from vgd_kernel.features.deployments.trust import Trust
+    from vgd_kernel.features.jobs.running.on_worker import Delivery, Order
     from vgd_kernel.services.moves import Move
-    from vgd_kernel.services.schedule.running.on_worker import Delivery, Order
     from vgd_kernel.services.store.recording import Sequencer
 
 CLUSTER_START_S = 30.0
@@ -147,15 +147,15 @@ def open_trust(settings: Settings) -> Trust | None:
     folder = identity_folder(settings)
     if not folder.exists():
         return None
-    from vgd_kernel.services.cluster.trust import Trust
+    from vgd_kernel.features.deployments.trust import Trust
 
     return Trust.open(folder, security_folder(settings) / "authority")
 
 
 def deliver_here(order: Order) -> Delivery:
     """Carry out the run of a job for a server; called on a worker of its Dask cluster."""
-    from vgd_kernel.services.schedule.running.on_worker import deliver
-    from vgd_kernel.services.schedule.running.runner import Runner
+    from vgd_kernel.features.jobs.running.on_worker import deliver
+    from vgd_kernel.features.jobs.running.runner import Runner
 
     return deliver(order, Runner(FLOW_COMMAND, {**whole_environment(), **order.environment}))
 
@@ -201,30 +201,30 @@ class Platform:
             PlatformError: Another process holds the state folder, or it cannot be read.
         """
         # a process that only runs flows starts without these
+        from vgd_kernel.features.deployments.cluster_samples import ClusterSamples
+        from vgd_kernel.features.deployments.control.cluster import DaskCluster
+        from vgd_kernel.features.deployments.control.deployments import Deployments
+        from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
+        from vgd_kernel.features.deployments.gateway.ports import Ports
+        from vgd_kernel.features.healing.service import Healing
+        from vgd_kernel.features.hub.usage.meter import Meter
+        from vgd_kernel.features.hub.usage.service import Usage
+        from vgd_kernel.features.jobs.courier import Courier
+        from vgd_kernel.features.jobs.running.cluster_runs import ClusterRuns
+        from vgd_kernel.features.jobs.running.folder import KERNEL_START_VARIABLE
+        from vgd_kernel.features.jobs.running.runner import Runner
+        from vgd_kernel.features.jobs.service import Schedule
+        from vgd_kernel.features.mesh.opening import is_wanted
+        from vgd_kernel.features.mesh.survey import Survey
+        from vgd_kernel.features.monitoring.alerts import Alerts
+        from vgd_kernel.features.monitoring.collector import Collector
+        from vgd_kernel.features.monitoring.series.recorder import Recorder
+        from vgd_kernel.features.serving.registry import Registry as TrainedModels
         from vgd_kernel.services.cluster.addresses import is_local
-        from vgd_kernel.services.cluster.cluster import DaskCluster
-        from vgd_kernel.services.cluster.deployments import Deployments
-        from vgd_kernel.services.cluster.embedded import EmbeddedCluster
-        from vgd_kernel.services.gateway.ports import Ports
-        from vgd_kernel.services.healing.service import Healing
-        from vgd_kernel.services.mesh.opening import is_wanted
-        from vgd_kernel.services.mesh.survey import Survey
         from vgd_kernel.services.network.port_holders import PortHolders
         from vgd_kernel.services.rights.standing import Standing
-        from vgd_kernel.services.schedule.courier import Courier
-        from vgd_kernel.services.schedule.running.cluster_runs import ClusterRuns
-        from vgd_kernel.services.schedule.running.folder import KERNEL_START_VARIABLE
-        from vgd_kernel.services.schedule.running.runner import Runner
-        from vgd_kernel.services.schedule.service import Schedule
-        from vgd_kernel.services.serving.registry import Registry as TrainedModels
         from vgd_kernel.services.states.moving import settle
         from vgd_kernel.services.store import Store
-        from vgd_kernel.services.telemetry.alerts import Alerts
-        from vgd_kernel.services.telemetry.cluster_samples import ClusterSamples
-        from vgd_kernel.services.telemetry.collector import Collector
-        from vgd_kernel.services.telemetry.series.recorder import Recorder
-        from vgd_kernel.services.usage.meter import Meter
-        from vgd_kernel.services.usage.service import Usage
 
         self.root = root.resolve()
         folder = state_folder(settings, root)

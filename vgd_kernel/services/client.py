@@ -15,20 +15,21 @@ from urllib.parse import quote
 import httpx
 
 from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.features.community.palette.questions import CHANGING
+from vgd_kernel.features.deployments.client import RolloutCalls
+from vgd_kernel.features.deployments.rollouts.model import Rollout
+from vgd_kernel.features.healing.client import HealingCalls
+from vgd_kernel.features.hub.client import SharingCalls
+from vgd_kernel.features.monitoring.client import AlertCalls
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.model.faults import SOURCES_S, shown
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.rollouts import Rollout
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.services.client_administration import AdministrationCalls
-from vgd_kernel.services.client_alerts import AlertCalls
-from vgd_kernel.services.client_healing import HealingCalls
 from vgd_kernel.services.client_kept import POLL_S, Json, KeptThings
 from vgd_kernel.services.client_operations import OperationCalls
 from vgd_kernel.services.client_refusals import refusal
-from vgd_kernel.services.client_rollouts import RolloutCalls
-from vgd_kernel.services.client_sharing import SharingCalls
 from vgd_kernel.services.finding import (
     LocalServer,
     ServerPlace,
@@ -38,7 +39,6 @@ from vgd_kernel.services.finding import (
     servers_with,
 )
 from vgd_kernel.services.headless import HeadlessServer, Order
-from vgd_kernel.services.palette.questions import CHANGING
 
 TIMEOUT_S = 30.0
 """Time for an answer, on top of what a call itself waits."""
@@ -254,7 +254,7 @@ class Client(
             environment: Environment values of its nodes; as before when None.
             strict: Start nothing when anything is wrong; then what runs goes on.
             kind: What may be restarted of what runs.
-            rollout: How it takes the place of what runs; see `vgd_kernel.model.rollouts`.
+            rollout: How it takes the place of what runs; see `vgd_kernel.features.deployments.rollouts.model`.
             source: Its flow file or notebook: absolute, or relative to the server's root folder.
             folder: Where its relative paths start; the folder of the source when None. When both
                 are None, they stay as before.
