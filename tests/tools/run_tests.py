@@ -1,56 +1,104 @@
 """Run `make check` and the whole suite, in parts of which a few run side by side.
 
 Browser tests wait for pages and kernels, those of whole installations and clusters for processes;
-so two cores have room for more than two parts. What takes longest begins first, so that no core is
-left alone with it at the end.
+so two cores have room for more than two parts. The longest parts start first, so that no core is
+left idle at the end. The duration of every test is written to ``tests/artifacts/durations.tsv``.
 With arguments it is plain pytest: ``make test ARGS="tests/model -x"``.
 """
 
 from __future__ import annotations
 
 import contextlib
+import os
 import signal
 import subprocess
 import sys
+import tempfile
 import threading
+import time
+from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
+from dataclasses import dataclass
 from pathlib import Path
 from types import FrameType
+from xml.etree import ElementTree
 
 import psutil
 
-PYTEST = [sys.executable, "-u", "-m", "pytest", "--durations=10"]
-BROWSER = sorted(Path("tests/e2e").glob("test_*.py"))
-SHARING = [str(file) for file in BROWSER if "pytest.mark.shared" in file.read_text("utf-8")]
-"""Browser tests that use one JupyterLab, for as long as they run in one part."""
-LONG = [f"tests/e2e/test_{name}.py" for name in ("second_day", "community", "cluster")]
-OWN = [str(file) for file in BROWSER if str(file) not in (*SHARING, *LONG)]
-AT_ONCE = 4
-"""Parts; the first one is shown as it goes."""
+PYTEST = (sys.executable, "-u", "-m", "pytest", "--durations=5")
+CHECK = ("env", "-u", "MAKEFLAGS", "make", "check")
+NO_TESTS = 5
+"""The exit code of pytest when a part has only tests that are marked ``long``."""
 
+DURATIONS = Path("tests/artifacts/durations.tsv")
+BUDGET_S = 20 * 60
+"""A longer run gets a warning, but does not fail: the machine may be slow or busy."""
 
-def parts(title: str, files: list[str], count: int) -> dict[str, list[str]]:
-    """Return the commands that run some files in so many parts, by their titles."""
-    return {
-        f"{title}, {part + 1} of {count}": [*PYTEST, *files[part::count]] for part in range(count)
-    }
-
-
-BESIDE = {
-    "The tests with many processes": [*PYTEST, "tests/integration"],
-    "The tests of services": [*PYTEST, "tests/services"],
-    "Linters, types and front-end units": ["env", "-u", "MAKEFLAGS", "make", "check"],
-    "The tests of whole installations": [*PYTEST, "tests/install"],
-    **parts("Browser tests that share a page", SHARING, 2),
-    **parts("Long browser tests", LONG, len(LONG)),
-    **parts("Browser tests with servers of their own", OWN, len(OWN)),
-}
+AT_ONCE = min((os.cpu_count() or 1) + 2, 8)
+"""Parts that run side by side."""
 
 GRACE_S = 20.0
 """Time for tests to end their servers and browsers; then those are killed."""
 
+SHARED_PAGE = "shared page"
+"""Stands for the browser tests that use one JupyterLab, for as long as they run in one part."""
+
+GROUPS = (
+    (SHARED_PAGE, 3),
+    ("tests/install", 1),
+    ("tests/integration/test_hub.py", 1),
+    ("tests/integration/test_notebooks.py", 1),
+    ("tests/integration", 3),
+    ("tests/e2e", 4),
+    ("tests/features", 3),
+    ("tests", 5),
+)
+"""A path, and the number of parts for it; those with the longest parts come first.
+
+A file belongs to the most specific path that it is below, so a new folder needs no entry.
+"""
+
 ending = threading.Event()
 """Nothing more begins."""
+
+
+@dataclass(frozen=True)
+class Result:
+    """How a part ended; ``cpu_s`` includes the processes that it has waited for."""
+
+    code: int
+    output: str
+    wall_s: float
+    cpu_s: float
+
+
+def group_of(file: Path) -> str:
+    """Return the one entry of `GROUPS` that a test file belongs to."""
+    if file.is_relative_to("tests/e2e") and "pytest.mark.shared" in file.read_text("utf-8"):
+        return SHARED_PAGE
+    return max((path for path, _ in GROUPS if file.is_relative_to(path)), key=len)
+
+
+def split(files: Sequence[Path], count: int) -> list[list[Path]]:
+    """Cut files into runs of about the same size; neighbors share imports and fixtures."""
+    sizes = [file.stat().st_size for file in files]
+    runs: list[list[Path]] = [[] for _ in range(count)]
+    for index, file in enumerate(files):
+        runs[sum(sizes[:index]) * count // (sum(sizes) + 1)].append(file)
+    return [run for run in runs if run]
+
+
+def parts() -> dict[str, list[Path]]:
+    """Return the test files of each part by its title, in the order in which the parts start."""
+    groups: dict[str, list[Path]] = {name: [] for name, _ in GROUPS}
+    for file in sorted(Path("tests").rglob("test_*.py")):
+        if not {"artifacts", "node_modules"} & set(file.parts):
+            groups[group_of(file)].append(file)
+    return {
+        f"{name} ({number} of {count})" if count > 1 else name: files
+        for name, count in GROUPS
+        for number, files in enumerate(split(groups[name], count), 1)
+    }
 
 
 def end(number: int, frame: FrameType | None) -> None:
@@ -67,50 +115,97 @@ def end(number: int, frame: FrameType | None) -> None:
     sys.exit(128 + number)
 
 
-def run(command: list[str], *, shown: bool = False) -> subprocess.CompletedProcess[str]:
-    """Run a part and return what it printed, unless that is shown as it goes.
+def run(command: Sequence[str]) -> Result:
+    """Run a part.
 
     Each has a session of its own. Linux shares the processors evenly among sessions, and every
     kernel, server and browser has one: in a common one the parts would all wait for those.
     """
     if ending.is_set():
-        return subprocess.CompletedProcess(command, 1, "")
-    return subprocess.run(
-        command,
-        stdin=subprocess.DEVNULL,
-        stdout=None if shown else subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        check=False,
-        start_new_session=True,
-    )
+        return Result(1, "", 0, 0)
+    began_s = time.monotonic()
+    with tempfile.TemporaryFile("a+", encoding="utf-8", errors="replace") as output:
+        process = subprocess.Popen(
+            command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True
+        )
+        _, status, usage = os.wait4(process.pid, 0)
+        code = process.returncode = os.waitstatus_to_exitcode(status)
+        output.seek(0)
+        return Result(
+            0 if code == NO_TESTS else abs(code),
+            output.read(),
+            time.monotonic() - began_s,
+            usage.ru_utime + usage.ru_stime,
+        )
 
 
-def run_all() -> int:
-    """Run all parts, show one as it goes and the others at their ends; return 0 if all pass."""
-    for number in (signal.SIGINT, signal.SIGHUP):  # a terminal does not reach other sessions
-        signal.signal(number, end)
-    beside = ("e2e", "install", "integration", "services")
-    ignored = [f"--ignore=tests/{folder}" for folder in beside]
+def durations(reports: Iterable[Path]) -> Iterator[tuple[float, str]]:
+    """Yield the seconds and the name of each test in JUnit reports."""
+    for report in reports:
+        for case in ElementTree.parse(report).iter("testcase"):
+            yield float(case.get("time", 0)), f"{case.get('classname')}::{case.get('name')}"
+
+
+def minutes(seconds: float) -> str:
+    """Return a duration as ``M:SS``."""
+    return "{}:{:02}".format(*divmod(round(seconds), 60))
+
+
+def summary(title: str, result: Result) -> str:
+    """Return the line of a part."""
+    verdict = "FAILED" if result.code else "passed"
+    return f"{verdict}  wall {minutes(result.wall_s):>5}  CPU {minutes(result.cpu_s):>5}  {title}"
+
+
+def run_all(commands: dict[str, Sequence[str]]) -> int:
+    """Run commands, and print each by its title as soon as it ends; return 0 if all pass."""
+    began_s, results = time.monotonic(), {}
+    print(f"Running {len(commands)} parts, {AT_ONCE} at a time.", flush=True)
     with ThreadPoolExecutor(AT_ONCE) as threads:
         try:
-            shown = threads.submit(run, [*PYTEST, *ignored], shown=True)
-            titles = {threads.submit(run, command): title for title, command in BESIDE.items()}
-            results = [shown.result().returncode]
+            titles = {threads.submit(run, command): title for title, command in commands.items()}
             for part in as_completed(titles):
-                done = part.result()
-                print(f"{titles[part]}:\n{done.stdout}", flush=True)
-                results.append(done.returncode)
+                title, result = titles[part], part.result()
+                results[title] = result
+                progress = f"[{len(results)}/{len(commands)}]"
+                print(f"\n{progress} {summary(title, result)}\n{result.output}", flush=True)
         finally:
             threads.shutdown(cancel_futures=True)  # after Ctrl+C nothing more begins
-    return max(map(abs, results))
+    total = Result(
+        max(result.code for result in results.values()),
+        "",
+        time.monotonic() - began_s,
+        sum(result.cpu_s for result in results.values()),
+    )
+    print(*(summary(title, results[title]) for title in commands), sep="\n")
+    print(summary("total", total))
+    if total.wall_s > BUDGET_S:
+        print(f"WARNING: the run took longer than {minutes(BUDGET_S)} minutes; see {DURATIONS}.")
+    return total.code
+
+
+def run_suite() -> int:
+    """Run the checks and all parts, and write the durations of their tests."""
+    for number in (signal.SIGINT, signal.SIGHUP):  # a terminal does not reach other sessions
+        signal.signal(number, end)
+    with tempfile.TemporaryDirectory() as reports:
+        commands = [
+            (title, [*PYTEST, "-q", f"--junitxml={reports}/{number}.xml", *map(str, files)])
+            for number, (title, files) in enumerate(parts().items())
+        ]
+        commands.insert(AT_ONCE - 1, ("make check", list(CHECK)))  # its findings come early
+        code = run_all(dict(commands))
+        rows = sorted(durations(Path(reports).iterdir()), reverse=True)
+    DURATIONS.parent.mkdir(exist_ok=True)
+    DURATIONS.write_text("".join(f"{seconds:.2f}\t{name}\n" for seconds, name in rows), "utf-8")
+    return code
 
 
 def main() -> int:
     """Run what was asked for."""
     signal.signal(signal.SIGTERM, end)
     asked = sys.argv[1:]
-    return subprocess.call([*PYTEST, *asked]) if asked else run_all()
+    return subprocess.call([*PYTEST, *asked]) if asked else run_suite()
 
 
 if __name__ == "__main__":
