@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.app import secret_store
 from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.features.deployments.rollouts.model import Rollout
 from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.replicated import REPLICATED, is_declared
-from vgd_kernel.model.rollouts import Rollout
 from vgd_kernel.model.secretless import secrets_of
 from vgd_kernel.notebook.drawn import Drawable
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, this_notebook
@@ -25,11 +25,11 @@ from vgd_kernel.notebook.whole_files import write_whole
 from vgd_kernel.services.finding import path_on_server
 
 if TYPE_CHECKING:
-    from vgd_kernel.model.sharing import Level
-    from vgd_kernel.notebook.deployment import Deployment
+    from vgd_kernel.features.deployments.notebook.deployment import Deployment
+    from vgd_kernel.features.hub.notebook.sharing import Shares
+    from vgd_kernel.features.hub.sharing import Level
+    from vgd_kernel.features.jobs.notebook.job import Job
     from vgd_kernel.notebook.desk import Desk
-    from vgd_kernel.notebook.job import Job
-    from vgd_kernel.notebook.sharing import Shares
     from vgd_kernel.services.client import Client
 
 
@@ -118,7 +118,7 @@ class FlowHosting(Drawable):
             rollout: How it takes the place of the revision that runs: ``at-once``; ``judged``, in
                 place, and rolled back when it is worse; ``canary``, with a growing share of the
                 messages; ``ab``, side by side until one is better. Or the fields of a
-                `vgd_kernel.model.rollouts.RolloutPlan`: ``{"strategy": "canary", "key": "topic",
+                `vgd_kernel.features.deployments.rollouts.model.RolloutPlan`: ``{"strategy": "canary", "key": "topic",
                 "duration_s": 60}``. It goes on in the server; `Deployment.follow` shows it.
             space: In a JupyterHub, the ``@GROUP`` in whose space it runs; one's own when empty.
 
@@ -126,7 +126,7 @@ class FlowHosting(Drawable):
             FlowInvalidError: The flow has errors; nothing was deployed.
             ServerError: No server, or it refused.
         """
-        from vgd_kernel.notebook.deployment import Deployment
+        from vgd_kernel.features.deployments.notebook.deployment import Deployment
         from vgd_kernel.notebook.server import connect
 
         asked = {"labels": on, "resources": resources, "replicas": replicas,
@@ -217,7 +217,7 @@ class FlowHosting(Drawable):
         Raises:
             ServerError: It was not deployed (status 404), or the stage lacks a value or a secret.
         """
-        from vgd_kernel.notebook.deployment import Deployment
+        from vgd_kernel.features.deployments.notebook.deployment import Deployment
 
         return Deployment(name or self.name, space).promote(
             to, on=on, replicas=replicas, environment=environment, rollout=rollout
@@ -252,7 +252,7 @@ class FlowHosting(Drawable):
             FlowInvalidError: The flow has errors; nothing was saved.
             ServerError: A wrong cron text or parameter (status 400), or no server.
         """
-        from vgd_kernel.notebook.job import schedule
+        from vgd_kernel.features.jobs.notebook.job import schedule
         from vgd_kernel.notebook.server import connect
 
         file, switching = self._save_for_job(name or self.name, is_named=bool(name), space=space)
@@ -278,8 +278,8 @@ class FlowHosting(Drawable):
             may: ``look``: open it; ``run``: also watch, start and stop the deployment that has the
                 file's name; ``edit``: also save and deploy it, and so run code in your space.
         """
+        from vgd_kernel.features.hub.notebook.sharing import Shares
         from vgd_kernel.notebook.server import connect
-        from vgd_kernel.notebook.sharing import Shares
 
         self.settle()
         if self._has_own_file:

@@ -1,0 +1,272 @@
+"""V8 isolates by mini-racer: no files, no network, bounded time and memory.
+
+An isolate is shared by all who ask for the same key, and freed when the last of them closes.
+"""
+
+from __future__ import annotations
+
+import atexit
+import json
+import re
+import threading
+import weakref
+from collections.abc import Callable
+from functools import cache
+from typing import Any
+
+from vgd_kernel.model.errors import (
+    ExpressionError,
+    NodeMemoryError,
+    NodeTimeoutError,
+    PlatformError,
+)
+from vgd_kernel.model.services import JavaScript
+from vgd_kernel.services.javascript.address_space import lacking
+from vgd_kernel.services.javascript.direct import DirectV8
+from vgd_kernel.services.javascript.guard import Guard
+from vgd_kernel.services.javascript.libraries import load_library, part
+from vgd_kernel.services.javascript.native import native
+from vgd_kernel.services.javascript.posted import PostedV8
+from vgd_kernel.services.javascript.v8 import V8, EndedError, missing
+
+MEMORY_LIMIT_BYTES = 256 * 2**20
+"""Heap of one isolate; a script that needs more is ended. Node-RED shares 2 GB among all flows."""
+
+_LOCATE_S = 10.0
+"""How long finding the line of a syntax error may take; a busy machine must not lose it."""
+
+_WHERE = re.compile(r"^<?[^:>]*>?:(\d+): ")
+_guard = Guard()
+_loading = threading.Lock()
+
+
+class _Engine:
+    """One V8 isolate and how many hold it."""
+
+    def __init__(self, memory_bytes: int) -> None:
+        self.v8: V8 | None = _new_v8(memory_bytes)
+        self.holders = 0
+        self.parts: set[str] = set()
+        self.functions: dict[str, Callable[..., Any]] = {}
+        _open.add(self)
+
+    def close(self) -> None:
+        """Free the isolate; harmless when it is free."""
+        _open.discard(self)
+        v8, self.v8 = self.v8, None
+        if v8 is not None:
+            v8.close()
+
+
+def _new_v8(memory_bytes: int) -> V8:
+    """Make an isolate that is called on the caller's thread, where that is known to be good.
+
+    Raises:
+        PlatformError: mini-racer is not installed, or another version than is known here; or V8
+            would end this process.
+    """
+    if why := lacking():
+        raise PlatformError(why)
+    try:
+        functions = native()
+    except ImportError as error:
+        raise missing() from error
+    if functions is None:
+        return PostedV8(_guard, memory_bytes)
+    return DirectV8(functions, _guard, memory_bytes)
+
+
+_open: weakref.WeakSet[_Engine] = weakref.WeakSet()
+
+
+@atexit.register
+def _close_all() -> None:
+    """Free what is still open: V8 waits for ever when the interpreter ends around it."""
+    for engine in list(_open):
+        engine.close()
+
+
+class MiniRacerIsolate:
+    """A hold on an isolate; implements `vgd_kernel.model.services.JavaScript`."""
+
+    def __init__(self, factory: MiniRacerFactory, key: str, engine: _Engine) -> None:
+        """Bind to the engine of a key."""
+        self._factory = factory
+        self._key = key
+        self._engine: _Engine | None = engine
+
+    def _v8(self) -> V8:
+        if self._engine is None or self._engine.v8 is None:
+            raise PlatformError("this isolate is closed; ask the factory for a new one.")
+        return self._engine.v8
+
+    def evaluate(self, source: str, *, timeout_s: float = 10.0) -> Any:
+        """Evaluate a script and return its value (JSON types).
+
+        Raises:
+            ExpressionError: A syntax error or an exception, with line.
+            NodeTimeoutError: It took longer than ``timeout_s``.
+            NodeMemoryError: It needed too much memory.
+        """
+        source_bytes = source.encode("utf-8", "replace")
+        try:
+            text = self._v8().evaluate(source_bytes, timeout_s).decode()
+        except EndedError as end:
+            raise self._why(end, timeout_s) from None
+        if text[0] == "S":
+            raise ExpressionError(_located(source) or text[1:])
+        if text[0] == "X":
+            raise ExpressionError(text[1:])
+        return json.loads(text[1:])
+
+    def enter(self, text: bytes, *, timeout_s: float = 10.0, settle: bool = False) -> bytes:
+        """Hand a text to the isolate's entry; errors as in evaluate."""
+        try:
+            return self._v8().enter(text, timeout_s, settle=settle)
+        except EndedError as end:
+            raise self._why(end, timeout_s) from None
+
+    def answer(self, answer: Callable[[bytes], bytes]) -> None:
+        """Answer what scripts ask by ``__host.ask``; they find it where that is possible."""
+        v8 = self._v8()
+        assert self._engine is not None, "it has an isolate"
+        functions = self._engine.functions
+
+        def route(question: bytes) -> bytes:
+            if not question.startswith(b"@"):  # which marks the questions of modules
+                return answer(question)
+            from vgd_kernel.services.javascript.modules.loading import call
+
+            return call(functions, question[1:])
+
+        v8.answer = route
+
+    def provide(self, name: str) -> None:
+        """Give scripts a part of Node.js's library, unless they have it."""
+        if self._engine is None or name in self._engine.parts:
+            return
+        if name.startswith("node:"):
+            self._provide_module(self._engine, name.removeprefix("node:"))
+        else:
+            self.evaluate(part(name))
+        self._engine.parts.add(name)
+
+    def _provide_module(self, engine: _Engine, module: str) -> None:
+        from vgd_kernel.services.javascript.modules import loading  # few isolates need it
+
+        for name in loading.bundles_of(module):
+            self.provide(name)
+        for folder in loading.folders_of(module):
+            if f"modules/{folder}" not in engine.parts:
+                engine.functions.update(loading.functions(folder))
+                self.evaluate(loading.script(folder))
+                engine.parts.add(f"modules/{folder}")
+
+    def _why(self, end: EndedError, timeout_s: float) -> Exception:
+        if end.stuck:
+            self._give_up()
+            return _too_long(timeout_s)
+        if self._v8().recover_memory():
+            limit_mib = self._factory.memory_bytes >> 20
+            return NodeMemoryError(
+                f"JavaScript needed more than {limit_mib} MiB and was stopped; "
+                "expected less data at a time. Split the message."
+            )
+        if end.late:
+            return _too_long(timeout_s)
+        return PlatformError("JavaScript ended without a result; its entry must return a text.")
+
+    def _give_up(self) -> None:
+        """End an isolate that hangs; whoever asks for its key next gets a new one."""
+        self._factory.forget(self._key)
+        if self._engine is not None:
+            self._engine.close()
+
+    def close(self) -> None:
+        """Let go of the isolate; the last one frees it. Harmless when closed."""
+        if self._engine is not None:
+            engine, self._engine = self._engine, None
+            self._factory.release(self._key, engine)
+
+
+def _too_long(timeout_s: float) -> NodeTimeoutError:
+    return NodeTimeoutError(
+        f"JavaScript ran longer than {timeout_s:g} s and was ended; expected code that "
+        "returns soon. Let it wait by a timer or a promise."
+    )
+
+
+def _located(source: str) -> str:
+    """Return a syntax error with its line, which V8 tells only when it compiles a script anew."""
+    from concurrent.futures import ThreadPoolExecutor
+
+    from py_mini_racer import JSEvalException, JSTimeoutException, MiniRacer
+
+    def compile_again() -> str:
+        with MiniRacer() as racer:
+            try:
+                racer.eval(source, timeout_sec=_LOCATE_S)
+            except JSTimeoutException:
+                return ""
+            except JSEvalException as error:
+                return str(error)
+        return ""
+
+    # In a thread: a MiniRacer made where a loop runs uses that loop.
+    with ThreadPoolExecutor(1) as pool:
+        return _message(pool.submit(compile_again).result())
+
+
+def _message(text: str) -> str:
+    """Return ``line N: TypeError: …`` of V8's message."""
+    first = text.strip().split("\n", 1)[0]
+    match = _WHERE.match(first)
+    return f"line {match[1]}: {first[match.end() :]}" if match else first
+
+
+class MiniRacerFactory:
+    """Makes isolates; implements `vgd_kernel.model.services.JavaScriptFactory`."""
+
+    def __init__(self, memory_bytes: int | None = None) -> None:
+        """Start without an isolate; each may have a heap of that size, or the usual one."""
+        self.memory_bytes = memory_bytes or MEMORY_LIMIT_BYTES
+        self._engines: dict[str, _Engine] = {}
+        self._lock = threading.Lock()
+
+    def isolate(self, key: str) -> JavaScript:
+        """Return a hold on the isolate of a key (the flow's id), made when it is not there yet."""
+        with self._lock:
+            engine = self._engines.get(key)
+            if engine is None:
+                engine = self._engines[key] = _Engine(self.memory_bytes)
+            engine.holders += 1
+        return MiniRacerIsolate(self, key, engine)
+
+    def library(self, name: str) -> Callable[[bytes], bytes]:
+        """Return what calls a bundled library: JSON of its arguments to JSON of the outcome."""
+        with _loading:
+            return load_library(_libraries(), name)
+
+    def release(self, key: str, engine: _Engine) -> None:
+        """Take a hold back."""
+        with self._lock:
+            engine.holders -= 1
+            if engine.holders > 0:
+                return
+            if self._engines.get(key) is engine:
+                del self._engines[key]
+        engine.close()
+
+    def forget(self, key: str) -> None:
+        """Give the next one who asks a new isolate: this one has run out of memory."""
+        with self._lock:
+            self._engines.pop(key, None)
+
+
+@cache
+def _libraries() -> JavaScript:
+    """Return the isolate of the libraries, which lasts as long as the process."""
+    return MiniRacerFactory().isolate("libraries")
+
+
+__all__ = ("MEMORY_LIMIT_BYTES", "MiniRacerFactory", "MiniRacerIsolate")
