@@ -7,9 +7,11 @@ first asked for.
 from __future__ import annotations
 
 import importlib
+import sys
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.jobs.notebook.result import output, result
     from vgd_kernel.notebook.deployment import Deployment, deployments
     from vgd_kernel.notebook.flow import Flow
     from vgd_kernel.notebook.job import Job, jobs, schedule
@@ -17,7 +19,6 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.mesh_view import mesh
     from vgd_kernel.notebook.model_registry import ModelRegistry
     from vgd_kernel.notebook.node_types import node
-    from vgd_kernel.notebook.result import output, result
     from vgd_kernel.notebook.server import connect
     from vgd_kernel.notebook.sharing import shared_with_me, shares
     from vgd_kernel.notebook.usage import usage
@@ -57,11 +58,12 @@ def __getattr__(name: str) -> Any:
 
 
 def load_ipython_extension(shell: Any) -> None:
-    """Load the magics ``%vgd`` and ``%%flow`` (``%load_ext vgd_kernel``)."""
+    """Load the magics ``%vgd`` and ``%%flow``, and define ``vgd`` (``%load_ext vgd_kernel``)."""
     from vgd_kernel.notebook import document, magics
 
     magics.register(shell)
     document.register(shell)
+    shell.push({"vgd": sys.modules[__name__]})
 
 
 def _jupyter_labextension_paths() -> list[dict[str, str]]:

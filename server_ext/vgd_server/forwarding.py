@@ -16,7 +16,7 @@ from yarl import URL
 
 from vgd_kernel.model.errors import FlowError, PeerError
 from vgd_kernel.services.finding import ServerPlace
-from vgd_kernel.services.inspection import READING
+from vgd_kernel.services.inspection import read_only_questions
 from vgd_server.auditing import CHANGE
 from vgd_server.people import HEADER, person_of
 
@@ -271,7 +271,7 @@ def changing_action(message: str | bytes) -> str:
     if not isinstance(frame, dict):
         return ""
     name = str(frame.get("question" if frame.get("kind") == "ask" else "command", ""))
-    return "" if name in READING else name[:MOST_NOTED]
+    return "" if name in read_only_questions() else name[:MOST_NOTED]
 
 
 _OURS = frozenset({"token", "_xsrf", IN_SPACE})

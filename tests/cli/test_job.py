@@ -7,9 +7,9 @@ from unittest.mock import Mock
 import pytest
 
 from vgd_kernel.cli.main import main
+from vgd_kernel.features.jobs.client import JobCalls
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.services.client import Client
-from vgd_kernel.services.client_jobs import JobCalls
 
 RUN = {
     "id": "r1", "state": "failed", "scheduled": 0.0, "started": 0.0, "finished": 2.5, "attempt": 2,

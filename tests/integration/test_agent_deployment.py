@@ -8,7 +8,7 @@ from model_server import Call, ModelServer
 from steady import signal_host, steady_settings
 
 from vgd_kernel.app import Platform
-from vgd_kernel.notebook.portable import portable
+from vgd_kernel.features.deployments.notebook.portable import portable
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 

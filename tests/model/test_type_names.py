@@ -12,6 +12,7 @@ import vgd_kernel as vgd
 from vgd_kernel.app import check_flow, start_run
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine.compile import compile_flow
+from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.model import FlowDocument, Node, NodeSpec, installed
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.confinement_rules import refused_nodes
@@ -20,7 +21,6 @@ from vgd_kernel.model.node_packages import NodePackages
 from vgd_kernel.model.palette import palette
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.nodes.data.forecast import Forecast
-from vgd_kernel.notebook.portable import portable
 from vgd_kernel.services.cluster.card import CAPABILITIES, WorkerCard
 from vgd_kernel.services.cluster.modules import installed_modules, needed_modules
 from vgd_kernel.services.cluster.type_names import OVERRIDES, named_for

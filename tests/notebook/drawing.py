@@ -15,7 +15,8 @@ import comm
 from pycrdt import Doc, Map
 
 from vgd_kernel import Flow
-from vgd_kernel.notebook.drawn import drafts, drawable, keeping, notebook, page
+from vgd_kernel.notebook import base_flow
+from vgd_kernel.notebook.drawn import drafts, keeping, notebook, page
 from vgd_kernel.notebook.drawn.notebook import Cell, Notebook
 from vgd_kernel.notebook.output import saved_output
 from vgd_kernel.notebook.ysync import roots
@@ -57,7 +58,7 @@ class Kernel:
     def restart(self) -> None:
         end_kernel()
         self._patch.setattr(comm, "create_comm", self._open_comm)
-        for module in (drawable, keeping):
+        for module in (base_flow, keeping):
             self._patch.setattr(module, "this_notebook", self._notebook)
 
     def _notebook(self) -> Notebook:
@@ -109,7 +110,7 @@ def execute(
     """Run a cell; return its value and its outputs."""
     outputs = []
     with monkeypatch.context() as patch:
-        for module in (drawable, keeping, notebook):
+        for module in (base_flow, keeping, notebook):
             patch.setattr(module, "running_cell", lambda: cell)
         value = build()
         if isinstance(value, Flow):

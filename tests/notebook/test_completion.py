@@ -7,8 +7,7 @@ from pathlib import Path
 import pytest
 
 from vgd_kernel import Flow
-from vgd_kernel.notebook.completion import Completer
-from vgd_kernel.notebook.open_call import find_open_call
+from vgd_kernel.notebook.completion import Completer, find_open_call
 
 
 @pytest.fixture

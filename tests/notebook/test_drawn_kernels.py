@@ -13,7 +13,7 @@ from jupyter_client.manager import start_new_kernel
 from processes import KERNEL_PORTS
 from pycrdt import Doc
 
-from vgd_kernel.notebook.output import FLOW_MIME
+from vgd_kernel.notebook.drawn.record import FLOW_MIME
 from vgd_kernel.notebook.ysync import roots
 from vgd_kernel.services.schedule.running.runner import Runner
 from vgd_kernel.settings import whole_environment

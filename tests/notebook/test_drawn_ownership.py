@@ -13,7 +13,8 @@ import pytest
 from drawing import Hand, Kernel, end_kernel, execute
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.notebook.drawn import drawable, keeping, ownership
+from vgd_kernel.notebook import base_flow
+from vgd_kernel.notebook.drawn import keeping, ownership
 from vgd_kernel.notebook.drawn.notebook import Cell, Notebook
 from vgd_kernel.papermill_engine import _excerpt
 from vgd_kernel.services.schedule.running.cache import key_of
@@ -102,7 +103,7 @@ def in_another_front_end(monkeypatch, file):
 
 def unattended(monkeypatch, notebook, origin, source=SOURCE):
     end_kernel()
-    monkeypatch.setattr(drawable, "this_notebook", lambda: notebook)
+    monkeypatch.setattr(base_flow, "this_notebook", lambda: notebook)
     cell = Cell("", source, uuid4().hex, origin=origin, is_unattended=True)
     return execute(monkeypatch, cell, lambda: build(source))
 

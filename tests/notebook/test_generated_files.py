@@ -6,10 +6,10 @@ from pathlib import Path
 import pytest
 
 from vgd_kernel import Flow
+from vgd_kernel.features.jobs.notebook import base_job, flow_methods
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.notebook import flow_texts
+from vgd_kernel.notebook import base_flow
 from vgd_kernel.notebook import job as job_module
-from vgd_kernel.notebook import server as server_module
 from vgd_kernel.notebook.drawn.notebook import Notebook
 
 
@@ -43,8 +43,8 @@ def server(tmp_path, monkeypatch):
     jobs = Jobs()
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("VGD_STATE_DIR", str(tmp_path / "state"))
-    monkeypatch.setattr(server_module, "known_server", lambda: jobs)
-    for module in (server_module, job_module):
+    monkeypatch.setattr(flow_methods, "known_server", lambda: jobs)
+    for module in (flow_methods, base_job, job_module):
         monkeypatch.setattr(module, "connect", lambda **_: jobs)
     return jobs
 
@@ -112,6 +112,6 @@ def test_jobs_that_share_a_file_of_an_earlier_release_are_separated(server, buil
 
 def test_an_export_does_not_replace_the_running_notebook(server, built, tmp_path, monkeypatch):
     running = Notebook(tmp_path, tmp_path / "tab.ipynb")
-    monkeypatch.setattr(flow_texts, "this_notebook", lambda: running)
+    monkeypatch.setattr(base_flow, "this_notebook", lambda: running)
     with pytest.raises(FlowError, match="the notebook that is running"):
         built("new").to_notebook()

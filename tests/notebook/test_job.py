@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from vgd_kernel.features.jobs.notebook import base_job
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook import job as job_module
 from vgd_kernel.notebook.flow import Flow
@@ -60,7 +61,8 @@ class FakeClient:
 @pytest.fixture
 def client(monkeypatch: pytest.MonkeyPatch) -> FakeClient:
     client = FakeClient()
-    monkeypatch.setattr(job_module, "connect", lambda: client)
+    for module in (base_job, job_module):
+        monkeypatch.setattr(module, "connect", lambda: client)
     return client
 
 

@@ -12,7 +12,8 @@ from nbconvert import HTMLExporter
 
 from vgd_kernel import Flow
 from vgd_kernel.notebook import output
-from vgd_kernel.notebook.output import FLOW_MIME, saved_output
+from vgd_kernel.notebook.drawn.record import FLOW_MIME
+from vgd_kernel.notebook.output import saved_output
 
 WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
 

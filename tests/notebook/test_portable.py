@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
+from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.model import Context, installed
 from vgd_kernel.model.errors import FunctionCodeError
 from vgd_kernel.notebook.flow import Flow
-from vgd_kernel.notebook.portable import portable
 
 FACTOR = 10
 LOCK = threading.Lock()

@@ -8,8 +8,8 @@ from processes import until
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.cli.remote import talking_to
+from vgd_kernel.features.healing.notebook import deployment_methods as notebook_healing
 from vgd_kernel.model.errors import ServerError
-from vgd_kernel.notebook import healing as notebook_healing
 from vgd_kernel.notebook.deployment import Deployment
 from vgd_kernel.services.client import Client
 

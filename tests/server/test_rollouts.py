@@ -8,9 +8,9 @@ from vgd_server import people
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.cli.remote import talking_to
+from vgd_kernel.features.deployments import client as client_rollouts
+from vgd_kernel.features.deployments.notebook import base_deployment as notebook
 from vgd_kernel.model.rights import ROLES
-from vgd_kernel.notebook import deployment as notebook
-from vgd_kernel.services import client_rollouts
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.rollouts import service

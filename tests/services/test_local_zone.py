@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from vgd_kernel.features.jobs.client import JobCalls
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.client_jobs import JobCalls
 from vgd_kernel.services.local_zone import local_zone
 from vgd_kernel.services.schedule.timetable import next_cron
 

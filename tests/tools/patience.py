@@ -9,8 +9,7 @@ import pytest
 
 from vgd_kernel.engine import closing
 from vgd_kernel.nodes.network import _mqtt_broker
-from vgd_kernel.notebook.answering import Answering
-from vgd_kernel.notebook.calling import Calling
+from vgd_kernel.notebook.base_run import BaseRun
 from vgd_kernel.notebook.live_run import LiveRun
 from vgd_kernel.notebook.messages import Messages
 from vgd_kernel.services.network import mqtt_client
@@ -27,7 +26,7 @@ def patient_limits(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(closing, "STOP_LIMIT_S", END_S)
     monkeypatch.setattr(_mqtt_broker, "CLOSE_MESSAGE_LIMIT_S", END_S)
     monkeypatch.setattr(mqtt_client, "CLOSE_LIMIT_S", END_S)
-    for method in (Calling.call, Calling.acall, Calling.map, Calling.amap, Answering.questions):
+    for method in (LiveRun.call, LiveRun.acall, LiveRun.map, LiveRun.amap, BaseRun.questions):
         monkeypatch.setitem(method.__kwdefaults__, "timeout_s", ANSWER_S)
     for method in (LiveRun.wait, Messages.follow):
         monkeypatch.setattr(method, "__defaults__", (ANSWER_S,))

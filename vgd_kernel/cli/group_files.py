@@ -32,7 +32,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Do it."""
-    from vgd_kernel.services.client_sharing import read_file  # brings an HTTP client
+    from vgd_kernel.features.hub.client import read_file  # brings an HTTP client
 
     with server() as client:
         match arguments.verb:

@@ -105,7 +105,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Carry out one verb; 1 when a run that was waited for did not succeed."""
-    from vgd_kernel.services.client_sharing import job_target  # brings an HTTP client
+    from vgd_kernel.features.jobs.client import job_target  # brings an HTTP client
 
     with server() as client:
         if arguments.verb == "add":

@@ -4,7 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import itertools
-from collections.abc import Callable, Iterable, Mapping, Sequence
+import queue
+from collections.abc import (
+    AsyncIterator,
+    Callable,
+    Coroutine,
+    Iterable,
+    Iterator,
+    Mapping,
+    Sequence,
+)
+from concurrent.futures import Future
 from typing import Any, Literal
 
 from vgd_kernel.engine import Run
@@ -12,12 +22,15 @@ from vgd_kernel.model import FlowDocument, Message, clone
 from vgd_kernel.model.errors import CallError, UnknownNodeError
 from vgd_kernel.model.events import Event, LogRecord
 from vgd_kernel.model.faults import Fault, failures, summarize
-from vgd_kernel.model.pieces import END, Follower, piece_of
+from vgd_kernel.model.pieces import END, TEXT, Follower, Piece, piece_of
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.wiring import returns
+from vgd_kernel.notebook.loop import engine_loop
 
 CALLER = "vgd-call"
 """Stands for the caller where a link call node would name itself."""
+
+_OVER = object()
 
 STOPPED = "the flow was stopped; expected a running one. Start it again with flow.run()."
 
@@ -203,4 +216,67 @@ class Calls:
                 answer.set_exception(CallError(f'node "{event.node}": {event.text}'))
 
 
-__all__ = ("CALLER", "STOPPED", "Calls", "OnError")
+class AnswerPieces:
+    """Asks when a loop begins over it.
+
+    Attributes:
+        answer: The whole message, once the loop has come to its end.
+    """
+
+    def __init__(self, call: Callable[[Follower], Coroutine[Any, Any, Message]]) -> None:
+        """Take what makes the call, on the engine's loop."""
+        self._call = call
+        self.answer: Message | None = None
+
+    def _begin(self, put: Callable[[Any], object]) -> Future[Message]:
+        has_written = False
+
+        def follow(piece: Piece, payload: Any) -> None:
+            nonlocal has_written
+            if piece.kind == TEXT:
+                has_written = True
+                put(payload)
+
+        async def call() -> Message:
+            answer = await self._call(follow)
+            if not has_written:
+                put(answer.get("payload"))
+            return answer
+
+        asking = asyncio.run_coroutine_threadsafe(call(), engine_loop().loop)
+        asking.add_done_callback(lambda asking: asking.cancelled() or put(_OVER))
+        return asking
+
+    def __iter__(self) -> Iterator[Any]:
+        """Yield the pieces.
+
+        Raises:
+            CallError: See `LiveRun.call`.
+        """
+        arrived: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        asking = self._begin(arrived.put)
+        try:
+            while (piece := arrived.get()) is not _OVER:
+                yield piece
+            self.answer = asking.result()
+        finally:
+            asking.cancel()
+
+    async def __aiter__(self) -> AsyncIterator[Any]:
+        """Yield the pieces without blocking the caller's loop."""
+        loop, arrived = asyncio.get_running_loop(), asyncio.Queue[Any]()
+
+        def put(piece: Any) -> None:
+            if not loop.is_closed():
+                loop.call_soon_threadsafe(arrived.put_nowait, piece)
+
+        asking = self._begin(put)
+        try:
+            while (piece := await arrived.get()) is not _OVER:
+                yield piece
+            self.answer = asking.result()
+        finally:
+            asking.cancel()
+
+
+__all__ = ("CALLER", "STOPPED", "AnswerPieces", "Calls", "OnError")

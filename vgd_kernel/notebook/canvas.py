@@ -34,7 +34,7 @@ class Canvas(Desk):
 
     async def _reload_palette(self) -> None:
         """Show the node types anew, after packages were installed or removed."""
-        self.widget.palette = await asyncio.to_thread(palette, self._flow.registry)
+        self.widget.palette = await asyncio.to_thread(palette, self.flow.registry)
 
     def mimebundle(self) -> tuple[dict[str, Any], dict[str, Any]]:
         """Return the widget's MIME bundle and metadata."""

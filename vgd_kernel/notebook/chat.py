@@ -18,8 +18,8 @@ from vgd_kernel.notebook.output import _is_watched
 if TYPE_CHECKING:
     import pandas as pd
 
+    from vgd_kernel.notebook.base_flow import BaseFlow
     from vgd_kernel.notebook.chat_widget import ChatWidget
-    from vgd_kernel.notebook.flow import Flow
 
 AskNode = Callable[[str, Mapping[str, Any]], Any]
 """Asks the *chat in* node a question, with its arguments, and waits for the answer."""
@@ -78,7 +78,7 @@ class ChatReply:
 class Chat:
     """A chat with a flow; see `Flow.chat`. Code and the cell's output share one conversation."""
 
-    def __init__(self, ask: AskNode, *, flow: Flow | None = None, height: int = 480) -> None:
+    def __init__(self, ask: AskNode, *, flow: BaseFlow | None = None, height: int = 480) -> None:
         """Take what reaches the *chat in* node, and the flow that takes test cases."""
         self._conversation = ""
         self._ask = ask

@@ -15,7 +15,7 @@ from vgd_kernel.model.wiring import wires_of
 from vgd_kernel.notebook.chat import Chat
 
 if TYPE_CHECKING:
-    from vgd_kernel.notebook.flow import Flow
+    from vgd_kernel.notebook.base_flow import BaseFlow
     from vgd_kernel.notebook.node_ref import NodeRef
 
 Entry = Mapping[str, Any]
@@ -27,7 +27,7 @@ PREPARING = ("prompt", "rerank", "retrieve")
 _EXAMPLE = 'flow.add("chat in") >> YOUR_NODES >> flow.add("chat out")'
 
 
-def chat_of(flow: Flow, node: str | None, height: int) -> Chat:
+def chat_of(flow: BaseFlow, node: str | None, height: int) -> Chat:
     """See `Flow.chat`."""
     flow.settle()
     named = None if node is None else flow.find(node)
@@ -91,12 +91,12 @@ def _only(flow: FlowDocument, types: Sequence[str]) -> Entry | None:
     return next(iter(nodes), None)
 
 
-def _sender(flow: Flow, types: Sequence[str], target: Entry) -> Entry | None:
+def _sender(flow: BaseFlow, types: Sequence[str], target: Entry) -> Entry | None:
     senders = (e for e in _nodes(flow, types) if any(to == target["id"] for _, to in wires_of(e)))
     return next(senders, None)
 
 
-def _wire(flow: Flow, answering: Entry) -> str:
+def _wire(flow: BaseFlow, answering: Entry) -> str:
     """Put *chat in* and *chat out* around a node, unless that was done; return the first's id."""
     cls = flow.registry.get(answering["type"])
     if cls is not None and not (cls.spec.inputs and cls.spec.count_outputs(answering)):
@@ -128,7 +128,7 @@ def _wire(flow: Flow, answering: Entry) -> str:
     return id
 
 
-def _exits(flow: Flow, graph: Entry, step: Entry) -> list[NodeRef]:
+def _exits(flow: BaseFlow, graph: Entry, step: Entry) -> list[NodeRef]:
     """Return the ports behind a step that lead to no further step of its graph."""
     behind = nodes_of(flow, step["id"], "from")
     steps = {entry["id"] for entry in flow if entry.get("g") == graph.get("g")}

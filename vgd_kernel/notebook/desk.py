@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import asyncio
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 from uuid import uuid4
 
 from vgd_kernel.app import runtime_services, secret_store
 from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.extension import feature_modules
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.cases import cases_of
 from vgd_kernel.model.errors import FlowInvalidError, VgdError
@@ -16,19 +19,12 @@ from vgd_kernel.model.flow import Change
 from vgd_kernel.model.folders import FlowFolder
 from vgd_kernel.model.parts import nodes_of, starts_of
 from vgd_kernel.model.preview import preview
-from vgd_kernel.notebook.drawn.questions import edit_questions
-from vgd_kernel.notebook.flow_pins import output_of_run, pinned_bytes
-from vgd_kernel.notebook.hosting_questions import Hosting
+from vgd_kernel.notebook.drawn.flow_edits import edit_questions
 from vgd_kernel.notebook.loop import engine_loop
-from vgd_kernel.notebook.packages import package_questions
-from vgd_kernel.notebook.pinning import why_pins_are_ignored
-from vgd_kernel.notebook.versioned import revision_questions
-from vgd_kernel.services.inspection import Questions, choice_questions, editor_questions
+from vgd_kernel.notebook.pinning import pinned_bytes, why_pins_are_ignored
+from vgd_kernel.services.inspection import Ask, Questions, choice_questions, editor_questions
 from vgd_kernel.services.inspection.barrier import try_node
-from vgd_kernel.services.inspection.tables.previews import TablePreviews
-from vgd_kernel.services.inspection.tables.upstream import LastMessages
 from vgd_kernel.services.pins import write_pin
-from vgd_kernel.settings import process_environment
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
@@ -42,36 +38,63 @@ _PARTS = {"this": "only", "from": "from", "to": "up to"}
 _PIN_TIMEOUT_S = 60.0
 
 
+class RemoteRun(Questions, ABC):
+    """A run in another process, which the canvas shows while the flow does not run here.
+
+    Attributes:
+        space: In a JupyterHub, where it runs; empty for one's own space.
+    """
+
+    space = ""
+
+    @property
+    @abstractmethod
+    def is_shown(self) -> bool:
+        """Whether the canvas shows it, so that questions about the run go to it."""
+
+    @abstractmethod
+    def take(self, command: Mapping[str, Any]) -> bool:
+        """Carry out a command of the canvas if it is meant for this run; return whether it is."""
+
+    @abstractmethod
+    def come_back(self) -> None:
+        """Show it again, after a run in the kernel."""
+
+    @abstractmethod
+    def close(self) -> None:
+        """Stop following it."""
+
+
 class Desk:
     """Serves the canvases of one flow.
 
+    A feature adds to it with ``attach(desk)`` in its ``notebook/canvas.py``.
+
     Attributes:
+        flow: The flow.
+        post: Sends a frame to the browser.
+        secrets: Where the secrets of the flow's nodes are stored.
         questions: What the browser may ask; answered on the engine's thread.
-        hosting: The deployment of the flow.
+        hosting: The deployment of the flow, if a feature provides one.
     """
 
     def __init__(self, flow: Flow, post: Post) -> None:
         """Serve a flow; a run that it has is shown."""
-        self._flow = flow
-        self._post = post
+        self.flow = flow
+        self.post = post
         self._edited = False
-        self.hosting = Hosting(flow, post)
-        secrets = secret_store(flow.registry)
-        last = flow.inspection.last_messages = flow.inspection.last_messages or LastMessages()
-        tables = TablePreviews(
-            lambda: flow.registry, last, process_environment, secrets.give, self._services
-        )
+        self.hosting: RemoteRun | None = None
+        self.secrets = secret_store(flow.registry)
         self.questions = Questions(
             {"tests.run": self._run_tests, "pin.run": self._run_and_pin},
-            editor_questions(flow.registry, secrets),
-            choice_questions(flow.registry, secrets.give, self._services),
-            tables.questions(),
-            revision_questions(flow),
-            self.hosting.own,
+            editor_questions(flow.registry, self.secrets),
+            choice_questions(flow.registry, self.secrets.give, self.services),
+            _revision_questions(flow),
             edit_questions(flow),
-            package_questions(),
-            further=lambda: self.hosting if self.hosting.is_shown else flow.inspection.questions,
+            further=lambda: self._shown_remote() or flow.inspection.questions,
         )
+        for module in feature_modules("notebook.canvas"):
+            module.attach(self)
         self._forget = flow.observe(self._changed)
         if flow.live is not None:
             self.started(flow.live)
@@ -79,7 +102,15 @@ class Desk:
     def close(self) -> None:
         """Let go of the flow."""
         self._forget()
-        self.hosting.close()
+        if self.hosting is not None:
+            self.hosting.close()
+
+    def notify(self, level: str, message: str) -> None:
+        """Show a notification on the canvas."""
+        self.post({"kind": "notice", "level": level, "message": message})
+
+    def _shown_remote(self) -> RemoteRun | None:
+        return self.hosting if self.hosting is not None and self.hosting.is_shown else None
 
     def started(self, run: LiveRun) -> None:
         """Show a run on the canvas."""
@@ -87,20 +118,21 @@ class Desk:
         message = why_pins_are_ignored(run.document)
         if run.part is not None:
             part, node = run.part
-            label = self._flow.entry(node).get("name") or node
+            label = self.flow.entry(node).get("name") or node
             message = f'Running {_PARTS[part]} "{label}"'
         self._state(running=True, message=message)
-        run.stream(self._post, self.stopped)
+        run.stream(self.post, self.stopped)
 
     def stopped(self) -> None:
         """Show that nothing runs."""
         self._state(running=False)
         engine_loop().call(self._post_debugger)
-        self.hosting.come_back()
+        if self.hosting is not None:
+            self.hosting.come_back()
 
     def _post_debugger(self) -> None:
-        state = self._flow.inspection.breakpoints.state()
-        self._post({"kind": "live", "nodes": {}, "events": [], "debugger": state})
+        state = self.flow.inspection.breakpoints.state()
+        self.post({"kind": "live", "nodes": {}, "events": [], "debugger": state})
 
     def command(self, command: dict[str, Any]) -> None:
         """Carry out a command of the browser; its errors are shown on the canvas.
@@ -110,52 +142,52 @@ class Desk:
                 ``msg`` for press, send and run-part, which also has ``part``.
         """
         actions: dict[str, Callable[[], object]] = {
-            "run": self._flow.run,
-            "stop": self._flow.stop,
-            "deploy": self._flow.deploy,
+            "run": self.flow.run,
+            "stop": self.flow.stop,
             "press": lambda: self._send(command),
             "send": lambda: self._send(command),
             "run-part": lambda: self._run_part(command),
         }
         action = actions.get(str(command.get("command")))
         try:
-            if not self.hosting.take(command) and action is not None:
+            is_taken = self.hosting is not None and self.hosting.take(command)
+            if not is_taken and action is not None:
                 action()
         except FlowInvalidError as error:
-            self._state(running=self._flow.live is not None, error=error)
+            self._state(running=self.flow.live is not None, error=error)
         except VgdError as error:
-            self._post({"kind": "notice", "level": "error", "message": str(error)})
+            self.notify("error", str(error))
 
     def ask(self, frame: dict[str, Any]) -> None:
         """Answer a question of the browser: by a frame, as soon as there is an answer."""
 
         async def answer() -> None:
-            self._post(await self.questions.frame(frame))
+            self.post(await self.questions.frame(frame))
             is_debugging = str(frame.get("question")).startswith("debug.")
-            if is_debugging and self._flow.live is None and not self.hosting.is_shown:
+            if is_debugging and self.flow.live is None and self._shown_remote() is None:
                 self._post_debugger()  # a run would tell of it itself
 
         asyncio.run_coroutine_threadsafe(answer(), engine_loop().loop)
 
     def _send(self, command: dict[str, Any]) -> None:
-        run = self._flow.live or self._flow.run()
+        run = self.flow.live or self.flow.run()
         run.send(str(command.get("node", "")), command.get("msg"))
 
     def _run_part(self, command: dict[str, Any]) -> None:
         """Run a part of the flow; while all of it runs, only let a message go that way."""
         node, part, msg = str(command["node"]), command["part"], command.get("msg")
-        peeks = self._flow.inspection.peeks
+        peeks = self.flow.inspection.peeks
         engine_loop().call(peeks.expect, node)
-        live = self._flow.live
+        live = self.flow.live
         if live is None or live.part is not None:
-            self._flow.run_part(node, part, msg)
+            self.flow.run_part(node, part, msg)
             return
         if part == "from":
             live.send(node, msg)
             return
         engine = live.engine
         given = dict(msg or {}) if isinstance(msg, dict) or msg is None else {"payload": msg}
-        starts = starts_of(self._flow, nodes_of(self._flow, node, "to"))
+        starts = starts_of(self.flow, nodes_of(self.flow, node, "to"))
 
         begin = {"_msgid": uuid4().hex[:16]}  # one beginning: notebooks wait for all that is of it
 
@@ -171,14 +203,14 @@ class Desk:
         """Run the flow up to a node, and return the node's output as a pin."""
 
         def make_pin() -> dict[str, Any]:
-            outputs = output_of_run(self._flow, node, _PIN_TIMEOUT_S)
-            return write_pin(outputs, used_bytes=pinned_bytes(self._flow, other_than=node))
+            outputs = self.flow._output_of_run(node, _PIN_TIMEOUT_S)
+            return write_pin(outputs, used_bytes=pinned_bytes(self.flow, other_than=node))
 
         return await asyncio.to_thread(make_pin)
 
-    def _services(self) -> Mapping[type, Any]:
+    def services(self) -> Mapping[type, Any]:
         """Return the services that a run would have, with the flow's folder."""
-        folder = RunFolder.of_file(self._flow.anchor_file())
+        folder = RunFolder.of_file(self.flow.anchor_file())
         folder.on_warning = lambda text: None  # a run reports them
         return {**runtime_services(), FlowFolder: folder}
 
@@ -186,12 +218,12 @@ class Desk:
         """Play test cases that the flow carries, all of them or by name."""
         from vgd_kernel.testing import run_case
 
-        document = FlowDocument(self._flow.entries())
+        document = FlowDocument(self.flow.entries())
         results = []
         for case in cases_of(document):
             if names is None or case.name in names:
                 result = await run_case(
-                    document, case, self._flow.registry, file=self._flow.anchor_file()
+                    document, case, self.flow.registry, file=self.flow.anchor_file()
                 )
                 arrived = {node: preview(msgs) for node, msgs in result.arrived.items()}
                 results.append({**result.to_json(), "arrived": arrived})
@@ -199,15 +231,15 @@ class Desk:
 
     def _changed(self, change: Change) -> None:
         moved = {*change.before, *change.after} <= {"x", "y", "w", "h"}
-        if self._flow.live is not None and not self._edited and not moved:
+        if self.flow.live is not None and not self._edited and not moved:
             self._edited = True
             self._state(running=True)
 
     def _state(
         self, *, running: bool, message: str = "", error: FlowInvalidError | None = None
     ) -> None:
-        problems = error.problems if error is not None else self._flow.check()
-        self._post(
+        problems = error.problems if error is not None else self.flow.check()
+        self.post(
             {
                 "kind": "state",
                 "running": running,
@@ -219,4 +251,23 @@ class Desk:
         )
 
 
-__all__ = ("Desk", "Post")
+def _revision_questions(flow: Flow) -> dict[str, Ask]:
+    """Return what a canvas may ask of the revisions of its flow."""
+
+    async def listed() -> dict[str, Any]:
+        return {"revisions": [asdict(each) for each in await asyncio.to_thread(flow.revisions)]}
+
+    async def entries(number: int) -> dict[str, Any]:
+        return {"flow": (await asyncio.to_thread(flow.at_revision, number)).canonical()}
+
+    async def commit(message: str) -> dict[str, Any]:
+        return asdict(await asyncio.to_thread(flow.commit, message))
+
+    return {
+        "revisions.list": listed,
+        "revisions.entries": entries,
+        "revisions.commit": commit,
+    }
+
+
+__all__ = ("Desk", "Post", "RemoteRun")

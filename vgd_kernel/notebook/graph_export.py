@@ -24,11 +24,11 @@ from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.graphs.drawn import Action, DrawnGraph, node_name
 
 if TYPE_CHECKING:
-    from vgd_kernel.notebook.flow import Flow
+    from vgd_kernel.notebook.base_flow import BaseFlow
 
 
 def export_graph(
-    flow: Flow, expanded: Expanded, start: str, checkpointer: Any
+    flow: BaseFlow, expanded: Expanded, start: str, checkpointer: Any
 ) -> CompiledStateGraph[Any]:
     """Return the graph of a ``langgraph`` node; steps go by their names where those are unique."""
     shape, steps = find_graphs(expanded)[start], _LiveSteps(flow, expanded, start)
@@ -41,7 +41,7 @@ def export_graph(
 class _LiveSteps:
     """Implements `vgd_kernel.services.graphs.drawn.Steps` by the live run of a flow."""
 
-    def __init__(self, flow: Flow, expanded: Expanded, start: str) -> None:
+    def __init__(self, flow: BaseFlow, expanded: Expanded, start: str) -> None:
         self._flow = flow
         self._entries = expanded.nodes
         self._start = start

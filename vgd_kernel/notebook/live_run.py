@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sized
 from functools import partial
 from pathlib import Path
 from types import TracebackType
@@ -20,6 +20,7 @@ from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.lineage import Ancestor
 from vgd_kernel.engine.live import FRAMES_PER_SECOND
 from vgd_kernel.engine.newest import Newest
+from vgd_kernel.extension import extended
 from vgd_kernel.model import FlowDocument, Message, Registry, clone
 from vgd_kernel.model.errors import MessageError, UnknownNodeError
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord
@@ -28,20 +29,22 @@ from vgd_kernel.model.message import as_given
 from vgd_kernel.model.parts import Part, nodes_of, starts_of
 from vgd_kernel.model.pins import Pinned, PinReader, fires_on, pins_of, with_pins
 from vgd_kernel.model.services import RESUMED_SINCE, StepMemory
-from vgd_kernel.notebook.asking import Asking
-from vgd_kernel.notebook.calling import Calling
-from vgd_kernel.notebook.calls import STOPPED, Calls
+from vgd_kernel.notebook.base_run import BaseRun
+from vgd_kernel.notebook.calls import STOPPED, AnswerPieces, Calls, OnError
 from vgd_kernel.notebook.cards import card, label_of
-from vgd_kernel.notebook.frames import payload_frame
 from vgd_kernel.notebook.live_debugger import LiveDebugger
 from vgd_kernel.notebook.loop import engine_loop
-from vgd_kernel.notebook.messages import Listener, Messages
+from vgd_kernel.notebook.messages import Listener, Messages, payload_frame
 from vgd_kernel.notebook.pinning import report_pins, with_usable_pins
 from vgd_kernel.services.inspection import Inspection
 from vgd_kernel.services.pins import read_pin
 
 if TYPE_CHECKING:
     import pandas as pd
+
+    from vgd_kernel.assembled import ExtendedRun
+else:
+    ExtendedRun = extended(BaseRun, "notebook.run_methods")
 
 MOST_ROWS = 12
 """Nodes that the table of a run names: those with most messages."""
@@ -59,7 +62,7 @@ State = str | Path | Mapping[str, Any] | None
 """File or folder that keeps node states and contexts, or a snapshot of them to go on from."""
 
 
-class LiveRun(Calling, Asking):
+class LiveRun(ExtendedRun):
     """A running flow: a context manager, also an asynchronous one, or call `stop` at the end.
 
     Attributes:
@@ -67,6 +70,9 @@ class LiveRun(Calling, Asking):
         inspection: What a canvas sees of the run; every call of it on the engine's thread.
         part: Which part of the flow runs, and from which node; None: all of it.
     """
+
+    document: FlowDocument
+    inspection: Inspection
 
     def __init__(
         self, document: FlowDocument, run: Run, kept: Newest[Event], inspection: Inspection
@@ -167,6 +173,138 @@ class LiveRun(Calling, Asking):
         if reasons := engine_loop().call(self._run.reasons, id):
             raise UnknownNodeError(str(Fault.of_problem(reasons[0])))
         engine_loop().call(self._run.inject, id, dict(msg or {}))
+
+    def call(
+        self,
+        msg: Message | Any = None,
+        *,
+        input: str | None = None,
+        output: str | None = None,
+        timeout_s: float = 30.0,
+    ) -> Message:
+        """Send a message and return the answer; calls may overlap.
+
+        The answer is what a *link out* node in return mode gives back, or the message that
+        arrives at the output node with the ``_msgid`` of the call.
+
+        Args:
+            msg: A dict is the message; any other value its payload.
+            input: Node that gets it (id or name); the only link in, else the only inject node.
+            output: Node whose input is the answer; not needed when a link out node returns it,
+                else the only debug node when absent.
+            timeout_s: Longest wait.
+
+        Raises:
+            CallError: No answer in time, or a node reported an error that no catch node took.
+            UnknownNodeError: It is not clear which node is meant.
+        """
+        work = self._calls.call(msg, input=input, output=output, timeout_s=timeout_s)
+        return engine_loop().wait(work, timeout_s=timeout_s + 5)
+
+    async def acall(
+        self,
+        msg: Message | Any = None,
+        *,
+        input: str | None = None,
+        output: str | None = None,
+        timeout_s: float = 30.0,
+    ) -> Message:
+        """Do what `call` does, without blocking the caller's loop."""
+        work = self._calls.call(msg, input=input, output=output, timeout_s=timeout_s)
+        return await engine_loop().join(work)
+
+    def pieces(
+        self,
+        msg: Message | Any = None,
+        *,
+        input: str | None = None,
+        output: str | None = None,
+        timeout_s: float = 600.0,
+    ) -> AnswerPieces:
+        """Do what `call` does, and give the text of the answer piece by piece, as it is written.
+
+        ``for text in run.pieces("Why?")`` and ``async for`` both work; to leave the loop gives the
+        question up. A flow in which no node writes pieces gives its payload as the only one.
+        """
+        where: dict[str, Any] = {"input": input, "output": output, "timeout_s": timeout_s}
+        return AnswerPieces(lambda follower: self._calls.call(msg, follower=follower, **where))
+
+    def map(
+        self,
+        items: Iterable[Any],
+        *,
+        input: str | None = None,
+        output: str | None = None,
+        timeout_s: float = 30.0,
+        concurrency: int = 16,
+        errors: OnError = "raise",
+    ) -> list[Any]:
+        """Call with every item and return the answers in order; a bar shows when it takes long.
+
+        Args:
+            items: A dict is a message, and its answer a message; the answer to any other value is
+                the payload of the answer.
+            input: See `call`.
+            output: See `call`.
+            timeout_s: Longest wait for one item.
+            concurrency: Most calls that are open at one time.
+            errors: ``raise`` stops at the first error; ``return`` puts it in place of the answer.
+
+        Raises:
+            CallError: Names the item; see `call`.
+        """
+        done: list[None] = []
+        work = self._calls.map(
+            items, input=input, output=output, timeout_s=timeout_s, concurrency=concurrency,
+            errors=errors, answered=lambda: done.append(None),
+        )  # fmt: skip
+        with Progress("map", unit="items") as show:
+            total = len(items) if isinstance(items, Sized) else None
+            return engine_loop().watch(work, lambda: show(len(done), of=total))
+
+    async def amap(
+        self,
+        items: Iterable[Any],
+        *,
+        input: str | None = None,
+        output: str | None = None,
+        timeout_s: float = 30.0,
+        concurrency: int = 16,
+        errors: OnError = "raise",
+    ) -> list[Any]:
+        """Do what `map` does, without blocking the caller's loop."""
+        work = self._calls.map(
+            items, input=input, output=output, timeout_s=timeout_s, concurrency=concurrency,
+            errors=errors,
+        )  # fmt: skip
+        return await engine_loop().join(work)
+
+    def ask(self, node: str, question: str, /, **args: Any) -> Any:
+        """Return what a node answers; its help says which questions it has.
+
+        Args:
+            node: Id, or name when only one node has it.
+            question: Name of the question.
+            args: Its arguments.
+
+        Raises:
+            FlowError: The flow does not run, or the node has no such question.
+        """
+        asked = {"node": self.document.find(node)["id"], "name": question, "args": args}
+        answer = self.inspection.questions.answer("node.do", asked)
+        return engine_loop().watch(answer, lambda: None)
+
+    def _inquire(self, question: str, **args: Any) -> Any:
+        return engine_loop().wait(self.inspection.questions.answer(question, args))
+
+    def cancel(self, msgid: str) -> bool:
+        """Give up one message that nodes work on, such as a question to a model.
+
+        Returns:
+            Whether any node had it.
+        """
+        asked = self.inspection.questions.answer("run.cancel", {"msgid": msgid})
+        return bool(engine_loop().wait(asked))
 
     def press_starts(self, node: str) -> None:
         """Press the inject nodes and pinned nodes that lead to a node (by id)."""

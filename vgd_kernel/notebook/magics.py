@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-import vgd_kernel
 from vgd_kernel.notebook import completion
 
 
 def register(shell: Any) -> None:
-    """Register the magics with an IPython shell and give it this package under the name ``vgd``."""
+    """Register the magics with an IPython shell."""
     commands: list[Any] = []
 
     def vgd(line: str) -> Any:
@@ -26,18 +25,18 @@ def register(shell: Any) -> None:
         ``%%flow NAME FILE`` then gives it the nodes of a flow file: what was drawn on its canvas.
         """
         from vgd_kernel.notebook.cell_flow import flow_of_cell
+        from vgd_kernel.notebook.flow import Flow
 
         name, _, file = line.strip().partition(" ")
-        made = flow_of_cell(name, cell, shell.user_ns)
+        made = flow_of_cell(Flow(name), cell, shell.user_ns)
         if file:
-            made.replace(type(made).load(file.strip()))
+            made.replace(Flow.load(file.strip()))
         shell.push({made.name: made})
         return made
 
     shell.register_magic_function(vgd, "line", "vgd")
     shell.register_magic_function(flow, "cell", "flow")
     completion.register(shell)
-    shell.push({"vgd": vgd_kernel})
 
 
 __all__ = ("register",)

@@ -1,4 +1,4 @@
-"""Messages that arrive at a node of a run: those so far as a list, those to come by iteration."""
+"""Messages in a notebook: shown as a tree or a table, followed as they arrive, as a DataFrame."""
 
 from __future__ import annotations
 
@@ -6,10 +6,15 @@ import asyncio
 import queue
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
-from typing import TypeVar
+from pprint import pformat
+from typing import TYPE_CHECKING, Any, SupportsIndex, overload
 
 from vgd_kernel.model import Message
-from vgd_kernel.notebook.shown_messages import ShownMessages
+from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.notebook.cards import card
+
+if TYPE_CHECKING:
+    import pandas as pd
 
 Listener = Callable[[Message | None], None]
 """Takes each message that arrives, on the engine's thread; None when the run has stopped."""
@@ -17,10 +22,51 @@ Listener = Callable[[Message | None], None]
 Subscribe = Callable[[Listener], tuple[list[Message], Callable[[], None]]]
 """Returns the messages so far and what ends the subscription; none is missed in between."""
 
-ItemT = TypeVar("ItemT")
 
 KEPT = 10_000
 """Messages that wait for a reader that is slow; the oldest go when there are more."""
+
+
+MOST_ROWS = 10
+"""Messages that are shown of a long list: the last ones."""
+
+
+class ShownMessage(Message):
+    """A message (a ``dict``) that a cell shows as a tree."""
+
+    def _repr_mimebundle_(self, **_: Any) -> tuple[dict[str, Any], dict[str, Any]]:
+        text = pformat(dict(self), width=100, sort_dicts=False)
+        bundle = {"application/json": to_jsonable(dict(self)), "text/plain": text}
+        return bundle, {"application/json": {"expanded": True}}
+
+
+class ShownMessages(list[Message]):
+    """A list of messages that a cell shows as a table."""
+
+    @overload
+    def __getitem__(self, index: SupportsIndex) -> Message: ...
+    @overload
+    def __getitem__(self, index: slice) -> list[Message]: ...
+    def __getitem__(self, index: Any) -> Any:
+        """Return a copy of a message, or a list of some."""
+        found = super().__getitem__(index)
+        return ShownMessages(found) if isinstance(index, slice) else ShownMessage(found)
+
+    def _repr_html_(self) -> str:
+        begin = max(0, len(self) - MOST_ROWS)
+        usual = ("topic", "payload", "_msgid")
+        rows = (
+            (
+                number,
+                msg.get("topic", ""),
+                msg.get("payload", ""),
+                ", ".join(key for key in msg if key not in usual),
+            )
+            for number, msg in enumerate(self[begin:], begin)
+        )
+        about = f"the last {MOST_ROWS}" if begin else ""
+        columns = ("", "topic", "payload", "and")
+        return card(f"{len(self):,} messages", about=about, columns=columns, rows=rows)
 
 
 class Messages(ShownMessages):
@@ -88,4 +134,20 @@ class Messages(ShownMessages):
             forget()
 
 
-__all__ = ("KEPT", "Listener", "Messages", "Subscribe")
+def payload_frame(values: Iterable[Any]) -> pd.DataFrame:
+    """Return payloads as one DataFrame: a row per dict, rows of lists and tables joined.
+
+    Values that are neither stand in the column ``payload``.
+    """
+    import pandas as pd
+
+    tables = []
+    for value in values:
+        rows = value if isinstance(value, (pd.DataFrame, list)) else [value]
+        if isinstance(rows, list) and not any(isinstance(row, (dict, list)) for row in rows):
+            rows = [{"payload": row} for row in rows]
+        tables.append(rows if isinstance(rows, pd.DataFrame) else pd.DataFrame(rows))
+    return pd.concat(tables, ignore_index=True) if tables else pd.DataFrame()
+
+
+__all__ = ("KEPT", "Listener", "Messages", "ShownMessages", "Subscribe", "payload_frame")

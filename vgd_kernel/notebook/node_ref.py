@@ -17,7 +17,6 @@ from vgd_kernel.notebook.needed_code import (
     source_of,
     used_by,
 )
-from vgd_kernel.notebook.node_fields import plain_fields
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
@@ -68,7 +67,7 @@ class NodeRef:
             NodeConfigError: A value does not fit; nothing was changed.
         """
         cls = self.flow.registry.get(self.entry["type"])
-        fields = plain_fields(self.flow, cls, fields, self.entry)
+        fields = self.flow._plain_fields(cls, fields, self.entry)
         if cls is not None:
             check_names(cls, fields)
             cls.parse({**self.entry, **fields})

@@ -7,17 +7,13 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.errors import FlowError, UnknownNodeError
-from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.offers import address_of_entry
-from vgd_kernel.model.registry import has_type
-from vgd_kernel.notebook.server import connect
 
 if TYPE_CHECKING:
     from langchain_core.tools import BaseTool
 
-    from vgd_kernel.notebook.deployment import Deployment
-    from vgd_kernel.notebook.flow import Flow
+    from vgd_kernel.notebook.base_flow import BaseFlow
     from vgd_kernel.notebook.live_run import LiveRun
 
 
@@ -97,7 +93,7 @@ class Offer:
         return f"<Offer /offers/{self.name}>"
 
 
-def offer_of_flow(flow: Flow, id: str) -> Offer:
+def offer_of_flow(flow: BaseFlow, id: str) -> Offer:
     """Return an offer of a flow in this process."""
 
     def live() -> LiveRun:
@@ -119,25 +115,4 @@ def offer_of_flow(flow: Flow, id: str) -> Offer:
     return Offer(id, address_of_entry(flow.entry(id)), ask, base)
 
 
-def offer_of_deployment(deployment: Deployment, name: str | None) -> Offer:
-    """Return an offer of a deployment, at the server's address.
-
-    Raises:
-        UnknownNodeError: There is none of this name, or no name and several.
-    """
-    client = connect(space=deployment.space)
-    flow = FlowDocument(client.revision(deployment.name, deployment.status()["revision"])["flow"])
-    offers = [entry for entry in flow if has_type(entry, "offer")]
-    named = [e for e in offers if name in (None, e["id"], e.get("name"), address_of_entry(e))]
-    if len(named) != 1:
-        names = ", ".join(repr(address_of_entry(entry)) for entry in offers) or "none"
-        raise UnknownNodeError(
-            f"the deployment's offers are: {names}; expected to know which is meant. Name one, or "
-            "call flow.offer() and deploy again."
-        )
-    deployment._require_node(named[0]["id"])
-    base = f"{client.url}vgd/api/offers/{deployment.name}"
-    return Offer(named[0]["id"], address_of_entry(named[0]), deployment.ask, lambda: base)
-
-
-__all__ = ("Offer", "offer_of_deployment", "offer_of_flow")
+__all__ = ("Offer", "offer_of_flow")

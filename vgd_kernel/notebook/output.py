@@ -9,12 +9,11 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.model.drawing import draw
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.secretless import without_secrets
+from vgd_kernel.notebook.drawn.record import FLOW_MIME
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
 
-FLOW_MIME = "application/vnd.visualgriddev.flow+json"
-"""A flow as data: JupyterLab's extension draws it, with a kernel and without."""
 
 VERSION = 1
 """Of the data; a page that does not know it shows the picture."""
@@ -70,4 +69,4 @@ def _is_watched() -> bool:
     return bool(request.get("allow_stdin", True))
 
 
-__all__ = ("FLOW_MIME", "LIMIT_CHARACTERS", "VERSION", "output_of", "saved_output")
+__all__ = ("LIMIT_CHARACTERS", "VERSION", "output_of", "saved_output")

@@ -17,6 +17,7 @@ from pathlib import PurePath
 from typing import Any
 
 from vgd_kernel.engine.compile import NodePlan, compile_flow
+from vgd_kernel.features.tables.notebook.long_lines import wrapped
 from vgd_kernel.model import FlowDocument, Registry
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import has_environment
@@ -26,7 +27,6 @@ from vgd_kernel.nodes.data._step import TableStep
 from vgd_kernel.nodes.data._table import PandasCode, Table, WritesPandas, literal
 from vgd_kernel.nodes.data.dataframe import DataFrame
 from vgd_kernel.nodes.data.join_tables import JoinTables
-from vgd_kernel.notebook.long_lines import wrapped
 
 _PASSING = ("junction", "link in", "link out")
 _PLAIN = (*_PASSING, "inject", "debug", "comment")

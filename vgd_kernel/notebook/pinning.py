@@ -8,7 +8,9 @@ is a place to develop a flow, and every run that uses them says so on standard e
 from __future__ import annotations
 
 import contextlib
+import json
 import logging
+import re
 import sys
 import traceback
 from pathlib import PurePath
@@ -16,19 +18,20 @@ from pathlib import PurePath
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.pins import pins_of, truncation_of, without_pins
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.services.schedule.running.folder import FOLDER_VARIABLE
 from vgd_kernel.settings import whole_environment
 
 logger = logging.getLogger(__name__)
 
-_JOB_VARIABLES = (FOLDER_VARIABLE, "AIRFLOW_CTX_DAG_ID", "ARGO_NODE_ID")
+_JOB_VARIABLES = ("VGD_RUN_FOLDER", "AIRFLOW_CTX_DAG_ID", "ARGO_NODE_ID")
 """Environment variables that a scheduler sets for its tasks."""
 
-_NODE_MODULES = ("vgd_kernel.engine.", "vgd_kernel.nodes.", "vgd_kernel.services.")
+_NODE_MODULES = re.compile(
+    r"vgd_kernel\.(engine\.|nodes\.|services\.|features\.\w+\.(?!(cli|notebook)\b))"
+)
 """One of these is on the stack while the code of a node runs, on the loop or off it."""
 
 _RUNNERS = frozenset({"vgd", "papermill", "nbconvert", "jupyter-nbconvert", "jupyter-execute"})
-_RUNNER_MODULES = ("vgd_kernel.cli.", "vgd_kernel.services.")
+_RUNNER_MODULES = ("vgd_kernel.cli.", "vgd_kernel.features.", "vgd_kernel.services.")
 
 
 def is_unattended() -> bool:
@@ -37,7 +40,7 @@ def is_unattended() -> bool:
     if any(environment.get(name) for name in _JOB_VARIABLES):
         return True
     modules = (str(frame.f_globals.get("__name__")) for frame, _ in traceback.walk_stack(None))
-    if any(module.startswith(_NODE_MODULES) for module in modules):
+    if any(_NODE_MODULES.match(module) for module in modules):
         return True
     shell = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
     if (kernel := getattr(shell, "kernel", None)) is not None:
@@ -87,6 +90,12 @@ def why_pins_are_ignored(document: FlowDocument) -> str:
     return ""
 
 
+def pinned_bytes(document: FlowDocument, *, other_than: str) -> int:
+    """Return the stored size of the pins of all nodes but one."""
+    pins = (pins_of(entry) for entry in document if entry["id"] != other_than)
+    return sum(len(json.dumps(pin)) for pin in pins if pin is not None)
+
+
 def report_pins(document: FlowDocument) -> None:
     """Name the pinned nodes of a run on standard error."""
     for entry in document:
@@ -106,4 +115,10 @@ def report_pins(document: FlowDocument) -> None:
             )
 
 
-__all__ = ("is_unattended", "report_pins", "why_pins_are_ignored", "with_usable_pins")
+__all__ = (
+    "is_unattended",
+    "pinned_bytes",
+    "report_pins",
+    "why_pins_are_ignored",
+    "with_usable_pins",
+)

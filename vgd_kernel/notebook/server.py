@@ -7,10 +7,13 @@ import sys
 import threading
 from collections.abc import Callable
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import ServerError
-from vgd_kernel.services.client import Client
 from vgd_kernel.settings import whole_environment
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.client import Client
 
 logger = logging.getLogger(__name__)
 
@@ -41,7 +44,7 @@ def connect(
     with _lock:
         if space:
             if space not in _spaces:
-                _spaces[space] = Client.in_space(whole_environment(), space)
+                _spaces[space] = _client_class().in_space(whole_environment(), space)
             return _spaces[space]
         if not _is_connected():
             # not warnings.warn, which would end the scripts that run with -W error
@@ -61,6 +64,12 @@ def known_server() -> Client | None:
         return _connected[0]
 
 
+def _client_class() -> type[Client]:
+    from vgd_kernel.services.client import Client  # flows and canvases work without httpx
+
+    return Client
+
+
 def _is_connected() -> bool:
     """Tell whether the server of before is still there; one that was started again is another."""
     if _connected and _connected[0].has_ended:
@@ -69,7 +78,7 @@ def _is_connected() -> bool:
 
 
 def _lasting() -> Client:
-    return Client.connect(whole_environment(), near=Path.cwd(), lasting=True)
+    return _client_class().connect(whole_environment(), near=Path.cwd(), lasting=True)
 
 
 def _find(tell: Callable[[str], None], *, private: bool) -> Client:
@@ -78,7 +87,7 @@ def _find(tell: Callable[[str], None], *, private: bool) -> Client:
     except ServerError as error:
         if error.status:  # a server is there, and refuses
             raise
-    client = Client.embedded()
+    client = _client_class().embedded()
     if not private:
         tell(
             f"No server is running for {Path.cwd()}, so a private one was started. It ends with "

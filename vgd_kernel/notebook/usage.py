@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.services.client import Client
-from vgd_kernel.services.client_administration import find_hub
+from vgd_kernel.services.finding import find_hub
 from vgd_kernel.services.usage import views
 from vgd_kernel.settings import whole_environment
 

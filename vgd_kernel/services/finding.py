@@ -14,6 +14,9 @@ from urllib.parse import quote, urlsplit, urlunsplit
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.services.private_files import write_private
 
+WHOLE_HUB = "hub/"
+"""Below the service: where calls are about all spaces."""
+
 
 @dataclass(frozen=True, slots=True)
 class ServerPlace:
@@ -190,10 +193,29 @@ def _number(text: str) -> int:
     return int(text) if text.isdecimal() else 0
 
 
+def find_hub(environment: Mapping[str, str]) -> ServerPlace:
+    """Return where calls about usage, limits and changes go for this process's whole hub.
+
+    Raises:
+        ServerError: It is in none.
+    """
+    try:
+        place = find_space(environment, "any")
+    except ServerError:
+        raise ServerError(
+            "no JupyterHub is known here; expected a terminal or notebook in the hub, or the hub's "
+            "own folder. Go there, or set VGD_SERVER_URL to HUB/user/YOU/ and VGD_SERVER_TOKEN to "
+            "a token of the hub."
+        ) from None
+    return ServerPlace(place.url.removesuffix("spaces/any/") + WHOLE_HUB, place.token)
+
+
 __all__ = (
     "PRIVATE",
+    "WHOLE_HUB",
     "LocalServer",
     "ServerPlace",
+    "find_hub",
     "find_server",
     "find_space",
     "local_servers",

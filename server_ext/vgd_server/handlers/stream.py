@@ -14,7 +14,7 @@ from vgd_kernel.app import Platform
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.preview import with_null_cells
 from vgd_kernel.model.serialise import with_null_numbers
-from vgd_kernel.services.inspection import READING, describe
+from vgd_kernel.services.inspection import describe, read_only_questions
 from vgd_server.access import allowed_socket, has_permission
 from vgd_server.auditing import note
 from vgd_server.base import BodyError, describe_error, wants_marked_numbers
@@ -123,7 +123,9 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
         answer: dict[str, Any] = {"kind": "answer", "id": str(frame["id"])}
         question = str(frame["question"])
         try:
-            if question not in READING and not await has_permission(self, "deployments:run"):
+            if question not in read_only_questions() and not await has_permission(
+                self, "deployments:run"
+            ):
                 text = f"you may view this deployment but not {question}; ask its owner"
                 raise FlowError(text)
             deployments = (await self.settings["vgd_platform"].get()).deployments

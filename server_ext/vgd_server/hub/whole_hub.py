@@ -12,7 +12,7 @@ from typing import Any
 from tornado import web
 
 from vgd_kernel.services.audit import AuditLog
-from vgd_kernel.services.client_administration import WHOLE_HUB
+from vgd_kernel.services.finding import WHOLE_HUB
 from vgd_kernel.services.usage.limits import LimitError, Limits, limit_change, table_json
 from vgd_server.access import refusal
 from vgd_server.forwarding import API

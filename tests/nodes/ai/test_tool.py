@@ -8,7 +8,7 @@ import pytest
 from model_flows import ModelFlow
 from model_server import Call
 
-from vgd_kernel.notebook.portable import portable
+from vgd_kernel.features.deployments.notebook.portable import portable
 
 CITY = [{"name": "city", "description": "Its English name."}]
 

@@ -3,10 +3,10 @@
 import pytest
 
 from vgd_kernel.engine import start
+from vgd_kernel.features.deployments.questions import fitness_questions
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.nodes.common.fitness import Fitness
-from vgd_kernel.services.inspection.fitness import fitness_questions
 
 SLOW = "import asyncio\nawait asyncio.sleep(0.03)\nraise ValueError"
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import textwrap
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -13,8 +14,10 @@ from IPython.core.interactiveshell import InteractiveShell
 
 from vgd_kernel import Flow
 from vgd_kernel.model.revisions.difference import differences
-from vgd_kernel.notebook.drawn.cell_source import rewritten_cell
+from vgd_kernel.notebook.drawn import cell_source
 from vgd_kernel.notebook.magics import register
+
+rewritten_cell = partial(cell_source.rewritten_cell, new_flow=Flow)
 
 FILE = "first.flow.json"
 

@@ -3,9 +3,9 @@
 import datetime
 
 from vgd_kernel.engine.counters import NodeCounters
+from vgd_kernel.features.healing.failures import MOST_BYTES, Failures
 from vgd_kernel.model.wires import PoisonError
 from vgd_kernel.services import exact
-from vgd_kernel.services.inspection.failures import MOST_BYTES, Failures
 
 
 def held(failures, received):

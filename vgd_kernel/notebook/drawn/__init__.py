@@ -5,7 +5,3 @@ edits as a `record` in the notebook's metadata and in the flow's output, and as 
 until the notebook is saved. `ownership` decides which record belongs to a flow, given what the
 kernel knows about its `notebook`. `canvas_file` reads the files that version 0.2.0 wrote.
 """
-
-from vgd_kernel.notebook.drawn.drawable import Drawable
-
-__all__ = ("Drawable",)

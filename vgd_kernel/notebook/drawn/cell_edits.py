@@ -9,9 +9,8 @@ from typing import Any, TypeGuard
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.revisions.difference import MISSING, EntryDifference, differences, same
-from vgd_kernel.notebook.drawn.cell_reading import Reading, UnreadableError
+from vgd_kernel.notebook.drawn.cell_reading import NewFlow, Reading, UnreadableError
 from vgd_kernel.notebook.drawn.cell_text import CellText, Edit, call, keywords, literal
 
 _PLACES = ("x", "y")
@@ -20,7 +19,7 @@ Wire = tuple[str, int, str]
 
 
 def edits_towards(
-    text: CellText, reading: Reading, drawn: Sequence[Entry], registry: Registry | None
+    text: CellText, reading: Reading, drawn: Sequence[Entry], new_flow: NewFlow
 ) -> Iterator[Edit]:
     """Yield edits of a cell after which it builds the drawn flow, or comes closer to it.
 
@@ -29,7 +28,7 @@ def edits_towards(
     """
     entries = reading.flow.entries()
     found = differences(entries, drawn)
-    writer = _Writer(text, reading, drawn, registry)
+    writer = _Writer(text, reading, drawn, new_flow)
     for difference in found:
         if difference.kind in ("changed", "moved"):
             yield from writer.change(difference)
@@ -46,12 +45,12 @@ class _Writer:
         text: CellText,
         reading: Reading,
         drawn: Sequence[Entry],
-        registry: Registry | None,
+        new_flow: NewFlow,
     ) -> None:
         self.text = text
         self.reading = reading
         self.drawn = {entry["id"]: entry for entry in drawn}
-        self.registry = registry
+        self.new_flow = new_flow
         self.lines: list[str] = []
         if not reading.variable:
             raise UnreadableError("the flow has no variable")
@@ -162,16 +161,14 @@ class _Writer:
 
     def _new_node(self, entry: Entry) -> str:
         """Return the call that makes an entry, with those fields that are not as usual."""
-        from vgd_kernel.notebook.flow import Flow
-
         variable, type = self.reading.variable, literal(entry["type"])
         tabs = [each for each in self.reading.flow if each["type"] == "tab"][:1]
         known = {key: value for key, value in entry.items() if key not in ("id", "type", "wires")}
         try:
-            plain = Flow("new", tabs, registry=self.registry).add(entry["type"], id=entry["id"])
+            plain = self.new_flow("new", tabs).add(entry["type"], id=entry["id"])
             fields = {k: v for k, v in known.items() if not same(plain.entry.get(k, MISSING), v)}
             fields |= {key: fields.pop(key, entry[key]) for key in _PLACES if key in entry}
-            made = Flow("new", tabs, registry=self.registry)
+            made = self.new_flow("new", tabs)
             made.add(entry["type"], id=entry["id"], **fields)
             bare = [{**each, "wires": []} for each in (made.entry(entry["id"]), entry)]
             if not differences(bare[:1], bare[1:]):

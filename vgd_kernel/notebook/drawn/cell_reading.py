@@ -9,13 +9,12 @@ proven when its repetition gives the flow that was asked for.
 from __future__ import annotations
 
 import ast
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Change, Entry
-from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.revisions.difference import same
 from vgd_kernel.notebook.drawn.cell_building import Builders, stored_names
 from vgd_kernel.notebook.drawn.cell_text import CellText
@@ -23,6 +22,9 @@ from vgd_kernel.notebook.node_ref import NodeRef
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
+
+NewFlow = Callable[..., "Flow"]
+"""Takes a name and optional entries, and returns a flow with the right node types."""
 
 _UNKNOWN = object()
 _PLACED = ("id", "type", "x", "y", "z", "wires")
@@ -79,13 +81,13 @@ class Reading:
     variable: str = ""
 
 
-def read_cell(text: CellText, name: str, computed: Computed, registry: Registry | None) -> Reading:
+def read_cell(text: CellText, name: str, computed: Computed, new_flow: NewFlow) -> Reading:
     """Carry out what a cell does to the flow of a name.
 
     Raises:
         UnreadableError: It makes no such flow, or in a way that is not understood.
     """
-    reader = _Reader(name, computed, registry)
+    reader = _Reader(name, computed, new_flow)
     try:
         for number, statement in enumerate(text.tree.body):
             reader.carry_out(number, statement)
@@ -97,10 +99,10 @@ def read_cell(text: CellText, name: str, computed: Computed, registry: Registry 
 
 
 class _Reader:
-    def __init__(self, name: str, computed: Computed, registry: Registry | None) -> None:
+    def __init__(self, name: str, computed: Computed, new_flow: NewFlow) -> None:
         self.name = name
         self.computed = computed
-        self.registry = registry
+        self.new_flow = new_flow
         self.reading: Reading | None = None
         self.scope: dict[str, Any] = {}
         self.changes: list[Change] = []
@@ -199,14 +201,12 @@ class _Reader:
         return [ast.literal_eval(of) if it is _UNKNOWN else it for it, of in pairs]
 
     def _make(self, node: ast.Call) -> Any:
-        from vgd_kernel.notebook.flow import Flow
-
         names = [*node.args, *(each.value for each in node.keywords if each.arg == "name")]
         if (ast.literal_eval(names[0]) if names else "flow") != self.name:
             return _UNKNOWN
         if len(node.args) > 1 or any(each.arg == "entries" for each in node.keywords):
             raise UnreadableError("the flow begins with entries")
-        flow = Flow(self.name, registry=self.registry)
+        flow = self.new_flow(self.name)
         flow.observe(self.changes.append)
         self.reading = Reading(flow)
         return flow
@@ -268,4 +268,4 @@ def _is_wiring(node: ast.expr) -> bool:
     )
 
 
-__all__ = ("Computed", "Reading", "UnreadableError", "read_cell")
+__all__ = ("Computed", "NewFlow", "Reading", "UnreadableError", "read_cell")

@@ -13,8 +13,7 @@ from typing import Any
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.notebook.drawn.notebook import Cell
-from vgd_kernel.notebook.drawn.record import Record
-from vgd_kernel.notebook.output import FLOW_MIME
+from vgd_kernel.notebook.drawn.record import FLOW_MIME, Record
 
 _WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
 

@@ -17,6 +17,9 @@ from vgd_kernel.notebook.drawn.identity import Mark
 FORMAT = 2
 """Format 1 is that of the ``*.canvas.json`` files."""
 
+FLOW_MIME = "application/vnd.visualgriddev.flow+json"
+"""A flow as data: JupyterLab's extension draws it, with a kernel and without."""
+
 
 @dataclass(frozen=True, slots=True)
 class Sheet:
@@ -134,4 +137,4 @@ def _entry(side: Any) -> Entry | None:
     return None if side is None else canonical_entry(dict(side))
 
 
-__all__ = ("FORMAT", "Anchor", "Record", "Sheet", "digest")
+__all__ = ("FLOW_MIME", "FORMAT", "Anchor", "Record", "Sheet", "digest")

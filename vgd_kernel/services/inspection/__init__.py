@@ -2,15 +2,16 @@
 
 from vgd_kernel.services.inspection.choices import choice_questions
 from vgd_kernel.services.inspection.editing import editor_questions
-from vgd_kernel.services.inspection.inspection import Inspection
-from vgd_kernel.services.inspection.questions import READING, Ask, Questions, describe
+from vgd_kernel.services.inspection.inspection import Inspection, read_only_questions
+from vgd_kernel.services.inspection.questions import Ask, Questions, ReadOnly, describe
 
 __all__ = (
-    "READING",
     "Ask",
     "Inspection",
     "Questions",
+    "ReadOnly",
     "choice_questions",
     "describe",
     "editor_questions",
+    "read_only_questions",
 )

@@ -14,7 +14,7 @@ from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.message import clone
 from vgd_kernel.model.preview import preview
 from vgd_kernel.model.serialise import from_jsonable
-from vgd_kernel.services.inspection.questions import Ask
+from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 
 MOST_SHOWN = 50
 """Held messages that a state lists; the others are counted."""
@@ -79,7 +79,7 @@ class Breakpoints:
     def questions(self) -> Mapping[str, Ask]:
         """Return the questions about breakpoints and what they hold."""
         return {
-            "debug.state": self.state,
+            "debug.state": ReadOnly(self.state),
             "debug.set": self.set,
             "debug.unset": self.unset,
             "debug.clear": self.clear,

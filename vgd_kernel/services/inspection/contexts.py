@@ -10,7 +10,7 @@ from vgd_kernel.engine.contexts import GLOBAL
 from vgd_kernel.engine.kept import KeptValues
 from vgd_kernel.model.preview import preview
 from vgd_kernel.model.serialise import from_jsonable
-from vgd_kernel.services.inspection.questions import Ask
+from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 
 MOST_KEYS = 500
 """Keys of one scope that are listed at once."""
@@ -54,8 +54,8 @@ def context_questions(run: Callable[[], Run], values: KeptValues) -> Mapping[str
         return read(scope, store)
 
     return {
-        "context.list": listed,
-        "context.read": read,
+        "context.list": ReadOnly(listed),
+        "context.read": ReadOnly(read),
         "context.set": write,
         "context.delete": delete,
     }

@@ -2,33 +2,33 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import cache
 from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.kept import KeptValues
 from vgd_kernel.engine.live import LiveFrames
+from vgd_kernel.extension import feature_modules
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.services import StepMemory
 from vgd_kernel.services.inspection.breakpoints import Breakpoints
-from vgd_kernel.services.inspection.calls import call_questions
 from vgd_kernel.services.inspection.contexts import context_questions
-from vgd_kernel.services.inspection.fitness import fitness_questions
 from vgd_kernel.services.inspection.listening import listening_questions
 from vgd_kernel.services.inspection.offers import offer_questions
 from vgd_kernel.services.inspection.peeking import Peeks
 from vgd_kernel.services.inspection.people import people_questions
 from vgd_kernel.services.inspection.questions import Questions
 from vgd_kernel.services.inspection.recordings import Recordings
-from vgd_kernel.services.inspection.repairs import RunRepairs
 from vgd_kernel.services.inspection.running import run_questions
-from vgd_kernel.services.inspection.tables.upstream import LastMessages
-from vgd_kernel.services.inspection.threads import thread_questions
 from vgd_kernel.services.inspection.traces import trace_questions
 from vgd_kernel.services.inspection.values import value_questions
 
 
 class Inspection:
     """What is looked at of one flow. All calls on the loop of its runs.
+
+    A feature adds questions with ``attach(inspection)`` in its ``questions.py``.
 
     Attributes:
         run: The run, None when there is none.
@@ -37,46 +37,42 @@ class Inspection:
         recordings: What is or was recorded.
         peeks: Single nodes that are looked at.
         steps: What its steps worked on last, for a run that goes on from the middle.
-        last_messages: What came to nodes whose forms know the table; None: no canvas edits it.
         questions: What may be asked.
     """
 
     def __init__(self) -> None:
         """Look at a flow that does not run yet."""
-        self.last_messages: LastMessages | None = None
         self.run: Run | None = None
         self.steps = StepMemory()
         self.values = KeptValues()
         self.breakpoints = Breakpoints(lambda: self.run, self.values)
         self.recordings = Recordings(lambda: self.run, self.values)
         self.peeks = Peeks(lambda: self.run, self.values)
-        self._repairs = RunRepairs(self.running)
+        self._preparers = [self.breakpoints.prepare, self.recordings.prepare, self.peeks.prepare]
         self.questions = Questions(
             run_questions(self.running),
-            fitness_questions(self.running),
             offer_questions(self.running),
             listening_questions(self.running),
             people_questions(self.running),
-            call_questions(self.running),
-            thread_questions(self.running),
             trace_questions(self.running),
             value_questions(self.values),
             context_questions(self.running, self.values),
             self.breakpoints.questions(),
             self.recordings.questions(),
             self.peeks.questions(),
-            self._repairs.questions(),
         )
+        for module in feature_modules("questions"):
+            module.attach(self)
+
+    def on_prepare(self, prepare: Callable[[Run], None]) -> None:
+        """Have a function called with each future run, before its nodes start."""
+        self._preparers.append(prepare)
 
     def prepare(self, run: Run) -> None:
         """Look at a run; to be called before its nodes start (`RunOptions.prepare`)."""
         self.run = run
-        self.breakpoints.prepare(run)
-        self.recordings.prepare(run)
-        self.peeks.prepare(run)
-        self._repairs.prepare(run)
-        if self.last_messages is not None:
-            self.last_messages.prepare(run)
+        for prepare in self._preparers:
+            prepare(run)
 
     def end(self, run: Run) -> None:
         """Look no more at a run that is about to stop; what was recorded stays."""
@@ -109,4 +105,10 @@ class Inspection:
         return LiveFrames(self.running(), self.values, more)
 
 
-__all__ = ("Inspection",)
+@cache
+def read_only_questions() -> frozenset[str]:
+    """Return the names of the questions about a run that change nothing."""
+    return Inspection().questions.read_only()
+
+
+__all__ = ("Inspection", "read_only_questions")

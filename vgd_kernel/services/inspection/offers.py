@@ -9,7 +9,7 @@ from vgd_kernel.engine import Run
 from vgd_kernel.engine.commons import Offer
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.faults import Fault
-from vgd_kernel.services.inspection.questions import Ask, Questions
+from vgd_kernel.services.inspection.questions import Ask, Questions, ReadOnly
 
 
 def offer_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
@@ -42,7 +42,7 @@ def offer_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
         """Give up a message that nodes work on; tell whether any did."""
         return run().commons.cancel(msgid)
 
-    return {"node.do": do, "node.read": read, "run.cancel": cancel}
+    return {"node.do": do, "node.read": ReadOnly(read), "run.cancel": cancel}
 
 
 __all__ = ("offer_questions",)

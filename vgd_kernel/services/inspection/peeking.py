@@ -15,7 +15,7 @@ from vgd_kernel.model.hooks import SendEvent
 from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.preview import preview
 from vgd_kernel.services.inspection.last_output import LastOutput
-from vgd_kernel.services.inspection.questions import Ask
+from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 from vgd_kernel.services.pins import write_pin
 
 KEPT = 20
@@ -102,7 +102,11 @@ class Peeks:
 
     def questions(self) -> Mapping[str, Ask]:
         """Return the questions about messages at nodes."""
-        return {"peek.read": self.read, "peek.close": self.close, "peek.pin": self.pin}
+        return {
+            "peek.read": ReadOnly(self.read),
+            "peek.close": self.close,
+            "peek.pin": ReadOnly(self.pin),
+        }
 
     def read(self, node: str) -> dict[str, Any]:
         """Return the last messages in and out of a node; the first time begins to look.

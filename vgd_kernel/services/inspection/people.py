@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.services.inspection.questions import Ask
+from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 
 
 def people_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
@@ -24,7 +24,7 @@ def people_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
         """Answer one."""
         await run().commons.answer_question(id, answer)
 
-    return {"person.questions": questions, "person.answer": answer}
+    return {"person.questions": ReadOnly(questions), "person.answer": answer}
 
 
 __all__ = ("people_questions",)

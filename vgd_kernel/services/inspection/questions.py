@@ -11,6 +11,7 @@ from __future__ import annotations
 import inspect
 import logging
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError, FlowInvalidError, NodeConfigError, VgdError
@@ -20,17 +21,9 @@ logger = logging.getLogger(__name__)
 Ask = Callable[..., Any]
 """Takes the arguments of a question by name; returns JSON data, or an awaitable of it."""
 
-READING = frozenset(
-    {
-        "calls.letters", "calls.recent",
-        "context.list", "context.read", "debug.state", "graph.history", "graph.state",
-        "graph.threads", "node.read", "peek.pin", "peek.read",
-        "person.questions", "record.at", "record.state", "record.steps", "record.text",
-        "run.metrics", "run.seen", "value.bundle", "value.get", "value.text",
-        "trace.find", "trace.spans",
-    }
-)  # fmt: skip
-"""Questions that change nothing: who may only look at a deployment may ask them."""
+
+class ReadOnly(partial[Any]):
+    """Wraps a question that changes nothing: who may only view a deployment may ask it."""
 
 
 class Questions:
@@ -53,6 +46,10 @@ class Questions:
     def add(self, table: Mapping[str, Ask]) -> None:
         """Add questions; one of a known name takes the place of the other."""
         self._table.update(table)
+
+    def read_only(self) -> frozenset[str]:
+        """Return the names of the questions that are marked as `ReadOnly`."""
+        return frozenset(name for name, ask in self._table.items() if isinstance(ask, ReadOnly))
 
     async def answer(self, question: str, args: Mapping[str, Any]) -> Any:
         """Return the answer, as JSON data.
@@ -101,4 +98,4 @@ def describe(error: Exception) -> dict[str, Any]:
     return told
 
 
-__all__ = ("READING", "Ask", "Questions", "describe")
+__all__ = ("Ask", "Questions", "ReadOnly", "describe")

@@ -12,7 +12,7 @@ from vgd_kernel.engine.recorder import Recorder
 from vgd_kernel.engine.recording import Recording
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError
 from vgd_kernel.model.preview import preview
-from vgd_kernel.services.inspection.questions import Ask
+from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 
 LIMIT = 10_000
 """Deliveries that a recording keeps, the newest."""
@@ -89,12 +89,12 @@ class Recordings:
     def questions(self) -> Mapping[str, Ask]:
         """Return the questions about the recording."""
         return {
-            "record.state": self.state,
+            "record.state": ReadOnly(self.state),
             "record.start": self.start,
             "record.stop": self.stop,
-            "record.steps": self.steps,
-            "record.at": self.at,
-            "record.text": self.text,
+            "record.steps": ReadOnly(self.steps),
+            "record.at": ReadOnly(self.at),
+            "record.text": ReadOnly(self.text),
             "record.load": self.load,
             "record.case": self.case,
         }

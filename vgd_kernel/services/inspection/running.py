@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.services.inspection.questions import Ask
+from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 
 
 def run_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
@@ -26,7 +26,7 @@ def run_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
         """Return a preview of a message that came to a node lately; None when none was seen."""
         return run().seen_by(node)
 
-    return {"run.metrics": metrics, "run.seen": seen}
+    return {"run.metrics": ReadOnly(metrics), "run.seen": ReadOnly(seen)}
 
 
 __all__ = ("run_questions",)

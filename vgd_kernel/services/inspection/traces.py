@@ -7,7 +7,7 @@ from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.inspection.questions import Ask
+from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 
 FOLLOW_S = 30.0
 """A canvas asks again while it waits, so tracing ends by itself when the canvas is closed."""
@@ -35,7 +35,7 @@ def trace_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
         """Return the first spans of a trace."""
         return [span.to_json() for span in run().tracer.spans(trace)[:MOST_SPANS]]
 
-    return {"trace.follow": follow, "trace.find": find, "trace.spans": spans}
+    return {"trace.follow": follow, "trace.find": ReadOnly(find), "trace.spans": ReadOnly(spans)}
 
 
 __all__ = ("FOLLOW_S", "MOST_SPANS", "trace_questions")

@@ -11,7 +11,7 @@ from vgd_kernel.engine.kept import KeptValues, Path
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.preview import MARK, picture_type, preview
 from vgd_kernel.model.serialise import to_jsonable
-from vgd_kernel.services.inspection.questions import Ask
+from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 
 LONGEST_TEXT = 200_000
 """Characters of one text that are handed out at once."""
@@ -60,7 +60,11 @@ def value_questions(values: KeptValues) -> Mapping[str, Ask]:
         """Return a picture as a MIME bundle."""
         return _bundle(values.find(ref, path))
 
-    return {"value.get": get, "value.text": text, "value.bundle": bundle}
+    return {
+        "value.get": ReadOnly(get),
+        "value.text": ReadOnly(text),
+        "value.bundle": ReadOnly(bundle),
+    }
 
 
 def _page(value: Any, start: int, count: int) -> Any:

@@ -6,16 +6,16 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 
+from vgd_kernel.features.deployments.questions import SLOW_MS
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.expand import expand
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.nodes.common.fitness import Fitness, Measure
-from vgd_kernel.services.inspection.fitness import SLOW_MS
 from vgd_kernel.services.rollouts.evidence import Tally
 
 Counts = Mapping[str, float]
-"""What a revision did in one slice of time; see `vgd_kernel.services.inspection.fitness`."""
+"""What a revision did in one slice of time; see `vgd_kernel.features.deployments.questions`."""
 
 SLOW_SHARE = 0.05
 """Messages that may take longer than the limit of latency, which makes it a 95th percentile."""

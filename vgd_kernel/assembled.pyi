@@ -1,0 +1,39 @@
+# What type checkers and editors see of the features. At run time they are discovered instead, so a
+# feature works without an entry here; see `vgd_kernel.extension`.
+
+from vgd_kernel.features.agents.notebook.flow_methods import FlowOffers
+from vgd_kernel.features.agents.notebook.run_methods import DeadLetters
+from vgd_kernel.features.ai.notebook.flow_methods import FlowAI
+from vgd_kernel.features.ai.notebook.run_methods import Threads
+from vgd_kernel.features.audit.client import AuditCalls
+from vgd_kernel.features.community.client import PackageCalls
+from vgd_kernel.features.deployments.client import DeploymentCalls
+from vgd_kernel.features.deployments.notebook.flow_methods import FlowDeployments
+from vgd_kernel.features.healing.client import HealingCalls
+from vgd_kernel.features.healing.notebook.deployment_methods import DeploymentHealing
+from vgd_kernel.features.hub.client import HubCalls
+from vgd_kernel.features.hub.notebook.deployment_methods import DeploymentSharing
+from vgd_kernel.features.hub.notebook.flow_methods import FlowSharing
+from vgd_kernel.features.hub.notebook.job_methods import JobSharing
+from vgd_kernel.features.jobs.client import JobCalls
+from vgd_kernel.features.jobs.notebook.flow_methods import FlowJobs
+from vgd_kernel.features.mesh.client import MeshCalls
+from vgd_kernel.features.monitoring.client import MonitoringCalls
+from vgd_kernel.features.servers.client import ServerCalls
+from vgd_kernel.features.tables.notebook.flow_methods import FlowScripts
+
+class ExtendedClient(
+    HubCalls,
+    AuditCalls,
+    ServerCalls,
+    HealingCalls,
+    JobCalls,
+    DeploymentCalls,
+    MeshCalls,
+    PackageCalls,
+    MonitoringCalls,
+): ...
+class ExtendedFlow(FlowSharing, FlowJobs, FlowDeployments, FlowOffers, FlowAI, FlowScripts): ...
+class ExtendedRun(DeadLetters, Threads): ...
+class ExtendedDeployment(DeploymentSharing, DeploymentHealing): ...
+class ExtendedJob(JobSharing): ...

@@ -1,0 +1,211 @@
+"""*Offer as …* in Python: adds the nodes that make a tab or a subflow something others call.
+
+The canvas has the same rule in ``labextension/src/model/offering.ts``.
+"""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.model import Node
+from vgd_kernel.model.errors import FlowError, NodeConfigError, UnknownNodeError
+from vgd_kernel.model.offers import PROTOCOLS
+from vgd_kernel.model.parts import nodes_of
+from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.type_names import builtin_type
+from vgd_kernel.model.wiring import wires_of
+from vgd_kernel.notebook.base_flow import BaseFlow
+
+if TYPE_CHECKING:
+    from vgd_kernel.notebook.offer import Offer
+
+
+Entry = Mapping[str, Any]
+
+
+_OFFERED = ("tool", "offered resource", "offered prompt")
+
+
+_LISTENERS = ("catch", "status", "complete")
+
+
+class FlowOffers(BaseFlow):
+    """Adds `Flow.offer`, and lets Python functions be an agent's tools."""
+
+    def offer(
+        self,
+        *protocols: str,
+        of: str | None = None,
+        input: str | None = None,
+        output: str | None = None,
+        key: str | None = None,
+        **fields: Any,
+    ) -> Offer:
+        """Offer a tab or a subflow to other programs; called again, change that offer.
+
+        The tab's *tool* nodes are offered, except those of its agents. A tab without any gets one
+        in front of its first node, whose type hints or inputs are the schema.
+
+        Args:
+            protocols: Of ``"mcp"``, ``"a2a"`` and ``"http"``; all three when none is named.
+                ``"langchain"`` alone opens no port: `Offer.langchain_tools` always works.
+            of: The label of a tab or the name of a subflow; by default the first tab.
+            input: The node that gets the calls, where the tab begins in several places.
+            output: The node whose messages are the answers, where it ends in several.
+            key: What callers must send; without one only this machine is let in.
+            fields: Of the *offer* node, such as ``name``, ``description`` and ``per_minute``.
+
+        Raises:
+            FlowError: A protocol is unknown, or it is unclear where the tab begins or ends.
+        """
+        from vgd_kernel.notebook.offer import offer_of_flow
+
+        self.settle()
+        if unknown := {name.lower() for name in protocols} - {*PROTOCOLS, "langchain"}:
+            raise FlowError(
+                f"no protocol {min(unknown)!r}; expected mcp, a2a, http or langchain. To name a "
+                "tab, write of=LABEL."
+            )
+        chosen = {name.lower() for name in protocols} or set(PROTOCOLS)
+        fields = {name: name in chosen for name in PROTOCOLS} | fields
+        place = _place(self, of)
+        tab = place["id"] if place["type"] == "tab" else self._tab()
+        name = str(fields.setdefault("name", place.get("label") or place.get("name") or self.name))
+        offers = [e for e in self if has_type(e, "offer") and e.get("z") == tab]
+        id = next((entry["id"] for entry in offers if entry.get("name") == name), None)
+        if id is None:
+            about = str(fields.setdefault("description", place.get("info") or ""))
+            tools = fields.pop("tools", None) or _tools(
+                self, place, tab, name, about, input, output
+            )
+            id = self.add(self.registry.builtin_name("offer"), z=tab, tools=tools, **fields).id
+        else:
+            self[id].set(**fields)
+        if key is not None:
+            self.update(id, {"credentials": {"key": key}})
+        return offer_of_flow(self, id)
+
+    def _plain_fields(
+        self, cls: type[Node] | None, fields: Mapping[str, Any], entry: Mapping[str, Any]
+    ) -> dict[str, Any]:
+        """Add nodes for the functions among an agent's tools.
+
+        Raises:
+            FlowError: A tool is not a node or a plain function.
+        """
+        plain = super()._plain_fields(cls, fields, entry)
+        if cls and builtin_type(cls) == "agent" and isinstance(tools := plain.get("tools"), list):
+            tab = plain.get("z") or entry.get("z")
+            plain["tools"] = [t if isinstance(t, str) else _add_tool(self, t, tab) for t in tools]
+        return plain
+
+
+def _add_tool(flow: BaseFlow, function: Any, tab: str | None) -> str:
+    """Wire a function between a new *tool* node and its return; return the tool's id."""
+    is_type = isinstance(function, type) and issubclass(function, Node)
+    if not is_type and not inspect.isfunction(function):
+        raise FlowError(
+            f"saw a {type(function).__name__} among the tools; expected tool nodes or plain "
+            "functions. Pass the function itself, without a decorator of another library."
+        )
+    place: dict[str, Any] = {"z": tab} if tab else {}
+    work = flow.add(function, **place)
+    if not is_type:
+        with suppress(NodeConfigError):  # it awaits, or uses the flow's context
+            work.set(run_in="thread")  # tools wait for networks and disks
+    name = work.entry.get("name") or work.entry["type"]
+    tool_type = flow.registry.builtin_name("tool")
+    tool = flow.add(tool_type, id=flow._free_id(f"{name} tool"), name=name, **place)
+    tool >> work >> flow.add("link out", mode="return", **place)
+    return tool.id
+
+
+def _place(flow: BaseFlow, name: str | None) -> Entry:
+    if name is None:
+        return flow.entry(flow._tab())
+    places = [entry for entry in flow if entry["type"] in ("tab", "subflow")]
+    for entry in places:
+        if name in (entry["id"], entry.get("label"), entry.get("name")):
+            return entry
+    names = ", ".join(repr(entry.get("label") or entry.get("name")) for entry in places)
+    raise UnknownNodeError(f"no tab or subflow {name!r}; expected one of {names}.")
+
+
+def _tools(
+    flow: BaseFlow,
+    place: Entry,
+    tab: str,
+    name: str,
+    about: str,
+    first: str | None,
+    last: str | None,
+) -> list[str]:
+    """Return the ids of what is offered, after adding a tool where there is none."""
+    if place["type"] == "subflow":
+        if not place.get("in") or not place.get("out"):
+            raise FlowError(f'the subflow "{name}" lacks an input or an output; expected both.')
+        first, (x, y) = flow._free_id(name), flow._free_spot(360, 80, "function")
+        instance = {"id": first, "type": f"subflow:{place['id']}", "z": tab, "x": x, "y": y}
+        flow.insert({**instance, "wires": [[] for _ in place["out"]]})
+    nodes = [entry for entry in flow if entry.get("z") == tab and not entry.get("d")]
+    of_agents = {id for entry in flow if has_type(entry, "agent") for id in entry.get("tools", ())}
+    own = [e["id"] for e in nodes if has_type(e, *_OFFERED) and e["id"] not in of_agents]
+    subflows = {entry.get("name") for entry in flow if entry["type"] == "subflow"}
+    own = [id for id in own if flow.entry(id).get("name") not in subflows]  # those have offers
+    if own and first is None:
+        return own
+    workers = {e["id"]: e for e in nodes if e.get("wires") and _has_input(flow, e)}
+    if first is None:
+        inner = (e for e in nodes if e["id"] in workers or has_type(e, *_OFFERED, *_LISTENERS))
+        fed = {target for entry in inner for _, target in wires_of(entry)}
+        start = _only([entry for id, entry in workers.items() if id not in fed], "input")
+    else:
+        start = flow.find(first)
+    reached = [flow.entry(id) for id in sorted(nodes_of(flow, start["id"], "from"))]
+    ends: list[tuple[str, int]] = []
+    if last is not None or not any(e.get("mode") == "return" for e in reached):
+        behind = [
+            entry for entry in reached if entry["id"] in workers and _open_ports(entry, workers)
+        ]
+        end = _only(behind, "output") if last is None else flow.find(last)
+        ends = [(end["id"], port) for port in _open_ports(end, workers) or range(len(end["wires"]))]
+        ends = ends or [
+            (e["id"], port) for e in nodes for port, to in wires_of(e) if to == end["id"]
+        ]
+    x, y = flow._free_spot(max(start["x"] - 200, 100), start["y"], "tool")
+    tool_type = flow.registry.builtin_name("tool")
+    tool = flow.add(tool_type, z=tab, x=x, y=y, name=name, description=about, any_payload=True)
+    flow.wire(tool.id, start["id"])
+    if ends:
+        before = flow.entry(ends[0][0])
+        x, y = flow._free_spot(before["x"] + 200, before["y"], "link out")
+        back = flow.add("link out", z=tab, x=x, y=y, mode="return")
+        for source, port in ends:
+            flow.wire(source, back.id, port=port)
+    return [tool.id]
+
+
+def _has_input(flow: BaseFlow, entry: Entry) -> bool:
+    cls = flow.registry.get(entry["type"])
+    return entry["type"] != "link in" and (cls is None or bool(cls.spec.inputs))
+
+
+def _open_ports(entry: Entry, workers: Mapping[str, Entry]) -> list[int]:
+    """Return the outputs behind which no further work is done."""
+    return [port for port, targets in enumerate(entry["wires"]) if not workers.keys() & targets]
+
+
+def _only(entries: Sequence[Entry], what: str) -> Entry:
+    if len(entries) != 1:
+        names = ", ".join(repr(entry.get("name") or entry["id"]) for entry in entries) or "none"
+        raise UnknownNodeError(
+            f"the nodes that could be the offer's {what} are: {names}; expected one. Name it: "
+            f"flow.offer({what}=NODE)."
+        )
+    return entries[0]
+
+
+__all__ = ("FlowOffers",)

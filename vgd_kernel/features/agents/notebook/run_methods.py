@@ -1,0 +1,66 @@
+"""The calls of a flow and its dead letters, in a live run and in a deployment alike."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.notebook.base_run import BaseRun
+
+Letter = str | Mapping[str, Any]
+"""A row of ``dead_letters()``, or its id."""
+
+
+class DeadLetters(BaseRun):
+    """The part of a `LiveRun` and of a `Deployment` that is about calls to other services."""
+
+    def recent_calls(self, *, limit: int = 200) -> list[dict[str, Any]]:
+        """Return the last calls of *call*, MCP and A2A nodes, oldest first.
+
+        Each has its ``node``, ``address``, ``traceId``, ``ms`` and ``attempts``; one that failed
+        has a ``code``.
+        """
+        return list(self._inquire("calls.recent", most=limit))
+
+    def dead_letters(self, *, limit: int = 1000) -> list[dict[str, Any]]:
+        """Return the last messages whose call has failed, oldest first.
+
+        Each has an ``id``, its ``node``, ``time``, ``error`` and ``code``, the ``call`` with its
+        attempts, and the beginning of its ``payload``.
+        """
+        return list(self._inquire("calls.letters", most=limit))
+
+    def send_again(self, letters: Letter | Iterable[Letter] | None = None) -> int:
+        """Hand dead letters to their nodes again, all when none is named; return how many.
+
+        It does not wait for the calls. One that fails again becomes a new dead letter.
+
+        Raises:
+            FlowError: A named letter is not there; the others are sent.
+        """
+        return self._decide("calls.again", letters)
+
+    def drop_letters(self, letters: Letter | Iterable[Letter] | None = None) -> int:
+        """Forget dead letters, all when none is named; return how many.
+
+        Raises:
+            FlowError: A named letter is not there; the others are dropped.
+        """
+        return self._decide("calls.drop", letters)
+
+    def _decide(self, question: str, letters: Letter | Iterable[Letter] | None) -> int:
+        named = [letters] if isinstance(letters, (str, Mapping)) else letters
+        ids = None
+        if named is not None:
+            ids = [str(each.get("id") if isinstance(each, Mapping) else each) for each in named]
+        handled = self._inquire(question, ids=ids)
+        if missing := sorted(set(ids or ()) - set(handled)):
+            raise FlowError(
+                f"no dead letter {', '.join(missing):.200}; expected one that waits. Somebody may "
+                "have sent or dropped it; list them again."
+            )
+        return len(handled)
+
+
+__all__ = ("DeadLetters",)

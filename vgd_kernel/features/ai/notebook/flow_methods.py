@@ -1,0 +1,128 @@
+"""What a flow gains from AI nodes: a chat, LangGraph objects in and out, keys as plain fields."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.model import Node
+from vgd_kernel.model.credentials import NodeWithCredentials
+from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
+from vgd_kernel.model.expand import expand
+from vgd_kernel.model.graphs import GRAPH_TYPE, find_graphs
+from vgd_kernel.model.libraries import need_libraries
+from vgd_kernel.model.node import DOCUMENT_FIELDS
+from vgd_kernel.model.type_names import builtin_type
+from vgd_kernel.notebook.base_flow import BaseFlow
+from vgd_kernel.notebook.graph_code import graph_fields, is_graph
+from vgd_kernel.notebook.node_ref import NodeLike
+
+if TYPE_CHECKING:
+    from langgraph.graph.state import CompiledStateGraph
+
+    from vgd_kernel.notebook.chat import Chat
+
+
+_OWN_CATEGORIES = ("ai", "documents")
+"""Their types have no files of Node-RED behind them, in which any field may stand."""
+
+
+class FlowAI(BaseFlow):
+    """Adds `Flow.chat` and `Flow.to_langgraph`."""
+
+    def chat(self, node: str | None = None, *, height: int = 480) -> Chat:
+        """Return a chat with the flow: shown as the last line of a cell, or asked from code.
+
+        It talks to the live run, which is started, or brought up to date with the flow; for a
+        deployment see `Deployment.chat`. A flow that has a *chat*, *agent* or *answer* node and no
+        *chat in* gets a *chat in* and a *chat out* node, wired to it.
+
+        Args:
+            node: Id or name of the *chat in* node, or of the node that is to answer; needed only
+                when there are several.
+            height: In CSS pixels.
+
+        Raises:
+            UnknownNodeError: Nothing in the flow could answer, or several could; says what to do.
+            FlowInvalidError: The flow has errors.
+        """
+        from vgd_kernel.notebook.chat_wiring import chat_of
+
+        return chat_of(self, node, height)
+
+    def to_langgraph(
+        self, node: str | None = None, *, checkpointer: Any = None
+    ) -> CompiledStateGraph[Any]:
+        """Return a drawn graph as LangGraph's own object; its ``builder`` is the StateGraph.
+
+        ``graph.invoke({"msg": {"payload": 1}})`` returns ``{"msg": ...}``, the last message that a
+        step sent. The steps are the nodes of the live run, which is started when there is none.
+
+        Args:
+            node: Id or name of the *langgraph* node; not needed when there is only one.
+            checkpointer: One of LangGraph's. A graph that asks people needs one, and takes their
+                answers as ``Command(resume=answer)``.
+
+        Raises:
+            FlowError: It is not clear which graph is meant, or the flow cannot run.
+        """
+        self.settle()
+        expanded = expand(self)
+        names = {id: expanded.nodes[id].get("name") for id in find_graphs(expanded)}
+        starts = [id for id, name in names.items() if node is None or node in (id, name)]
+        if len(starts) != 1:
+            called = "" if node is None else f" called {node!r}"
+            raise FlowError(
+                f"this flow has {len(starts) or 'no'} drawn graphs{called}; expected one. Wire a "
+                "langgraph node before the first step, or name one: to_langgraph(NODE)."
+            )
+        if kind := self.registry.get(GRAPH_TYPE):
+            need_libraries(kind.spec, starts[0])
+        from vgd_kernel.notebook.graph_export import export_graph
+
+        return export_graph(self, expanded, starts[0], checkpointer)
+
+    def _raw(self, node: NodeLike, config: Mapping[str, Any]) -> dict[str, Any]:
+        if is_graph(node):
+            fields = {**graph_fields(node), **config}
+            return super()._raw(self.registry.builtin_name("langgraph"), fields)
+        return super()._raw(node, config)
+
+    def _plain_fields(
+        self, cls: type[Node] | None, fields: Mapping[str, Any], entry: Mapping[str, Any]
+    ) -> dict[str, Any]:
+        """Accept keys as plain fields, and categories as plain names.
+
+        Raises:
+            NodeConfigError: A model has no such field.
+        """
+        plain = super()._plain_fields(cls, fields, entry)
+        if cls is None or cls.spec.category not in _OWN_CATEGORIES:
+            return plain
+        secrets = list(cls.credential_fields) if issubclass(cls, NodeWithCredentials) else []
+        if typed := {name: plain.pop(name) for name in secrets if name in plain}:
+            plain["credentials"] = {**plain.get("credentials", {}), **typed}
+        own = entry.get("vgd")
+        if plain.get("credentials") and isinstance(own, Mapping) and "secrets" in own:
+            # a stored secret would go before the new one
+            plain["vgd"] = {key: own[key] for key in own if key not in ("secrets", "secretsOf")}
+        if cls.spec.config:
+            _refuse_unknown(cls, plain, secrets)
+        if builtin_type(cls) == "classify" and isinstance(rows := plain.get("categories"), list):
+            plain["categories"] = [{"name": row} if isinstance(row, str) else row for row in rows]
+        return plain
+
+
+def _refuse_unknown(cls: type[Node], fields: Mapping[str, Any], secrets: list[str]) -> None:
+    """Refuse ``base_url`` and ``api_key``: a model that ignored them would ask somebody else."""
+    known = [*(field.alias or name for name, field in cls.model_fields.items()), *secrets]
+    type, expected = cls.spec.type, f"one of {', '.join(known)}"
+    if problems := tuple(
+        Problem("error", type, type, name, "no such field", expected, "Correct the name.")
+        for name in fields
+        if name not in (*known, *DOCUMENT_FIELDS, "credentials", "info")
+    ):
+        raise NodeConfigError(problems)
+
+
+__all__ = ("FlowAI",)

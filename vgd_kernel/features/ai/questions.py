@@ -1,0 +1,54 @@
+"""The threads of all graphs of a run: listed, looked into, retried, taken back."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Any
+
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.graphs import GRAPH_TYPE
+from vgd_kernel.services.inspection import Inspection, Questions, ReadOnly
+
+
+def attach(inspection: Inspection) -> None:
+    """Add ``graph.threads``, and what ``langgraph`` nodes answer about one thread."""
+    run = inspection.running
+
+    def graphs(node: str) -> list[str]:
+        plans = filter(None, map(run().plan_of, run().commons.offers))
+        return [p.id for p in plans if p.builtin_type == GRAPH_TYPE and node in ("", p.id, p.name)]
+
+    def threads(node: str = "", **choice: Any) -> list[dict[str, Any]]:
+        """Return the threads, each with the ``node`` of its graph."""
+        offered = run().commons.offered
+        return [
+            {**row, "node": id}
+            for id in graphs(node)
+            for row in offered(id, "threads").answer(**choice)
+        ]
+
+    async def ask(name: str, /, thread: str, node: str = "", **args: Any) -> Any:
+        """Ask the graph that has a thread."""
+        offered = run().commons.offered
+        owners = [id for id in graphs(node) if offered(id, "has").answer(thread)]
+        if len(owners) != 1:
+            raise FlowError(
+                f"{len(owners) or 'no'} graphs have a thread {thread!r:.80}; expected one. "
+                + ("Name its node." if owners else "List the threads that are kept.")
+            )
+        answer = offered(owners[0], name).answer
+        return await Questions({name: answer}).answer(name, {"thread": thread, **args})
+
+    inspection.questions.add(
+        {
+            "graph.threads": ReadOnly(threads),
+            "graph.history": ReadOnly(ask, "history"),
+            "graph.state": ReadOnly(ask, "state"),
+            "graph.retry": partial(ask, "retry"),
+            "graph.go_on": partial(ask, "go_on"),
+            "graph.forget": partial(ask, "forget"),
+        }
+    )
+
+
+__all__ = ("attach",)

@@ -1,0 +1,25 @@
+"""The calls of a `Client` about the audit log."""
+
+from __future__ import annotations
+
+from vgd_kernel.services.base_client import BaseClient, Json
+
+
+class AuditCalls(BaseClient):
+    """Adds these calls to `vgd_kernel.services.client.Client`."""
+
+    def audit(self, *, after: int = 0) -> list[Json]:
+        """Return the next entries of the audit log after a number, oldest first."""
+        return list(self._call("GET", "audit", params={"after": after})["entries"])
+
+    def changes(self, **filters: str) -> Json:
+        """Return ``{changes, more, broken}``: who changed what, by the audit log.
+
+        Args:
+            filters: ``since``, ``until`` and ``during`` in words (``"last week"``); ``who``,
+                ``thing`` and ``space`` by name.
+        """
+        return self._call("GET", "audit/changes", params=filters)
+
+
+__all__ = ("AuditCalls",)

@@ -1,0 +1,25 @@
+"""The calls of a `Client` about installed node packages."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from vgd_kernel.services.base_client import BaseClient, Json
+from vgd_kernel.services.palette.questions import CHANGING
+
+
+class PackageCalls(BaseClient):
+    """Adds these calls to `vgd_kernel.services.client.Client`."""
+
+    def packages(
+        self, question: str, arguments: Mapping[str, Any], *, in_space: bool = False
+    ) -> Json:
+        """Ask the palette manager of the server, or of its user's space in a hub."""
+        path, query = f"packages/{question}", {"space": "1"} if in_space else {}
+        if question in CHANGING:
+            return self._call("POST", path, params=query, json=dict(arguments))
+        return self._call("GET", path, params={**arguments, **query})
+
+
+__all__ = ("PackageCalls",)

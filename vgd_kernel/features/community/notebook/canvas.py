@@ -1,0 +1,37 @@
+"""The palette manager of a canvas in a notebook: the kernel answers, or the server for a space."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Mapping
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.equipment import own_palette
+from vgd_kernel.notebook.server import connect
+from vgd_kernel.services.palette.questions import CHANGING, READING
+from vgd_kernel.settings import whole_environment
+
+if TYPE_CHECKING:
+    from vgd_kernel.notebook.desk import Desk
+
+
+def attach(desk: Desk) -> None:
+    """Add the questions ``packages.NAME``; see `vgd_kernel.services.palette.manager`."""
+    desk.questions.add({f"packages.{name}": partial(_ask, name) for name in (*READING, *CHANGING)})
+
+
+async def _ask(question: str, /, space: bool = False, **arguments: Any) -> dict[str, Any]:
+    return await asyncio.to_thread(_answer, question, arguments, in_space=space)
+
+
+def _answer(question: str, arguments: Mapping[str, Any], *, in_space: bool) -> dict[str, Any]:
+    if in_space:
+        return connect().packages(question, arguments, in_space=True)
+    answer = own_palette().answer(question, arguments)
+    if question == "list":
+        answer["hasSpace"] = bool(whole_environment().get("VGD_HUB_SERVICE"))
+    return answer
+
+
+__all__ = ("attach",)

@@ -1,0 +1,435 @@
+"""A deployment as a Python object: state, messages in and out, logs, stop."""
+
+from __future__ import annotations
+
+import logging
+import sys
+import time
+import warnings
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from http import HTTPStatus
+from typing import TYPE_CHECKING, Any, Self
+
+from vgd_kernel.cli.progress import Progress
+from vgd_kernel.cli.rollout_texts import follow
+from vgd_kernel.extension import extended
+from vgd_kernel.model import FlowDocument, Message
+from vgd_kernel.model.errors import FlowError, ServerError, UnknownNodeError
+from vgd_kernel.model.faults import shown
+from vgd_kernel.model.offers import address_of_entry
+from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.rollouts import Rollout
+from vgd_kernel.model.serialise import from_jsonable, to_jsonable
+from vgd_kernel.model.urls import url_lines
+from vgd_kernel.notebook.base_run import BaseRun
+from vgd_kernel.notebook.cards import card
+from vgd_kernel.notebook.deployment_figure import draw, part_name
+from vgd_kernel.notebook.messages import ShownMessages, payload_frame
+from vgd_kernel.notebook.offer import Offer
+from vgd_kernel.notebook.rollouts import History, Promotion
+from vgd_kernel.notebook.server import connect
+from vgd_kernel.services.exact import read
+
+if TYPE_CHECKING:
+    import pandas as pd
+    import plotly.graph_objects as go
+
+    from vgd_kernel.assembled import ExtendedRun
+    from vgd_kernel.notebook.chat import Chat
+    from vgd_kernel.services.client import Client
+else:
+    ExtendedRun = extended(BaseRun, "notebook.run_methods")
+
+logger = logging.getLogger(__name__)
+
+_TABLE = {"type", "columns", "data", "rows"}
+_CUT = {"type", "bytes", "start"}
+
+
+class BaseDeployment(ExtendedRun):
+    """What a `Deployment` does without the features that build on deployments."""
+
+    def __init__(self, name: str, space: str = "") -> None:
+        """Point at a deployment; nothing is asked of the server yet."""
+        self.name = name
+        self.space = space
+
+    def _server(self) -> Client:
+        return connect(space=self.space) if self.space else connect()
+
+    def status(self) -> dict[str, Any]:
+        """Return the deployment as JSON: state, revision, worker, reason and so on.
+
+        ``partitions`` lists its parts, each with its own state, reason and worker.
+
+        Raises:
+            ServerError: No such deployment (status 404), or no server.
+        """
+        return self._server().deployment(self.name)
+
+    @property
+    def state(self) -> str:
+        """``starting``, ``running``, ``waiting`` (no worker fits), ``stopped`` or ``failed``."""
+        return str(self.status()["state"])
+
+    @property
+    def condition(self) -> dict[str, Any]:
+        """Whether it works: ``state``, ``reason``, and the ``faults`` of single nodes.
+
+        Unlike `state`, this is ``degraded`` while a node was left out or a source does not work,
+        and ``starting`` until every source has connected or failed.
+        """
+        status = shown(self.status())
+        return {key: status[key] for key in ("state", "reason", "faults")}
+
+    @property
+    def urls(self) -> list[dict[str, str]]:
+        """Where its webhooks, WebSockets and pages answer.
+
+        Each has ``url``, ``method``, ``kind``, and the ``node`` with its ``name``.
+        """
+        return list(self.status().get("urls", ()))
+
+    def _print_urls(self) -> None:
+        status = self.status()
+        stream = sys.stdout if "ipykernel" in sys.modules else sys.stderr  # a script's is its own
+        stream.writelines(
+            f"{line}\n" for line in (*url_lines(status), *status.get("url_notes", ()))
+        )
+
+    def _require_node(self, id: str) -> None:
+        """Raise the fault of a node that could not start."""
+        for fault in self.condition["faults"]:
+            if fault["node"] == id and fault["kind"] in ("left-out", "not-started"):
+                raise FlowError(fault["text"])
+
+    def _log_trouble(self, status: Mapping[str, Any]) -> None:
+        if status["state"] in ("degraded", "failed"):
+            logger.warning('Deployment "%s": %s. %s', self.name, status["state"], status["reason"])
+        for problem in status.get("problems", ()):
+            if problem.get("code") == "file":  # only the worker can know these
+                logger.warning('Deployment "%s": %s', self.name, problem["text"])
+
+    def wait(self, timeout_s: float = 30.0) -> Self:
+        """Wait while it or a source of it is starting, or no worker has come yet; return it.
+
+        A warning is logged when it has failed or is degraded; see `condition`.
+        """
+        deadline = time.monotonic() + timeout_s
+        with Progress(self.name, unit="parts") as show:
+            while time.monotonic() < deadline:
+                workers = self._has_workers()  # before: one that joins now changes the state
+                status = shown(self.status())
+                state = status["state"]
+                states = [shown(part)["state"] for part in status["partitions"]]
+                show(states.count("running"), of=len(states), text=state)
+                if state != "starting" and (state != "waiting" or workers):
+                    self._log_trouble(status)
+                    break
+                time.sleep(0.05)
+        return self
+
+    def _has_workers(self) -> bool:
+        try:
+            return bool(self._server().workers())
+        except ServerError as error:
+            if error.status != HTTPStatus.FORBIDDEN:
+                raise
+            return True  # a guest does not see them, and does not wait for them
+
+    def send(self, node: str, msg: Message | Any = None) -> None:
+        """Hand a message to a node; a value that is no dict is its payload."""
+        if msg is not None and not isinstance(msg, dict):
+            msg = {"payload": msg}
+        self._server().send(self.name, node, dict(msg or {}))
+
+    def ask(self, node: str, question: str, /, **args: Any) -> Any:
+        """Return what a node answers; its help says which questions it has."""
+        return self._server().ask(self.name, node, question, args)
+
+    def offer(self, name: str | None = None) -> Offer:
+        """Return its offer, or the one with this name, at the server's address; see `Flow.offer`.
+
+        Raises:
+            UnknownNodeError: The deployed flow has none, or several.
+        """
+        offers = [entry for entry in self._deployed_flow() if has_type(entry, "offer")]
+        named = [e for e in offers if name in (None, e["id"], e.get("name"), address_of_entry(e))]
+        if len(named) != 1:
+            names = ", ".join(repr(address_of_entry(entry)) for entry in offers) or "none"
+            raise UnknownNodeError(
+                f"the deployment's offers are: {names}; expected to know which is meant. "
+                "Name one, or call flow.offer() and deploy again."
+            )
+        self._require_node(named[0]["id"])
+        base = f"{self._server().url}vgd/api/offers/{self.name}"
+        return Offer(named[0]["id"], address_of_entry(named[0]), self.ask, lambda: base)
+
+    def chat(self, node: str | None = None, *, height: int = 480) -> Chat:
+        """Return a chat with the *chat in* node, or the one with this name; see `Flow.chat`.
+
+        Raises:
+            UnknownNodeError: The deployed flow has none, or several.
+        """
+        from vgd_kernel.notebook.chat import Chat
+        from vgd_kernel.notebook.chat_wiring import chat_in_of
+
+        id = chat_in_of(self._deployed_flow(), node)
+        return Chat(lambda question, args: self.ask(id, question, **args), height=height)
+
+    def _deployed_flow(self) -> FlowDocument:
+        return FlowDocument(self._server().revision(self.name, self.status()["revision"])["flow"])
+
+    def _inquire(self, question: str, **args: Any) -> Any:
+        return self._server().ask(self.name, "", question, args)
+
+    def messages(
+        self, node: str | None = None, *, count: int = 0, timeout_s: float = 10.0
+    ) -> ShownMessages:
+        """Return the messages that reached debug nodes, oldest first (the server keeps the last).
+
+        Args:
+            node: Only those of this debug node.
+            count: Wait until there are so many, or until the time is over.
+            timeout_s: Longest wait, in seconds.
+        """
+        return self._arrived(node, count, timeout_s)
+
+    def values(
+        self, node: str | None = None, *, count: int = 0, timeout_s: float = 10.0
+    ) -> list[Any]:
+        """Return the payloads of `messages`."""
+        return [msg.get("payload") for msg in self._arrived(node, count, timeout_s)]
+
+    def frame(
+        self, node: str | None = None, *, count: int = 0, timeout_s: float = 10.0
+    ) -> pd.DataFrame:
+        """Return the payloads as one DataFrame: a row per dict or value; lists and tables join."""
+        return payload_frame(msg.get("payload") for msg in self._arrived(node, count, timeout_s))
+
+    def _arrived(self, node: str | None, count: int, timeout_s: float) -> ShownMessages:
+        """Return the messages; who called the public method is warned of what is cut."""
+        deadline = time.monotonic() + timeout_s
+        arrived, cuts, after = ShownMessages(), list[str](), 0
+        is_checked = False
+        while True:
+            left = max(0.0, deadline - time.monotonic()) if is_checked else 0.0
+            answer = self._server().messages(
+                self.name, node, after=after, wait_s=min(left, 5.0), exact=True, numbers="marked"
+            )
+            arrived += [restored(message, cuts.append) for message in answer["messages"]]
+            after = answer["next"]
+            if len(arrived) >= count or time.monotonic() >= deadline:
+                break
+            if not is_checked:
+                is_checked = True
+                self._log_trouble(self.condition)
+        if cuts:
+            warnings.warn(
+                f"The server keeps only the beginning of large values, so {cuts[0]}"
+                f"{f' (and {len(cuts) - 1} more are cut)' if len(cuts) > 1 else ''}. To get all "
+                "of it, let the flow write a file, or send it in smaller parts.",
+                stacklevel=3,
+            )
+        return arrived
+
+    def logs(self) -> list[dict[str, Any]]:
+        """Return the log lines, oldest first."""
+        lines: list[dict[str, Any]] = self._server().logs(self.name)["logs"]
+        return lines
+
+    def figure(self, *, span_s: int = 60) -> go.Figure:
+        """Return a Plotly figure: which worker has which part, and what it told lately.
+
+        Args:
+            span_s: How far back the messages of debug nodes are counted, in seconds.
+        """
+        told = self._server().messages(self.name, None, after=0, wait_s=0)["messages"]
+        times = [message["time"] for message in told]
+        return draw(self.status(), times, until=time.time(), span_s=span_s)
+
+    def stop(self) -> Self:
+        """Stop the flow; the deployment and its revisions stay."""
+        self._server().stop(self.name)
+        return self
+
+    def start(self) -> Self:
+        """Start the flow again, from its last revision."""
+        self._server().start(self.name)
+        return self.wait()
+
+    def scale(self, replicas: int, partition: str = "main") -> Self:
+        """Have another number of copies of a partition; those that stay run on."""
+        self._server().scale(self.name, replicas, partition)
+        return self.wait()
+
+    def rollback(self, revision: int) -> Self:
+        """Deploy an older revision again, as a new one."""
+        self._server().rollback(self.name, revision)
+        return self.wait()
+
+    def rollout(self) -> dict[str, Any] | None:
+        """Return the rollout in progress: ``phase``, ``share``, ``text``, ``checks``; else None."""
+        rollout: dict[str, Any] | None = self.status()["rollout"]
+        return rollout
+
+    def follow(self, timeout_s: float | None = None) -> Self:
+        """Show the rollout until it is over or needs a person; an interrupt ends only the wait."""
+        follow(self._server(), self.name, timeout_s)
+        return self.wait()
+
+    def finish(self) -> Self:
+        """End the rollout now, and keep the new revision."""
+        self._server().end_rollout(self.name, keep=True)
+        return self.follow()
+
+    def abort(self) -> Self:
+        """End the rollout now, and go back to the revision before."""
+        self._server().end_rollout(self.name, keep=False)
+        return self.follow()
+
+    def health(self) -> dict[str, Any]:
+        """Return ``state``, ``text`` and ``checks``: its fitness in the last ten minutes."""
+        return dict(self.status()["health"])
+
+    def revisions(self, *, days: float = 30.0) -> History:
+        """Return how each revision did, with availability, MTTR and change failure rate."""
+        history = self._server().history(self.name, days=days)
+        return History(self.name, history["revisions"], history["figures"])
+
+    def promotion(self, to: str = "production") -> Promotion:
+        """Return what `promote` would change; nothing is changed."""
+        return Promotion(self._server().promotion(self.name, to))
+
+    def promote(
+        self,
+        to: str = "production",
+        *,
+        on: Mapping[str, str] | None = None,
+        replicas: int | None = None,
+        environment: Mapping[str, str] | None = None,
+        rollout: Rollout = "at-once",
+    ) -> Self:
+        """Print what differs, then run its flow in a stage; return the stage's deployment.
+
+        Args:
+            to: The stage; its deployment is called ``NAME.STAGE``.
+            on: Labels that the stage's workers must have. When this and ``replicas`` are absent,
+                the stage stays where it was placed.
+            replicas: Number of copies in the stage.
+            environment: Values of the stage, kept for later promotions.
+            rollout: How the revision takes over there; see `Flow.deploy`.
+
+        Raises:
+            ServerError: The stage lacks a value or a secret (status 409), or you may not promote.
+        """
+        asked = {"labels": on and dict(on), "replicas": replicas}
+        placement = {key: value for key, value in asked.items() if value is not None} or None
+        facts = self._server().promotion(self.name, to, placement, environment)
+        print(Promotion(facts))  # noqa: T201 - a cell shows it before anything changes
+        staged = self._server().promote(
+            self.name, to, placement, environment, rollout=rollout, revision=facts["revision"]
+        )
+        return type(self)(staged["name"], self.space).wait()
+
+    def remove(self) -> None:
+        """Stop the flow and forget the deployment."""
+        self._server().remove(self.name)
+
+    def __repr__(self) -> str:
+        """Say name, state and worker."""
+        try:
+            status = shown(self.status())
+        except ServerError as error:
+            return f'<Deployment "{self.name}": {error}>'
+        where = f" on {status['worker']}" if status.get("worker") else ""
+        why = status.get("reason") or self._news(status)
+        reason = f" ({why})" if why else ""
+        return (
+            f'<Deployment "{self.name}" revision {status["revision"]}: '
+            f"{status['state']}{where}{reason}>"
+        )
+
+    def _news(self, status: Mapping[str, Any]) -> str:
+        """Return what its rollout does, why it is unhealthy, or how its last rollout ended."""
+        if rollout := status.get("rollout"):
+            return f"{rollout['text']} {rollout['note']}".strip()
+        if status.get("health", {}).get("state") == "unhealthy":
+            return f"Unhealthy: {status['health']['text']}."
+        return str(status.get("verdict") or "")
+
+    def _ipython_display_(self) -> None:
+        """Show the card, and below it the figure."""
+        from IPython.display import display
+
+        display({"text/plain": repr(self), "text/html": self._repr_html_()}, raw=True)
+        with suppress(ServerError):
+            picture = to_jsonable(self.figure().to_plotly_json())
+            display({"application/vnd.plotly.v1+json": picture}, raw=True)
+
+    def _repr_html_(self) -> str:
+        try:
+            status = shown(self.status())
+        except ServerError as error:
+            return card(self.name, about=str(error))
+        parts = [shown(part) for part in status["partitions"]]
+        is_degraded = status["state"] == "degraded"
+        return card(
+            self.name,
+            state=status["state"],
+            about=status["reason"] if is_degraded else self._news(status),  # a fact would be cut
+            facts={key: status.get(key) for key in ("revision", "worker", "labels")}
+            | {"reason": "" if is_degraded else status.get("reason")},
+            lines=(*url_lines(status), *status.get("url_notes", ())),
+            columns=("part", "state", "worker", ""),
+            rows=map(_part_row, parts if len(parts) > 1 else ()),
+        )
+
+
+def _part_row(part: dict[str, Any]) -> tuple[str, ...]:
+    """Return what a table says about one copy of a partition."""
+    about = part["reason"] or f"{part['rate']:,.0f} messages/s"
+    return part_name(part), part["state"], part["worker"] or "", about
+
+
+def restored(record: Mapping[str, Any], on_cut: Callable[[str], None]) -> Message:
+    """Return the message of a record.
+
+    Args:
+        record: Of a debug node, as the server has it.
+        on_cut: Hears in words of each value of which the server kept only the beginning.
+    """
+    node = record.get("name") or record["node"]
+
+    def cut_table(rows: int, of: int) -> None:
+        on_cut(f'a table at "{node}" has {rows:,} of its {of:,} rows')
+
+    msg: Message = from_jsonable(record["msg"])
+    exact = record.get("exact", {})
+    for key in msg.keys() - exact.keys():
+        value = msg[key]
+        if not isinstance(value, dict):
+            continue
+        if value.keys() == _CUT and value["type"] == "cut":
+            on_cut(f'a message of {value["bytes"]:,} bytes at "{node}" is not here')
+        elif value.keys() == _TABLE and value["type"] == "DataFrame":
+            msg[key] = _table(value, cut_table)
+    for key, data in exact.items():
+        try:
+            msg[key] = read(data, cut_table)
+        except ImportError:  # of a library that only the worker has: what JSON says of it stays
+            continue
+    return msg
+
+
+def _table(value: Mapping[str, Any], on_cut: Callable[[int, int], None]) -> Any:
+    """Return the table of which only the JSON form is there: one of a worker of before."""
+    import pandas as pd
+
+    if len(value["data"]) < value["rows"]:
+        on_cut(len(value["data"]), value["rows"])
+    return pd.DataFrame(value["data"], columns=value["columns"])
+
+
+__all__ = ("BaseDeployment", "restored")

@@ -1,0 +1,269 @@
+"""The deployment of a flow, as the canvas in a notebook shows it and acts on it.
+
+The canvas shows what runs in the kernel. While nothing does, it shows the deployment with the name
+of the flow, if there is one, as the canvas of a document does: frames come from the server and are
+handed on, commands and questions go there.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import json
+from collections.abc import Callable, Mapping
+from concurrent.futures import Future
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+from urllib.parse import quote
+from weakref import WeakValueDictionary
+
+from vgd_kernel.model.errors import FlowError, FlowInvalidError, ServerError, VgdError
+from vgd_kernel.model.faults import shown
+from vgd_kernel.model.flow import Change
+from vgd_kernel.notebook.desk import Desk, RemoteRun
+from vgd_kernel.notebook.loop import engine_loop
+from vgd_kernel.notebook.server import connect, known_server
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.client import Client
+
+AGAIN_S = 1.0
+"""Pause before the stream of a deployment is opened again."""
+
+_following: WeakValueDictionary[tuple[str, str], Hosting] = WeakValueDictionary()
+"""Who follows a deployment: the newest canvas, as a cell that runs again leaves its old ones."""
+
+
+class Hosting(RemoteRun):
+    """The part of a desk that deals with the server.
+
+    As `Questions` it answers what may be asked of a run, by asking the deployment.
+    """
+
+    def __init__(self, desk: Desk) -> None:
+        """Show nothing until the canvas asks, or the flow is deployed."""
+        super().__init__()
+        self._flow = desk.flow
+        self._post = desk.post
+        self._notify = desk.notify
+        self._name = ""
+        self._status: dict[str, Any] | None = None
+        self._edited = False
+        self._task: Future[None] | None = None
+        self._socket: Any = None
+        self._numbers = itertools.count(1)
+        self._answers: dict[str, asyncio.Future[dict[str, Any]]] = {}
+        self._forget = desk.flow.observe(self._changed)
+        desk.questions.add(
+            {
+                "hosting.placement": self._placement,
+                "hosting.name": lambda: self._name,
+                "hosting.labels": self._labels,
+            }
+        )
+
+    @property
+    def is_shown(self) -> bool:
+        """Whether the canvas shows a deployment that is to run."""
+        status = self._status or {}
+        return self._flow.live is None and status.get("desired") == "running"
+
+    def close(self) -> None:
+        """Let go of the flow and of the server."""
+        self._forget()
+        self._leave()
+
+    # What a person does
+
+    def take(self, command: Mapping[str, Any]) -> bool:
+        """Carry out a command of the canvas if it is for the deployment, and tell whether it is."""
+        kind, node, name = command.get("command"), str(command.get("node", "")), self._name
+        if kind == "deploy":
+            self._do(lambda: self._deploy(command))
+        elif kind == "end-rollout":
+            self._do(lambda: self._server().end_rollout(name, keep=command.get("verb") == "finish"))
+        elif not self.is_shown:
+            return False
+        elif kind == "stop":
+            self._do(lambda: self._server().stop(name))
+        elif kind in ("press", "send"):
+            self._do(lambda: self._server().send(name, node, command.get("msg")))
+        else:
+            return False
+        return True
+
+    def _do(self, work: Callable[[], object]) -> None:
+        """Do what waits for the server beside the kernel's cells; its errors are shown."""
+
+        async def carry_out() -> None:
+            try:
+                await asyncio.to_thread(work)
+            except VgdError as error:
+                if isinstance(error, FlowInvalidError):
+                    problems = [problem.to_json() for problem in error.problems]
+                    self._post({**_NOTHING, "problems": problems})
+                self._notify("error", str(error))
+
+        asyncio.run_coroutine_threadsafe(carry_out(), engine_loop().loop)
+
+    def _server(self) -> Client:
+        """Return the client of where the deployment is that the canvas shows."""
+        return connect(space=self.space)
+
+    def _deploy(self, command: Mapping[str, Any]) -> None:
+        connect(tell=lambda text: self._notify("info", text))
+        self._flow.stop()
+        self._flow.hand_over(
+            placement=command.get("placement"),
+            rollout=command.get("rollout") or "at-once",
+            space=str(command.get("space", self.space)),
+        )
+
+    async def _placement(self) -> dict[str, Any]:
+        """Return what the flow as a whole asks of its workers; from now on show its deployment."""
+        client = await asyncio.to_thread(self._server if self.space else known_server)
+        if client is None:
+            return {}
+        name = self._name or self._flow.name
+        deployments = await asyncio.to_thread(client.deployments)  # most flows have none
+        status = next((each for each in deployments if each["name"] == name), None)
+        if status is None:
+            return {}
+        if self._task is None:
+            self.follow(name)
+        return dict(status["placement"])
+
+    async def _labels(self) -> list[tuple[str, str]]:
+        """Return the labels that workers have now."""
+        client = await asyncio.to_thread(self._server if self.space else known_server)
+        workers = [] if client is None else await asyncio.to_thread(client.workers)
+        return [pair for worker in workers for pair in worker["labels"].items()]
+
+    # What the canvas shows
+
+    def show(self) -> None:
+        """Show the state of the deployment, unless the flow runs in the kernel."""
+        status = self._status
+        if status is None or self._flow.live is not None:
+            return
+        is_degraded = (status := shown(status))["state"] == "degraded"
+        about = [status["state"].capitalize(), f"revision {status['revision']}"]
+        about += [f"in {self.space}"] if self.space else []
+        about += [f"on {status['worker']}"] if status["worker"] else []
+        about += [status["reason"]] if status["reason"] else []
+        wanted = status["desired"] == "running"
+        self._post(
+            {
+                "kind": "state", "where": "deployment", "running": wanted,
+                "waits": wanted and status["state"] in ("waiting", "failed"),
+                "degraded": is_degraded,
+                "problems": status["problems"], "message": " · ".join(about),
+                "edited": wanted and self._edited,
+                "rollout": status.get("rollout"), "verdict": status.get("verdict", ""),
+                "urls": status.get("urls", []), "url_notes": status.get("url_notes", []),
+            }
+        )  # fmt: skip
+
+    def come_back(self) -> None:
+        """Show the deployment again, after a run in the kernel."""
+        if self._task is not None:
+            self.show()
+            self.follow(self._name)  # whose first frames are whole
+
+    def follow(self, name: str) -> None:
+        """Show a deployment from now on, as it was deployed."""
+        self._leave()
+        if (before := _following.get((self.space, name))) is not None:
+            before._leave()
+        self._name, self._edited = name, self._edited and name == self._name
+        _following[self.space, name] = self
+        self._task = asyncio.run_coroutine_threadsafe(self._follow(name), engine_loop().loop)
+
+    def deployed(self, name: str, space: str = "") -> None:
+        """Show the deployment that was made of the flow as it is now."""
+        self._edited, self.space = False, space
+        self.follow(name)
+
+    def _leave(self) -> None:
+        if self._task is not None:
+            self._task.cancel()
+            self._task = None
+
+    def _changed(self, change: Change) -> None:
+        moved = {*change.before, *change.after} <= {"x", "y", "w", "h"}
+        if self._status is not None and not self._edited and not moved:
+            self._edited = True
+            self.show()
+
+    async def _follow(self, name: str) -> None:
+        """Hand on the frames of a deployment until it is removed."""
+        from websockets.asyncio.client import connect as open_socket
+        from websockets.exceptions import WebSocketException
+
+        while True:
+            place = (await asyncio.to_thread(self._server)).place
+            url = f"{place.url.replace('http', 'ws', 1)}vgd/api/deployments/{quote(name, safe='')}"
+            headers = {"Authorization": f"token {place.token}"} if place.token else {}
+            with suppress(OSError, WebSocketException, ServerError):
+                async with open_socket(
+                    f"{url}/stream?numbers=marked",
+                    additional_headers=headers,
+                    max_size=None,
+                    proxy=None,
+                ) as self._socket:
+                    async for text in self._socket:
+                        await self._take(name, json.loads(text))
+            self._socket = None
+            for answer in self._answers.values():
+                answer.cancel()
+            try:
+                await asyncio.to_thread(self._server().deployment, name)
+            except ServerError as error:
+                if error.status == 404:  # it was removed
+                    self._status = None
+                    if self._flow.live is None:
+                        self._post(_NOTHING)
+                    return
+            await asyncio.sleep(AGAIN_S)
+
+    async def _take(self, name: str, frame: dict[str, Any]) -> None:
+        if frame["kind"] == "answer":
+            if (answer := self._answers.get(frame["id"])) and not answer.done():
+                answer.set_result(frame)
+        elif frame["kind"] == "state":
+            self._status = await asyncio.to_thread(self._server().deployment, name)
+            self.show()
+        elif self._flow.live is None:
+            self._post(frame)
+
+    async def answer(self, question: str, args: Mapping[str, Any]) -> Any:
+        """Ask the deployment.
+
+        Raises:
+            FlowError: What it answers when it refuses, or that it cannot be reached.
+        """
+        if self._socket is None:
+            raise FlowError("the deployment cannot be reached; expected its server. Try again.")
+        id = f"canvas-{next(self._numbers)}"
+        future = self._answers[id] = asyncio.get_running_loop().create_future()
+        frame = {"kind": "ask", "id": id, "question": question, "args": dict(args)}
+        try:
+            await self._socket.send(json.dumps(frame))
+            answer = await future
+        finally:
+            del self._answers[id]
+        if error := answer.get("error"):
+            raise FlowError(str(error["message"]))
+        return answer.get("value")
+
+
+def attach(desk: Desk) -> None:
+    """Let a canvas deploy its flow and show the deployment."""
+    desk.hosting = Hosting(desk)
+
+
+_NOTHING: Mapping[str, Any] = {
+    "kind": "state", "where": "kernel", "running": False, "problems": [], "message": ""
+}  # fmt: skip
+
+__all__ = ("Hosting", "attach")

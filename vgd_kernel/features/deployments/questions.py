@@ -1,0 +1,85 @@
+"""What a run has done under its present document, summed up for the judge of rollouts."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
+
+from vgd_kernel.engine import Run
+from vgd_kernel.model.expand import LISTENERS
+from vgd_kernel.model.shifting import SHIFT
+from vgd_kernel.services.inspection import Inspection
+
+SLOW_MS = tuple(step * 10**power for power in range(5) for step in (1, 1.5, 2, 2.5, 3, 4, 5, 6, 8))
+"""Times above which messages are counted as slow; a limit between two counts as the higher one."""
+
+_BOUNDS_S = tuple(ms / 1000 for ms in SLOW_MS)
+
+_INNER = LISTENERS | {"link in", "tool"}
+"""No wire leads to these nodes, yet their messages come from inside the flow."""
+
+
+def attach(inspection: Inspection) -> None:
+    """Add ``run.fitness``, the question that judges a rollout."""
+    run = inspection.running
+
+    async def read(crossed: Sequence[str] = (), *, memory: bool = False) -> dict[str, Any]:
+        """Return counts that only grow, and how the run is now.
+
+        Args:
+            crossed: Ids of nodes whose messages were counted in another partition.
+            memory: Also estimate the memory, which takes time in large flows.
+        """
+        running = run()
+        metered = running.meter.read(_BOUNDS_S, since_deploy=True)
+        counts = _counts(running, metered["nodes"], frozenset(crossed))
+        counts["cpu_s"] = metered["busy_s"]
+        offers = running.commons.offers
+        shifts = [offers[id]["shift"].answer() for id in _of_type(running, SHIFT)]
+        accounts = running.accounting().values() if memory else ()
+        return {
+            "counted_s": metered["counted_s"],
+            "counts": {key: count for key, count in counts.items() if count},
+            "bytes": sum(account.bytes for account in accounts),
+            "failures": {id: offers[id]["failure"].answer() for id in _of_type(running, "fitness")},
+            "shifts": shifts,
+            "is_idle": await running.idle(0),
+        }
+
+    inspection.questions.add({"run.fitness": read})
+
+
+def _of_type(run: Run, type: str) -> list[str]:
+    """Return the nodes of a type that answer questions."""
+    return [
+        id for id in run.commons.offers if (plan := run.plan_of(id)) and plan.builtin_type == type
+    ]
+
+
+def _counts(run: Run, rows: Mapping[str, Any], crossed: Collection[str]) -> dict[str, float]:
+    plans = {id: plan for id in rows if (plan := run.plan_of(id)) is not None}
+    wired = {id for plan in plans.values() for wires in plan.wires for id in wires}
+    counts: Counter[str] = Counter(messages=0)
+    for id, plan in plans.items():
+        row = rows[id]
+        is_inner = (
+            id in wired or id in crossed or plan.builtin_type in _INNER or plan.container in plans
+        )
+        if plan.config is not None and not is_inner:
+            counts["messages"] += row["sent" if plan.config.is_source() else "received"]
+        if plan.builtin_type == SHIFT:  # what it has not passed on is the canary's
+            counts["messages"] -= row["received"] - row["sent"]
+        counts["errors"] += row["errors"]
+        counts["cost"] += row["totals"].get("cost", 0)
+        if plan.builtin_type == "fitness":
+            counts.update({f"{name}:{id}": total for name, total in row["totals"].items()})
+        if row["buckets"] and not (plan.config is None or plan.config.spec.hidden):
+            *within, timed = row["buckets"]
+            counts["timed"] = max(counts["timed"], timed)
+            for ms, count in zip(SLOW_MS, within, strict=True):
+                counts[f"slow:{ms:g}"] += timed - count
+    return dict(counts)
+
+
+__all__ = ("SLOW_MS", "attach")

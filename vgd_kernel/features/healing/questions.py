@@ -1,0 +1,89 @@
+"""What healing asks of a run: how it is beyond its metrics, and the remedies that act inside it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from vgd_kernel.engine import Run
+from vgd_kernel.features.healing.failures import Failures
+from vgd_kernel.model import circuits
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.services import exact
+from vgd_kernel.services.inspection import Ask, Inspection
+
+MOST_CIRCUITS = 50
+"""Reported of one run, the worst first."""
+
+
+class RunRepairs:
+    """Answers the questions ``heal.*``."""
+
+    def __init__(self, run: Callable[[], Run]) -> None:
+        """Take what returns the run, and raises a `FlowError` when there is none."""
+        self._run = run
+        self._failures = Failures()
+
+    def prepare(self, run: Run) -> None:
+        """Hear the errors of a run from its start."""
+        self._failures = Failures()
+        run.repairs.on_error(self._failures.hear)
+
+    def questions(self) -> Mapping[str, Ask]:
+        """Return the questions by name."""
+        run = self._run
+        return {
+            "heal.report": self._report,
+            "heal.take": lambda: self._failures.take(),
+            "heal.send": self._send,
+            "heal.circuit": self._switch,
+            "heal.restart": lambda node: run().repairs.restart(node),
+            "heal.restore": lambda node: run().repairs.restore(node),
+            "heal.limit": lambda tab, limit: run().repairs.set_limit(tab, limit),
+            "heal.pause": lambda tab, seconds: run().repairs.pause(tab, seconds),
+        }
+
+    def _report(self) -> dict[str, Any]:
+        run = self._run()
+        connections = [
+            {"node": node, **row}
+            for node, offers in run.commons.offers.items()
+            if circuits.LIST in offers
+            for row in offers[circuits.LIST].answer()
+        ]
+        connections.sort(key=lambda row: (-row["is_open"], -row["failures"]))
+        return {
+            "run": run.id,
+            "tabs": run.repairs.tabs(),
+            "circuits": connections[:MOST_CIRCUITS],
+            **self._failures.report(run.counters()),
+        }
+
+    def _switch(self, node: str, target: str, is_open: bool) -> None:
+        self._run().commons.offered(node, circuits.SWITCH).answer(target, is_open)
+
+    def _send(self, node: str, msg: Any) -> bool:
+        """Hand a message that was set aside to a node; False when that does not run here."""
+        if self._run().plan_of(node) is None:
+            return False
+        try:
+            value = exact.read(msg)
+        except (KeyError, ValueError, TypeError, AttributeError, ImportError, EOFError) as error:
+            value = error
+        if not isinstance(value, dict):
+            raise FlowError(
+                f"the message cannot be read: {value!r:.200}; expected an object whose "
+                f'"{exact.MARK}" parts are as they were. Correct it.'
+            )
+        self._run().send(node, value)
+        return True
+
+
+def attach(inspection: Inspection) -> None:
+    """Add the questions ``heal.*``."""
+    repairs = RunRepairs(inspection.running)
+    inspection.on_prepare(repairs.prepare)
+    inspection.questions.add(repairs.questions())
+
+
+__all__ = ("RunRepairs", "attach")

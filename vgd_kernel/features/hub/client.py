@@ -1,0 +1,174 @@
+"""The calls of a `Client` about a JupyterHub: spaces, shares, group files, usage and limits."""
+
+from __future__ import annotations
+
+import base64
+import os
+import posixpath
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote
+
+from vgd_kernel.features.jobs.client import JobCalls
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.sharing import Kind, Level
+from vgd_kernel.services.base_client import Json, url_path
+from vgd_kernel.services.finding import local_servers, servers_with
+from vgd_kernel.services.rights.group_files import check_size
+
+
+class HubCalls(JobCalls):
+    """Adds these calls to `vgd_kernel.services.client.Client`."""
+
+    def spaces(self) -> list[Json]:
+        """Return the spaces of the hub that the user belongs in: ``{name, permissions}``."""
+        return list(self._call("GET", "spaces")["spaces"])
+
+    def shared_with_me(self) -> list[Json]:
+        """Return what others share with the user or their groups, in all spaces."""
+        return list(self._call("GET", "spaces")["shared"])
+
+    def shares(self) -> list[Json]:
+        """Return what this space shares: ``{id, kind, name, title, to, may, by, created}``."""
+        return list(self._call("GET", "shares")["shares"])
+
+    def share(self, kind: Kind, name: str, to: str, may: Level = "look") -> Json:
+        """Share something of this space, or change what its receiver may do; return the share.
+
+        Args:
+            kind: ``report``, ``job``, ``deployment`` or ``flow``.
+            name: Id or name of the job, name of the deployment, or path of the flow.
+            to: A user's name, or ``@`` and a group's.
+            may: ``look``, ``run`` or ``edit``; never more than the receiver's role allows.
+        """
+        if kind in ("report", "job"):
+            name = self.find_job(name)["id"]
+        return self._call("POST", "shares", json={"kind": kind, "name": name, "to": to, "may": may})
+
+    def unshare(self, id: str) -> None:
+        """Withdraw the share with an id."""
+        self._call("DELETE", url_path("shares", id))
+
+    def withdraw(self, kinds: Iterable[Kind], name: str, to: str = "") -> list[Json]:
+        """Withdraw the shares of a thing from one receiver, or from all; return them.
+
+        Raises:
+            FlowError: There is no such share.
+        """
+        kinds = tuple(kinds)
+        if "job" in kinds or "report" in kinds:
+            name = self.find_job(name)["id"]
+        shares = [s for s in self.shares() if s["kind"] in kinds and s["name"] == name]
+        meant = [share for share in shares if to in ("", share["to"])]
+        if not meant:
+            receivers = ", ".join(share["to"] for share in shares) or "nobody"
+            raise FlowError(
+                f"this {kinds[0]} is shared with {receivers}; expected {to or 'somebody'}. "
+                "`vgd share list` shows what is shared."
+            )
+        for share in meant:
+            self.unshare(share["id"])
+        return meant
+
+    def files(self, folder: str = "") -> list[Json]:
+        """Return the first 1,000 entries of a folder: ``{path, is_folder, size, modified}``."""
+        return list(self._call("GET", "files", params={"folder": folder})["files"])
+
+    def file(self, path: str) -> bytes:
+        """Return the content of a file."""
+        return base64.b64decode(self._call("GET", _file(path))["content"])
+
+    def put_file(self, path: str, content: bytes) -> Json:
+        """Save a file, in place of one that is there."""
+        check_size(path, len(content))
+        return self._call("PUT", _file(path), json={"content": base64.b64encode(content).decode()})
+
+    def remove_file(self, path: str) -> None:
+        """Delete a file."""
+        self._call("DELETE", _file(path))
+
+    def bring(self, target: Path, files: Iterable[Path | str] = ()) -> str:
+        """Copy a notebook or flow into this group's space, and return its path there.
+
+        It goes into a folder with the user's name, so that nobody replaces a colleague's file by
+        chance. What was drawn on the notebook's canvases goes along.
+
+        Args:
+            target: A file of this machine.
+            files: Further files or folders that it needs; they keep their place beside it.
+
+        Raises:
+            FlowError: One cannot be read, is too large, or lies above the user's folder there.
+        """
+        target = target.resolve()
+        server = next(iter(servers_with(target.parent, local_servers())), None)
+        below = target.relative_to(server.root if server else target.parent)
+        user = str(self._call("GET", "me")["username"])
+        contents = {target: read_file(target)}
+        for canvas in target.parent.glob("*.canvas.json") if target.suffix == ".ipynb" else ():
+            if canvas.name.removesuffix(".canvas.json").encode() in contents[target]:
+                contents[canvas] = read_file(canvas)
+        for named in (Path(file).resolve() for file in files):
+            contents |= {file: read_file(file) for file in _files_in(named)}
+        paths = {file: _beside(f"{user}/{below.as_posix()}", target, file) for file in contents}
+        for file, content in contents.items():
+            self.put_file(paths[file], content)
+        return paths[target]
+
+    def usage(self, during: str = "30 days") -> Json:
+        """Return ``{first, last, rows, days}``: what is used now, and was during some time."""
+        return self._call("GET", "usage", params={"during": during})
+
+    def limits(self) -> Json:
+        """Return ``{limits, of_hub}``: what is set here and by the hub, each by name."""
+        return self._call("GET", "limits")
+
+    def set_limits(self, name: str, limits: Mapping[str, Any]) -> Json:
+        """Set ``workers``, ``memory``, ``cpu``, ``jobs_at_once`` or ``disk``; None lifts one."""
+        return self._call("PUT", url_path("limits", name), json=dict(limits))
+
+    def remove_limits(self, name: str) -> None:
+        """Lift all limits of a name."""
+        self._call("DELETE", url_path("limits", name))
+
+
+def read_file(file: Path) -> bytes:
+    """Return a file of this machine that is to go to a group's space.
+
+    Raises:
+        FlowError: It cannot be read, or is too large.
+    """
+    try:
+        check_size(file.name, file.stat().st_size)
+        return file.read_bytes()
+    except OSError as error:
+        raise FlowError(f"{file} cannot be read: {error.strerror}. Check the path.") from None
+
+
+def _files_in(named: Path) -> list[Path]:
+    if not named.is_dir():
+        return [named]
+    files = (file for file in sorted(named.rglob("*")) if file.is_file())
+    return [f for f in files if not any(part[0] == "." for part in f.relative_to(named).parts)]
+
+
+def _beside(path: str, target: Path, file: Path) -> str:
+    """Return where a file must be in the space, to lie from the target's path as it does here."""
+    way = Path(os.path.relpath(file, target.parent)).as_posix()
+    place = posixpath.normpath(posixpath.join(posixpath.dirname(path), way))
+    if place.partition("/")[0] != path.partition("/")[0]:
+        raise FlowError(
+            f"{file} lies outside of the folder that {target.name} is copied with; expected a file "
+            "beside it or below. Move it there."
+        )
+    return place
+
+
+def _file(path: str) -> str:
+    if {".", ".."} & set(path.split("/")):  # HTTP would shorten it to another route
+        raise FlowError(f"the path {path!r} has . or .. in it; expected one as in data/sales.csv.")
+    return f"files/{quote(path)}"
+
+
+__all__ = ("HubCalls", "read_file")

@@ -1,0 +1,225 @@
+"""The calls of a `Client` about jobs, their runs and their reports."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable, Mapping
+from http import HTTPStatus
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.model.errors import FlowError, ServerError
+from vgd_kernel.model.job import ENDED
+from vgd_kernel.services.base_client import POLL_S, BaseClient, Json, url_path
+from vgd_kernel.services.local_zone import with_zone
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.client import Client
+
+
+ASK_AGAIN, ASK_AGAIN_S = 10, 0.5
+"""How often, and after how long, a run is asked for again while another server takes over."""
+
+
+PRINTING_S = 120.0
+"""Further time for a report, which may have to be printed first."""
+
+
+class JobCalls(BaseClient):
+    """Adds these calls to `vgd_kernel.services.client.Client`."""
+
+    def create_job(self, target: str, **fields: Any) -> Json:
+        """Add a job; without a trigger it runs only on demand.
+
+        Args:
+            target: Notebook or flow; path below the server's folder, or an absolute one there.
+            fields: Of `vgd_kernel.model.job.JobPlan`, as ``trigger={"kind": "cron", …}``; a
+                time without a zone is meant in the local one.
+        """
+        if isinstance(trigger := fields.get("trigger"), Mapping):
+            fields["trigger"] = with_zone(trigger)
+        return self._call("POST", "jobs", json={"target": target, **fields})
+
+    def jobs(self) -> list[Json]:
+        """Return all jobs."""
+        return list(self._call("GET", "jobs")["jobs"])
+
+    def job(self, id: str) -> Json:
+        """Return one job."""
+        return self._call("GET", url_path("jobs", id))
+
+    def change_job(self, id: str, **fields: Any) -> Json:
+        """Change fields of a job."""
+        return self._call("PATCH", url_path("jobs", id), json=fields)
+
+    def find_job(self, job: str) -> Json:
+        """Return the job with an id or a name.
+
+        Raises:
+            FlowError: There is none, or several have the name.
+        """
+        jobs = self.jobs()
+        found = [each for each in jobs if each["id"] == job]
+        found = found or [each for each in jobs if each["name"] == job]
+        if len(found) == 1:
+            return found[0]
+        if found:
+            ids = ", ".join(each["id"] for each in found)
+            raise FlowError(
+                f"{len(found)} jobs are called {job!r}; expected one. Say which: {ids}."
+            )
+        names = ", ".join(sorted({each["name"] for each in jobs})) or "none"
+        raise FlowError(
+            f"no job {job!r}; expected the name or the id of one. The server has: {names}."
+        )
+
+    def pause_job(self, id: str) -> Json:
+        """Run a job only on demand from now on."""
+        return self._call("POST", url_path("jobs", id, "pause"))
+
+    def resume_job(self, id: str) -> Json:
+        """Let a paused job run by its trigger again."""
+        return self._call("POST", url_path("jobs", id, "resume"))
+
+    def job_form(self, target: str) -> Json:
+        """Return ``{target, kind, parameters}`` of a notebook or a flow that a job could run."""
+        return self._call("GET", "jobs/form", params={"target": target})
+
+    def remove_job(self, id: str) -> None:
+        """Cancel what runs of a job and forget it."""
+        self._call("DELETE", url_path("jobs", id))
+
+    def run_job(
+        self,
+        id: str,
+        parameters: Mapping[str, Any] | None = None,
+        *,
+        resume: str = "",
+        within: str = "",
+        traceparent: str = "",
+        due_time: str = "",
+    ) -> Json:
+        """Run a job once, now, and return the run.
+
+        Args:
+            id: Of the job.
+            parameters: Values for this run in place of the job's.
+            resume: Id of an earlier run; finished notebooks of its flow are not run again.
+            within: Id of the run that asks, if it waits for this one.
+            traceparent: The trace that the run belongs to (W3C Trace Context).
+            due_time: ISO date or time that the run is for; now when empty.
+        """
+        body = {"parameters": dict(parameters or {}), "resume": resume, "within": within}
+        if due_time:
+            body["due_time"] = due_time
+        headers = {"traceparent": traceparent} if traceparent else {}
+        return self._call("POST", url_path("jobs", id, "runs"), json=body, headers=headers)
+
+    def backfill(
+        self, id: str, start: str, end: str = "", *, rerun: bool = False, dry_run: bool = False
+    ) -> Json:
+        """Run a job for each due time of a past range; return ``{times, warnings, backfill}``."""
+        body = {"start": start, "end": end, "rerun": rerun, "dry_run": dry_run}
+        return self._call("POST", url_path("jobs", id, "backfills"), json=body)
+
+    def backfills(self, id: str) -> list[Json]:
+        """Return the backfills of a job with their progress, newest first."""
+        return list(self._call("GET", url_path("jobs", id, "backfills"))["backfills"])
+
+    def backfill_status(self, job: str, backfill: str) -> Json:
+        """Return one backfill with its progress.
+
+        Raises:
+            FlowError: Its runs are not in the job's history.
+        """
+        for status in self.backfills(job):
+            if status["id"] == backfill:
+                return status
+        raise FlowError(f"the backfill {backfill} is no longer in the run history of its job.")
+
+    def cancel_backfill(self, job: str, backfill: str) -> Json:
+        """Cancel the queued and running runs of a backfill and return it."""
+        return self._call("POST", url_path("jobs", job, "backfills", backfill, "cancel"))
+
+    def send_event(self, topic: str, payload: Any = None) -> list[Json]:
+        """Run the jobs that wait for a message on a topic, and return the runs."""
+        body = {"topic": topic, "payload": payload}
+        return list(self._call("POST", "events", json=body)["runs"])
+
+    def cancel_run(self, job: str, run: str) -> Json:
+        """End a run and return it."""
+        return self._call("POST", url_path("jobs", job, "runs", run, "cancel"))
+
+    def run_log(self, job: str, run: str, *, after: int = 0) -> Json:
+        """Return ``{text, next}``: what a run printed after so many bytes."""
+        path = url_path("jobs", job, "runs", run, "log")
+        return self._call("GET", path, params={"after": after})
+
+    def runs(self, id: str) -> list[Json]:
+        """Return the runs of a job, newest first."""
+        return list(self._call("GET", url_path("jobs", id, "runs"))["runs"])
+
+    def wait_run(self, job: str, run: str, *, timeout_s: float = 600.0) -> Json:
+        """Wait until a run has ended and return it; after the time, return it as it is."""
+        deadline = time.monotonic() + timeout_s
+        path = url_path("jobs", job, "runs", run)
+        while True:
+            wait_s = min(POLL_S, max(0.0, deadline - time.monotonic()))
+            found = self._ask_for_run(path, wait_s)
+            if found["state"] in ENDED or wait_s == 0.0:
+                return found
+
+    def _ask_for_run(self, path: str, wait_s: float) -> Json:
+        """Ask for a run; again when a server cannot hand that on, as while the lead moves."""
+        for _ in range(ASK_AGAIN):
+            try:
+                return self._call("GET", path, params={"wait_s": wait_s}, wait_s=wait_s)
+            except ServerError as error:
+                if error.status != HTTPStatus.SERVICE_UNAVAILABLE:
+                    raise
+            time.sleep(ASK_AGAIN_S)
+        return self._call("GET", path, params={"wait_s": wait_s}, wait_s=wait_s)
+
+    def report(self, job: str, run: str = "", format: str = "html", *, file: str = "") -> bytes:
+        """Return a job's newest report or a run's, as ``html`` or ``pdf``; or a file of it."""
+        query = {"run": run, "format": format, "file": file}
+        return self._send(
+            "GET", url_path("jobs", job, "report"), params=query, wait_s=PRINTING_S
+        ).content
+
+    def report_url(self, job: str, run: str = "") -> str:
+        """Return the address at which people open a job's newest report, or that of a run."""
+        return str(
+            self._call(
+                "GET", url_path("jobs", job, "report"), params={"run": run, "format": "link"}
+            )["url"]
+        )
+
+
+def job_target(
+    client: Client, target: Path | str, space: str, files: Iterable[Path | str] = ()
+) -> str:
+    """Return what a job names as its target.
+
+    Args:
+        client: Of where the job is added.
+        target: A file of this machine, which is copied if the space is a group's; in a space,
+            also the path of a file that is there.
+        space: Name of the space that it talks to; empty for the user's own.
+        files: See `Client.bring`.
+
+    Raises:
+        FlowError: As `bring`, or there are files and nothing is copied.
+    """
+    file, files = Path(target), tuple(files)
+    if space.startswith("@") and file.is_file():
+        return client.bring(file, files)
+    if files:
+        raise FlowError(
+            f"further files go along when a file of yours is copied to a group's space, and "
+            f"{target} is not; expected a file that is here, and a space such as @plant."
+        )
+    return file.as_posix() if space else str(file.resolve())
+
+
+__all__ = ("JobCalls", "job_target")

@@ -1,0 +1,37 @@
+"""What the canvas in a notebook asks in order to schedule its flow."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.notebook.server import connect, known_server
+from vgd_kernel.services.finding import path_on_server
+
+if TYPE_CHECKING:
+    from vgd_kernel.notebook.desk import Desk
+
+
+def attach(desk: Desk) -> None:
+    """Add the questions ``hosting.file`` and ``hosting.schedule``."""
+
+    def file() -> str:
+        """Save the flow as a job can run it; return its path as the server names it."""
+        file = desk.flow.save_for_jobs().resolve()
+        client = known_server()
+        return str(file) if client is None else path_on_server(file, client.url)
+
+    def schedule(cron: str, timezone: str) -> dict[str, Any]:
+        """Run the flow on a schedule; return the job."""
+        connect(tell=lambda text: desk.notify("info", text))
+        return desk.flow.schedule(cron, timezone=timezone).status()
+
+    desk.questions.add(
+        {
+            "hosting.file": lambda: asyncio.to_thread(file),
+            "hosting.schedule": lambda **fields: asyncio.to_thread(schedule, **fields),
+        }
+    )
+
+
+__all__ = ("attach",)

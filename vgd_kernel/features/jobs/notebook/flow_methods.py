@@ -1,0 +1,229 @@
+"""What a flow gains from jobs: schedules, and code for Apache Airflow and Argo Workflows."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Self
+
+from vgd_kernel.app import secret_store
+from vgd_kernel.features.deployments.notebook.portable import portable
+from vgd_kernel.features.jobs.notebook.generated_files import GeneratedFiles, scheduled_file
+from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.from_notebook import flow_of
+from vgd_kernel.model.job import JobPlan
+from vgd_kernel.model.secretless import secrets_of
+from vgd_kernel.notebook.base_flow import BaseFlow
+from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere
+from vgd_kernel.notebook.server import connect, known_server
+from vgd_kernel.notebook.whole_files import write_whole
+from vgd_kernel.services.finding import path_on_server
+from vgd_kernel.services.schedule.running.notebook_parameters import read_notebook
+
+if TYPE_CHECKING:
+    from vgd_kernel.notebook.job import Job
+    from vgd_kernel.services.client import Client
+    from vgd_kernel.services.exporting import Workflow
+
+
+When = str | float | timedelta | datetime | Mapping[str, Any] | None
+
+
+class FlowJobs(BaseFlow):
+    """Adds `Flow.schedule`, `Flow.from_notebook`, `Flow.to_airflow` and `Flow.to_argo`."""
+
+    def schedule(
+        self,
+        when: str | float | timedelta | datetime | Job | Mapping[str, Any],
+        *,
+        parameters: Mapping[str, Any] | None = None,
+        name: str = "",
+        timezone: str = "",
+        space: str = "",
+        **fields: Any,
+    ) -> Job:
+        """Save the flow as it is drawn, and run its file on a schedule, also without this kernel.
+
+        A flow that was not loaded or saved gets ``NAME.flow.json``, or a free name such as
+        ``NAME-2.flow.json`` if that file is another flow's or another job runs it. Scheduling it
+        again under the same job name updates its file.
+
+        Args:
+            when: ``"0 6 * * *"``, seconds, a moment or a job before; see `vgd_kernel.schedule`.
+            parameters: Values for the environment of its tabs; ``payload`` is what its inject nodes
+                send.
+            name: Name of the job; the flow's when absent.
+            timezone: IANA name of the zone that a cron text is meant in; the local one when empty.
+            space: In a JupyterHub, the ``@GROUP`` in whose space it runs; the file is copied there.
+            fields: Further ones of a job: ``retries={"times": 3}``, ``timeout_s=600``, ….
+
+        Raises:
+            FlowInvalidError: The flow has errors; nothing was saved.
+            ServerError: A wrong cron text or parameter (status 400), or no server.
+        """
+        from vgd_kernel.notebook.job import schedule
+
+        file, switching = self._save_for_job(name or self.name, is_named=bool(name), space=space)
+        job = schedule(
+            file,
+            when,
+            parameters=parameters,
+            name=name or self.name,
+            timezone=timezone,
+            space=space,
+            **fields,
+        )
+        for each in switching:
+            if each["space"] == space:
+                connect(space=space).change_job(each["id"], target=job.status()["target"])
+        return job
+
+    def save_for_jobs(self) -> Path:
+        """Save the flow as it is drawn, and return the path of a file that other processes can run.
+
+        That is another file beside it when the flow has node types of this notebook alone, or
+        secrets that code wrote into it: these go to the secrets of the user, not into a file.
+        A node that is not finished keeps no flow from being scheduled: the rest of it runs, and the
+        log of each run names the node. A flow that was not loaded or saved gets a file that is its
+        own, and no job's result changes.
+        """
+        return self._save_for_job()[0]
+
+    def _save_own_file(self) -> Path:
+        """Save the flow; one without a file gets a name that no other flow or job uses."""
+        self.settle()
+        if self._has_own_file:
+            return self.save()
+        files = self._generated_files()
+        file, _ = files.choose(_jobs_by_file({"": connect()}))
+        self._generated = self.save(file)
+        files.note(file)
+        return file
+
+    def _generated_files(self) -> GeneratedFiles:
+        folder = (notebook_elsewhere() or Path()).parent
+        return GeneratedFiles(folder, self.name, self.canonical())
+
+    def _save_for_job(
+        self, job: str = "", *, is_named: bool = False, space: str = ""
+    ) -> tuple[Path, list[Mapping[str, Any]]]:
+        """Return the saved file and the jobs that must switch to it; see `GeneratedFiles`."""
+        self.settle()
+        entries = portable(self, self.registry)
+        if self.path is not None and self._has_own_file:
+            return self._write_for_jobs(self.path, entries), []
+        servers = {space: connect(space=space)} if job else {}
+        if "" not in servers and (own := known_server()) is not None:
+            servers[""] = own
+        files = self._generated_files()
+        file, switching = files.choose(_jobs_by_file(servers), job, is_named=is_named)
+        target = self._write_for_jobs(file, entries)
+        self._generated = self.path
+        files.note(file)
+        return target, switching
+
+    def _write_for_jobs(self, file: Path, entries: list[Entry]) -> Path:
+        if not any(secrets_of(entry) for entry in entries):
+            self.save(file)
+        other = scheduled_file(file)
+        entries = secret_store(self.registry).take_out(entries, other)
+        if entries == self.canonical():
+            return file
+        write_whole(other, FlowDocument(entries).to_json().encode())
+        return other
+
+    def to_airflow(
+        self, when: When = None, *, like: Job | None = None, timezone: str = "", **fields: Any
+    ) -> str:
+        """Return the Python file of a DAG that runs the notebooks of this flow.
+
+        A comment at its top names all that is left behind or works otherwise in Airflow.
+
+        Args:
+            when: As for `schedule`; the times of the inject nodes when absent, else on demand.
+            like: A job whose schedule, parameters, retries and time limit it gets.
+            timezone: IANA name of the zone that a cron text is meant in; the local one when empty.
+            fields: Those of a job: ``name``, ``parameters``, ``retries={"times": 3}``,
+                ``timeout_s=600``, ….
+
+        Raises:
+            FlowError: Airflow would not do the same: another node stands before a notebook, a
+                parameter is computed, ….
+        """
+        from vgd_kernel.services.exporting import to_airflow
+
+        workflow = self._workflow(when, like, timezone, fields)
+        return to_airflow(workflow, datetime.now(UTC).date()).code
+
+    def to_argo(
+        self,
+        when: When = None,
+        *,
+        like: Job | None = None,
+        timezone: str = "",
+        image: str = "",
+        claim: str = "",
+        **fields: Any,
+    ) -> str:
+        """Return the YAML file that runs the notebooks of this flow in Argo Workflows.
+
+        Args:
+            when: See `to_airflow`.
+            like: See `to_airflow`.
+            timezone: See `to_airflow`.
+            image: The image that runs the notebooks; this version's server image when empty.
+            claim: The volume claim that holds the notebooks; named like the workflow when empty.
+            fields: See `to_airflow`.
+
+        Raises:
+            FlowError: Argo would not do the same.
+        """
+        from vgd_kernel.services.exporting import to_argo
+
+        return to_argo(self._workflow(when, like, timezone, fields), image=image, claim=claim).code
+
+    @classmethod
+    def from_notebook(cls, path: str | Path) -> Self:
+        """Return the flow of a notebook: its tagged cells are nodes, wired by their variables.
+
+        Raises:
+            FlowError: No such notebook, or a cell that is no Python.
+        """
+        file = Path(path)
+        flow = cls()
+        flow.name = file.stem
+        flow.replace(flow_of(read_notebook(file), file.stem))
+        return flow
+
+    def _workflow(
+        self, when: When, like: Job | None, timezone: str, fields: Mapping[str, Any]
+    ) -> Workflow:
+        from vgd_kernel.notebook.job import trigger_of
+        from vgd_kernel.services.exporting import read_plan, read_workflow
+
+        self.settle()
+        job = {} if like is None else like.status()
+        plan = {"name": self.name} | {k: job[k] for k in JobPlan.model_fields if k in job}
+        if when is not None:
+            plan["trigger"] = trigger_of(when, timezone)
+        folder = self.path.parent if self.path else (notebook_elsewhere() or Path()).parent
+        return read_workflow(self, folder, read_plan({**plan, **fields}))
+
+
+def _jobs_by_file(servers: Mapping[str, Client]) -> Callable[[Path], list[Mapping[str, Any]]]:
+    """Return a function that lists the jobs that run a file, given the servers by their space."""
+    jobs = [{**job, "space": space} for space, server in servers.items() for job in server.jobs()]
+
+    def runs(job: Mapping[str, Any], file: Path) -> bool:
+        target = Path(job["target"])
+        if job["space"].startswith("@"):  # a group's space has a copy
+            return target.name == file.name
+        path = Path(path_on_server(file.resolve(), servers[job["space"]].url))
+        # the path stays absolute if the server's root folder is unknown
+        return path.parts[-len(target.parts) :] == target.parts if path.root else path == target
+
+    return lambda file: [job for job in jobs if runs(job, file)]
+
+
+__all__ = ("FlowJobs",)

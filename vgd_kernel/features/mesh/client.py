@@ -1,0 +1,20 @@
+"""The calls of a `Client` about the mesh of machines."""
+
+from __future__ import annotations
+
+from vgd_kernel.services.base_client import BaseClient, Json
+
+
+class MeshCalls(BaseClient):
+    """Adds these calls to `vgd_kernel.services.client.Client`."""
+
+    def mesh(self, at_s: float | None = None) -> Json:
+        """Return machines and links, now or at a wall-clock time of the last day."""
+        return self._call("GET", "mesh", params={} if at_s is None else {"at": at_s})
+
+    def mesh_history(self) -> Json:
+        """Return since when the server has pictures of the mesh, and what has changed since."""
+        return self._call("GET", "mesh/history")
+
+
+__all__ = ("MeshCalls",)

@@ -1,0 +1,25 @@
+"""What the forms of table nodes ask on the canvas in a notebook."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from vgd_kernel.services.inspection.tables.previews import TablePreviews
+from vgd_kernel.services.inspection.tables.upstream import LastMessages
+from vgd_kernel.settings import process_environment
+
+if TYPE_CHECKING:
+    from vgd_kernel.notebook.desk import Desk
+
+
+def attach(desk: Desk) -> None:
+    """Add the questions ``table.preview`` and ``table.files``."""
+    flow, last = desk.flow, LastMessages()
+    flow.inspection.on_prepare(last.prepare)
+    tables = TablePreviews(
+        lambda: flow.registry, last, process_environment, desk.secrets.give, desk.services
+    )
+    desk.questions.add(tables.questions())
+
+
+__all__ = ("attach",)

@@ -1,0 +1,895 @@
+"""The flow document as a Python object: build, load, draw and run it."""
+
+from __future__ import annotations
+
+import getpass
+import json
+import re
+import textwrap
+import time
+import warnings
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from itertools import count
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Self, cast
+
+from vgd_kernel.model import Message, Node, Registry, installed
+from vgd_kernel.model.drawing import draw
+from vgd_kernel.model.errors import FlowError, FlowSyntaxError, Problem, UnknownNodeError
+from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.graph import refuse
+from vgd_kernel.model.layout import FIRST_X, FIRST_Y, STEP_X, STEP_Y, free_spot
+from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.parts import Part, part_of
+from vgd_kernel.model.pins import pins_of, without_pin
+from vgd_kernel.model.python_script import python_script, run_script
+from vgd_kernel.model.revisions.difference import differences
+from vgd_kernel.model.secretless import secrets_of
+from vgd_kernel.model.snippet import from_snippet, to_snippet
+from vgd_kernel.model.to_notebook import notebook_of
+from vgd_kernel.model.type_names import builtin_type
+from vgd_kernel.notebook.drawn.flow_edits import FlowEdits
+from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, running_cell, this_notebook
+from vgd_kernel.notebook.node_ref import NodeLike, NodeRef, check_names, check_ports, function_code
+from vgd_kernel.notebook.revisions import Differences, Revisions, revision_store
+from vgd_kernel.notebook.whole_files import write_whole
+from vgd_kernel.services.revisions import FlowRevision
+
+if TYPE_CHECKING:
+    from vgd_kernel.notebook.canvas import Canvas
+    from vgd_kernel.notebook.desk import Desk
+    from vgd_kernel.notebook.drawn.drawn import Drawn
+    from vgd_kernel.notebook.flow import Flow
+    from vgd_kernel.notebook.live_run import LiveRun, State
+    from vgd_kernel.notebook.recording import FlowRecording
+    from vgd_kernel.services.inspection import Inspection
+    from vgd_kernel.testing import CaseResults
+
+_MARGIN_X, _MARGIN_Y = 110, 60
+"""From the centres of the outermost nodes to the frame of their group, in pixels."""
+
+_VARIABLE = re.compile(r"\$\{[^}]*\}|\$\([^)]*\)")
+
+
+class BaseFlow(FlowDocument):
+    """What a `Flow` does without any feature: files, nodes, canvas changes, revisions and runs.
+
+    In the kernel of a notebook what is drawn is stored in the notebook. Elsewhere (scripts,
+    commands, workers, the kernel of a flow file) a flow is what the code or its file says.
+    """
+
+    name: str
+    path: Path | None
+    registry: Registry
+    _drawn: Drawn | None = None
+
+    def __init__(
+        self,
+        name: str = "flow",
+        entries: Iterable[Mapping[str, Any]] = (),
+        *,
+        registry: Registry | None = None,
+    ) -> None:
+        """Make a flow, empty by default.
+
+        Raises:
+            FlowSyntaxError: The entries are not flow JSON.
+        """
+        super().__init__(entries)
+        self._cell = running_cell()  # that made the flow
+        self._built_in = self._cell  # that changed it last
+        self.name = name
+        self.path = None
+        self.registry = registry or installed()
+        self._placed: set[str] = set()  # ids that `add` placed and nobody has moved since
+        self._run: LiveRun | None = None
+        self._inspection: Inspection | None = None
+        self._canvas: Canvas | None = None
+        self._desk: Desk | None = None
+        self._loaded: Path | None = None
+        self._generated: Path | None = None  # `path`, if a feature chose it and not the user
+        self._file: tuple[Path, Path] | None = None  # `path` as it was set, and made absolute
+
+    # Files
+
+    @classmethod
+    def load(cls, path: str | Path) -> Self:
+        """Read a flow file.
+
+        Raises:
+            FlowSyntaxError: No such file, or not flow JSON; names the file.
+        """
+        from vgd_kernel.app import under_policy
+
+        file = Path(path)
+        if not file.exists() and (notebook := notebook_elsewhere()):
+            file = notebook.parent / file
+        try:
+            flow = cls(file.name.removesuffix(".json").removesuffix(".flow"))
+            document = FlowDocument.from_json(file.read_text(encoding="utf-8"))
+            flow.replace(under_policy(document, "imported").entries())
+        except (OSError, UnicodeDecodeError) as error:
+            raise FlowSyntaxError(
+                f"{file}: {error}; expected a readable flow file. Check the path."
+            ) from None
+        except FlowSyntaxError as error:
+            raise FlowSyntaxError(f"{file}: {error}") from None
+        flow.path = flow._loaded = file
+        flow.source_file()
+        return flow
+
+    def save(self, path: str | Path | None = None) -> Path:
+        """Write the flow file (whole or not at all) and return its path.
+
+        What was drawn on the canvas is in it. When it is the file that the flow was loaded from,
+        the notebook has no canvas changes left. Credentials go to your secrets instead.
+
+        Args:
+            path: Where to; the file that was loaded or saved before when absent, else
+                ``NAME.flow.json``.
+        """
+        self.take_edits()
+        file = Path(path) if path is not None else self.path or Path(f"{self.name}.flow.json")
+        write_whole(file, self._shareable(file).to_json().encode())
+        self.path, self._file, self._generated = file, None, None
+        self.source_file()
+        if self._drawn is not None and self._loaded and file.resolve() == self._loaded.resolve():
+            self._drawn.adopt()
+        return file
+
+    def source_file(self) -> Path | None:
+        """Return the absolute path of the flow's file, whose folder relative paths start at.
+
+        None if the user has not loaded or saved it; see `anchor_file`.
+        """
+        if self.path is None or not self._has_own_file:
+            return None
+        if self._file is None or self._file[0] != self.path or not self._file[1].parent.is_dir():
+            self._file = self.path, Path(self.path).parent.resolve() / Path(self.path).name
+        return self._file[1]
+
+    def anchor_file(self) -> Path | None:
+        """Return the file in whose folder relative paths start: the flow's own, or its notebook.
+
+        None if they start at the working directory, as they do after ``%cd``.
+        """
+        return self.source_file() or notebook_elsewhere()
+
+    @property
+    def _has_own_file(self) -> bool:
+        return self.path is not None and self.path != self._generated
+
+    def _shareable(self, file: Path | None = None) -> FlowDocument:
+        """Return the flow with secrets by name only; their values are now kept for a file.
+
+        The name of an environment variable is no secret, and stays.
+
+        Raises:
+            PlatformError: The secrets cannot be written.
+        """
+        holders = [
+            entry
+            for entry in self
+            if not all(_VARIABLE.fullmatch(text) for text in secrets_of(entry).values())
+        ]
+        if not holders:
+            return self
+        from vgd_kernel.app import secret_store
+
+        file = file or Path(f"{self.name}.flow.json")
+        document = FlowDocument(self.entries())
+        for plain in secret_store(self.registry).take_out(map(dict, holders), file):
+            marks: Entry = {key: plain[key] for key in ("env", "vgd") if key in plain}
+            document.update(plain["id"], marks, remove=("credentials",))
+        return document
+
+    # Text forms
+
+    def to_python(self) -> str:
+        """Return a Python script that builds the same flow; run as a program, it runs it too."""
+        self.settle()
+        script = python_script(self._shareable(), self.name)
+        run = textwrap.indent(run_script(self), "    ")
+        return f'{script}\nif __name__ == "__main__":\n{run}\n'
+
+    def to_notebook(self, path: str | Path | None = None) -> Path:
+        """Write a notebook that does what the flow does, and return its path.
+
+        A flow that was made of a notebook gets its cells back; any other one is built and run.
+
+        Args:
+            path: Where to; ``NAME.ipynb`` in the working directory when absent.
+
+        Raises:
+            FlowError: Without a path, it would replace the notebook that is running.
+        """
+        self.settle()
+        file, running = Path(path or f"{self.name}.ipynb"), this_notebook()
+        if not path and running and running.file and running.file.resolve() == file.resolve():
+            raise FlowError(f"{file} is the notebook that is running. Give to_notebook() a path.")
+        notebook = notebook_of(self._shareable(), self.name)
+        file.write_text(json.dumps(notebook, indent=1, ensure_ascii=False) + "\n", "utf-8")
+        return file
+
+    def to_snippet(self) -> str:
+        """Return the flow as one line of text, to send and to paste on a canvas."""
+        self.settle()
+        return to_snippet(self._shareable().entries())
+
+    @classmethod
+    def from_snippet(cls, text: str, name: str = "flow") -> Self:
+        """Return the flow of a snippet.
+
+        Raises:
+            FlowSyntaxError: The text is no snippet, or was cut off.
+        """
+        from vgd_kernel.app import under_policy
+
+        flow = cls()
+        flow.name = name
+        flow.replace(under_policy(FlowDocument(from_snippet(text)), "imported").entries())
+        return flow
+
+    # Nodes
+
+    def add(
+        self,
+        node: NodeLike,
+        *,
+        id: str | None = None,
+        x: float | None = None,
+        y: float | None = None,
+        **config: Any,
+    ) -> NodeRef:
+        """Add a node.
+
+        Args:
+            node: A node's config (``Debug(name="out")``), a type name (``"debug"``) or a plain
+                Python function, which becomes a ``python`` node; or a LangGraph object.
+            id: Its id; made from the name or the type when absent.
+            x: Centre on the canvas in pixels; a free place when absent.
+            y: Likewise.
+            config: Fields of the node, by their names in the flow file. A node stands for its id.
+
+        Raises:
+            UnknownNodeError: No such type.
+            NodeConfigError: A field is wrong.
+        """
+        named = self.registry.get(node) if isinstance(node, str) else None
+        raw = self._raw(node, self._plain_fields(named, config, {}))
+        cls = self.registry.get(raw["type"])
+        assert cls is not None, "the type was looked up by _raw"
+        new_id = id or self._free_id(str(raw.get("name") or cls.spec.type))
+        spot = self._free_spot(
+            FIRST_X if x is None else x, FIRST_Y if y is None else y, raw["type"]
+        )
+        entry = {"id": new_id, "type": raw.pop("type"), **raw}
+        if not cls.spec.config:
+            entry |= {"z": raw.get("z") or self._tab(), "x": spot[0] if x is None else x}
+            entry |= {"y": spot[1] if y is None else y}
+            entry.setdefault("wires", [[] for _ in range(cls.spec.count_outputs(entry))])
+        self.insert(entry)
+        if x is None and y is None:
+            self._placed.add(new_id)
+        return NodeRef(cast("Flow", self), new_id)
+
+    def connect(self, source: NodeRef, target: NodeRef) -> None:
+        """Draw a wire (what ``>>`` does); a node that nobody has placed goes to the right.
+
+        Raises:
+            UnknownNodeError: The source has no such output, or the target no input.
+        """
+        check_ports(source, target)
+        if target.id in self._placed and "x" in source.entry:
+            self._placed.discard(target.id)
+            self.update(target.id, {"x": -STEP_X, "y": -STEP_Y})
+            spot = self._free_spot(
+                source.entry["x"] + STEP_X, source.entry["y"], target.entry["type"]
+            )
+            self.update(target.id, {"x": spot[0], "y": spot[1]})
+        self._placed.discard(source.id)
+        self.wire(source.id, target.id, port=source.port)
+
+    def place(self, type: str, /, *, id: str, **fields: Any) -> NodeRef:
+        """Insert an entry with exactly these fields, unchecked; what `to_python` writes.
+
+        Raises:
+            FlowSyntaxError: The id stands already.
+        """
+        self.insert({"id": id, "type": type, **fields})
+        return NodeRef(cast("Flow", self), id)
+
+    def group(self, *nodes: NodeRef | str, name: str = "") -> str:
+        """Draw a frame around some nodes, and return its id; it bounds a *langgraph*.
+
+        Args:
+            nodes: Of one tab, and in no group yet; or their ids or names.
+            name: Stands in the frame.
+
+        Raises:
+            FlowError: There are none, or they cannot be in one group.
+        """
+        entries = [self.find(node if isinstance(node, str) else node.id) for node in nodes]
+        if len({entry.get("z") for entry in entries}) != 1 or any(
+            entry.get("g") or "x" not in entry for entry in entries
+        ):
+            raise FlowError(
+                f"{', '.join(entry['id'] for entry in entries) or 'no nodes'} cannot be a group; "
+                "expected nodes of one tab that are in no other group, and no config nodes."
+            )
+        xs, ys = [entry["x"] for entry in entries], [entry["y"] for entry in entries]
+        id = self._free_id(name or "group")
+        members = list(dict.fromkeys(entry["id"] for entry in entries))
+        self.insert(
+            {
+                "id": id, "type": "group", "z": entries[0]["z"], "name": name,
+                "style": {"label": True}, "nodes": members,
+                "x": min(xs) - _MARGIN_X, "y": min(ys) - _MARGIN_Y,
+                "w": max(xs) - min(xs) + 2 * _MARGIN_X,
+                "h": max(ys) - min(ys) + 2 * _MARGIN_Y,
+            }
+        )  # fmt: skip
+        for member in members:
+            self.update(member, {"g": id})
+        return id
+
+    def __getitem__(self, id_or_name: str) -> NodeRef:
+        """Return a node by id, or by name when only one has it."""
+        return NodeRef(cast("Flow", self), self.find(id_or_name)["id"])
+
+    def _plain_fields(
+        self, cls: type[Node] | None, fields: Mapping[str, Any], entry: Mapping[str, Any]
+    ) -> dict[str, Any]:
+        """Return fields as a flow file has them. Features extend this for their node types.
+
+        Args:
+            cls: The node's type, if known.
+            fields: As they were passed in Python; not changed.
+            entry: What the node is so far.
+        """
+        return {name: _with_ids(value) for name, value in fields.items()}
+
+    def _raw(self, node: NodeLike, config: Mapping[str, Any]) -> dict[str, Any]:
+        if isinstance(node, Node):
+            return {**node.to_raw(), "type": self._type_name(type(node)), **config}
+        if isinstance(node, type) and issubclass(node, Node):
+            check_names(node, config)
+            raw = node.parse({"id": node.spec.type, **config}).to_raw()
+            raw["type"] = self._type_name(node)
+            return raw | {key: value for key, value in config.items() if key not in raw}
+        if isinstance(node, str):
+            cls = self.registry.get(node)
+            if cls is None:
+                raise UnknownNodeError(
+                    f'no node type "{node}"; expected one of {", ".join(self.registry.classes)}. '
+                    "Check the spelling or install the package that has it."
+                )
+            return self._raw(cls, config) | {"type": node}
+        fields = {"name": node.__name__, "code": function_code(node), **config}
+        return self._raw(self.registry.builtin_name("python"), fields)
+
+    def _type_name(self, cls: type[Node]) -> str:
+        """Return the name under which this flow's registry has a class."""
+        name, known = cls.spec.type, self.registry.get(cls.spec.type)
+        if builtin_type(cls):
+            return name if known is cls else self.registry.builtin_name(name)
+        if known is None or (builtin_type(known) and not issubclass(cls, known)):
+            raise UnknownNodeError(
+                f'The node type "{name}" of {cls.__module__} is not registered. Add it with '
+                f"installed().add({cls.__name__}), or install its package."
+            )
+        return name
+
+    def _tab(self) -> str:
+        for entry in self:
+            if entry["type"] == "tab":
+                return str(entry["id"])
+        tab = self._free_id("tab")
+        self.insert({"id": tab, "type": "tab", "label": self.name, "disabled": False, "info": ""})
+        return tab
+
+    def _free_id(self, text: str) -> str:
+        slug = re.sub(r"\W+", "-", text.lower()).strip("-") or "node"
+        taken = (f"{slug}-{number}" for number in count(2))
+        return slug if not self.is_taken(slug) else next(i for i in taken if not self.is_taken(i))
+
+    def _free_spot(self, x: float, y: float, type: str) -> tuple[float, float]:
+        def displays(type: str) -> bool:
+            cls = self.registry.get(type)
+            return cls is not None and cls.spec.displays
+
+        return free_spot(x, y, type, self, displays)
+
+    # Canvas changes
+
+    @property
+    def edits(self) -> FlowEdits:
+        """What was drawn on the canvas since the code built the flow."""
+        self.take_edits()
+        return FlowEdits(self._drawn)
+
+    def settle(self) -> None:
+        """Make sure that the flow is what was built and drawn, before it is run or handed on.
+
+        Raises:
+            FlowError: Code and canvas changed the same field, and nobody has decided yet; or the
+                edits cannot be read, or it is unclear which ones belong to the notebook.
+        """
+        self.take_edits()
+        if self._drawn is not None:
+            self._drawn.refuse()
+
+    def take_edits(self) -> None:
+        """Bring what was drawn on the canvas into the flow, in earlier runs of the notebook too."""
+        if self._drawn is None:
+            notebook = this_notebook()
+            if notebook is None:
+                return
+            from vgd_kernel.notebook.drawn.drawn import Drawn
+
+            self._drawn = Drawn(cast("Flow", self), notebook)
+        self._drawn.settle()
+
+    def find(self, id_or_name: str) -> Mapping[str, Any]:
+        """Return the entry with this id or name; see `FlowDocument.find`."""
+        return super().find(self._drawn.id_of(id_or_name) if self._drawn else id_or_name)
+
+    def entry(self, id: str) -> Mapping[str, Any]:
+        """Return the entry with this id; see `FlowDocument.entry`."""
+        if self._drawn is not None and id not in self:
+            self._drawn.bring_back(id)
+        return super().entry(id)
+
+    def insert(self, entry: Mapping[str, Any], *, index: int = -1) -> None:
+        """Add an entry; see `FlowDocument.insert`."""
+        self._note_cell()
+        super().insert(entry, index=index)
+
+    def update(self, id: str, fields: Mapping[str, Any], *, remove: Iterable[str] = ()) -> None:
+        """Set fields of an entry and remove others; see `FlowDocument.update`."""
+        self._note_cell()
+        super().update(id, fields, remove=remove)
+        if self._drawn is not None:
+            self._drawn.say(id, fields)
+
+    def _note_cell(self) -> None:
+        if self._drawn is None or not self._drawn.is_merging:
+            self._built_in = running_cell() or self._built_in
+
+    def is_taken(self, id: str) -> bool:
+        """Tell whether a node has this id, here or in what the code built."""
+        return id in self or (self._drawn is not None and id in self._drawn.code)
+
+    @contextmanager
+    def drawing(self) -> Iterator[None]:
+        """Count changes as drawn on the canvas: the cells do not make them again."""
+        if self._drawn is None:
+            yield
+            return
+        with self._drawn.by_hand():
+            yield
+
+    # Revisions
+
+    def commit(self, message: str = "") -> FlowRevision:
+        """Keep the flow as it is now as its next revision.
+
+        Returns:
+            The revision; the editor's history shows it too.
+        """
+        self.take_edits()
+        with revision_store() as store:
+            return store.commit(
+                self.revision_key, self, message=message, author=getpass.getuser(), now=time.time()
+            )
+
+    def revisions(self) -> Revisions:
+        """Return the revisions, newest first."""
+        with revision_store() as store:
+            return Revisions(store.all(self.revision_key))
+
+    def at_revision(self, number: int) -> FlowDocument:
+        """Return the flow as it was.
+
+        Raises:
+            UnknownRevisionError: There is no such revision.
+        """
+        with revision_store() as store:
+            return FlowDocument(store.entries(self.revision_key, number))
+
+    def restore(self, number: int) -> None:
+        """Make the flow what it was in a revision; an open canvas follows.
+
+        Raises:
+            UnknownRevisionError: There is no such revision.
+        """
+        self.take_edits()
+        with self.drawing():
+            self.replace(self.at_revision(number).entries())
+
+    def diff(self, other: int | str | Path | Iterable[Mapping[str, Any]]) -> Differences:
+        """Return what differs from another flow to this one.
+
+        Args:
+            other: Number of a revision, path of a flow file, or a flow.
+
+        Raises:
+            UnknownRevisionError: There is no such revision.
+            FlowSyntaxError: The file is no flow.
+        """
+        if isinstance(other, int):
+            other = self.at_revision(other)
+        elif isinstance(other, (str, Path)):
+            other = FlowDocument.from_json(Path(other).read_text(encoding="utf-8"))
+        self.take_edits()
+        return Differences(differences(other, self))
+
+    @property
+    def revision_key(self) -> str:
+        """What the revisions are kept by: the absolute path of the flow's file."""
+        return str((self.path or Path(f"{self.name}.flow.json")).resolve())
+
+    # Looking
+
+    def check(self) -> tuple[Problem, ...]:
+        """Return everything that is wrong with the flow; empty when it is clean."""
+        from vgd_kernel.app import check_flow
+
+        self.take_edits()
+        return check_flow(self, self.registry)
+
+    def test(self, only: str = "") -> CaseResults:
+        """Play the test cases that the flow carries, in virtual time; a delay takes no time.
+
+        Args:
+            only: Only cases with this text in their name.
+
+        Raises:
+            NodeConfigError: A case is not well-formed.
+        """
+        from vgd_kernel.notebook.loop import engine_loop
+        from vgd_kernel.testing import run_cases
+
+        self.take_edits()
+        cases = run_cases(
+            FlowDocument(self.entries()), self.registry, only=only, file=self.anchor_file()
+        )
+        return engine_loop().wait(cases, timeout_s=None)
+
+    def svg(self) -> str:
+        """Return the flow as an SVG picture."""
+        self.take_edits()
+        return draw(self, self.registry)
+
+    @property
+    def canvas(self) -> Canvas:
+        """The canvas of this flow, made when it is first asked for (needs anywidget)."""
+        if self._canvas is None:
+            from vgd_kernel.notebook.canvas import Canvas
+
+            self.take_edits()
+            self._canvas = Canvas(cast("Flow", self))
+            self.serve(self._canvas)
+            if self._drawn is not None:
+                self._drawn.shown()
+        return self._canvas
+
+    def serve(self, desk: Desk) -> None:
+        """Tell a desk of the runs of this flow from now on."""
+        self._desk = desk
+
+    def _repr_mimebundle_(self, **_: Any) -> tuple[dict[str, Any], dict[str, Any]]:
+        """Show the canvas; where no widget can show, an SVG; else a line of text."""
+        from vgd_kernel.notebook.output import output_of
+
+        self.take_edits()
+        return output_of(cast("Flow", self))
+
+    def __repr__(self) -> str:
+        """Say the name and the size."""
+        nodes = sum("wires" in entry for entry in self)
+        return f'<Flow "{self.name}": {nodes} nodes>'
+
+    # Running
+
+    @property
+    def live(self) -> LiveRun | None:
+        """The run that `run` started last and that was not stopped."""
+        return self._run if self._run is not None and self._run.running else None
+
+    def run(self, *, strict: bool = False, state: State = None, pins: bool = True) -> LiveRun:
+        """Run the flow in this process, beside the notebook; a run of before is stopped.
+
+        Args:
+            strict: Start nothing when a node is of an unknown type or a wire ends nowhere;
+                otherwise these are left out and the rest runs.
+            state: File or folder that keeps node states and contexts from run to run (a run that
+                has it is stopped); or a snapshot (`LiveRun.snapshot`) to go on from.
+            pins: False runs pinned nodes too. Unattended runs (jobs, papermill, nbconvert, calls
+                from another flow) and flows with an *offer* node always ignore pins.
+
+        Raises:
+            FlowInvalidError: The flow has errors; nothing was started.
+        """
+        return self._start(self, strict=strict, state=state, pins=pins)
+
+    def run_part(self, node: str, part: Part = "from", msg: Any = None) -> LiveRun:
+        """Run a part of the flow: the other nodes are disabled; a run of before is stopped.
+
+        Args:
+            node: Id or name.
+            part: ``this`` node alone, all ``from`` it on, or all that leads ``to`` it.
+            msg: What the node gets (any value but a dict: its payload); an empty message when
+                absent. For ``to`` the inject nodes that lead there are pressed instead.
+
+        Raises:
+            UnknownNodeError: No such node.
+            FlowInvalidError: The part has errors; nothing was started.
+        """
+        from vgd_kernel.notebook.pinning import with_usable_pins
+
+        self.settle()
+        id = str(self.find(node)["id"])
+        document = with_usable_pins(self, pins=True)  # a pin cuts off what leads to it
+        run = self._start(part_of(document, id, part), part=(part, id))
+        if part == "to":
+            run.press_starts(id)
+        else:
+            run.send(id, msg)
+        return run
+
+    def _start(
+        self,
+        document: FlowDocument,
+        *,
+        strict: bool = False,
+        state: State = None,
+        part: tuple[Part, str] | None = None,
+        pins: bool = True,
+    ) -> LiveRun:
+        from vgd_kernel.app import check_flow
+        from vgd_kernel.notebook.live_run import LiveRun
+
+        self.settle()
+        problems = check_flow(document, self.registry)
+        refuse(problems, strict=strict)
+        for problem in problems:
+            if problem.code == "secret" and problem.severity == "error":  # else a server says no
+                warnings.warn(str(problem), stacklevel=3)
+        self.stop()
+        self._run = LiveRun.start(
+            document,
+            self.registry,
+            name=self.name,
+            strict=strict,
+            state=state,
+            inspection=self.inspection,
+            part=part,
+            file=self.anchor_file(),
+            pins=pins,
+        )
+        if self._desk is not None:
+            self._desk.started(self._run)
+        return self._run
+
+    @property
+    def inspection(self) -> Inspection:
+        """What is looked at of the flow, run after run; every call on the engine's thread."""
+        if self._inspection is None:
+            from vgd_kernel.services.inspection import Inspection
+
+            self._inspection = Inspection()
+        return self._inspection
+
+    def record(self, *, limit: int = 10_000) -> FlowRecording:
+        """Record every message that reaches a node, the newest ``limit``, until it is stopped.
+
+        Without a live run one is started, and recorded from its first message on.
+        """
+        from vgd_kernel.notebook.loop import engine_loop
+        from vgd_kernel.notebook.recording import FlowRecording
+
+        engine_loop().call(self.inspection.recordings.start, limit)
+        if self.live is None:
+            self.run()
+        return FlowRecording(cast("Flow", self))
+
+    def node(self, function: Callable[..., Any] | None = None, /, **facts: Any) -> Any:
+        """Make a node type of this flow alone out of a function; see `vgd_kernel.node`."""
+        from vgd_kernel.notebook.node_types import node
+
+        self.registry = self.registry.copy()
+        decorate = node(registry=self.registry, **facts)
+        return decorate if function is None else decorate(function)
+
+    def stop(self) -> None:
+        """Stop the run in this process; harmless when there is none."""
+        if self._run is not None:
+            self._run.stop()
+
+    # Calls
+
+    def call(self, msg: Message | Any = None, **where: Any) -> Message:
+        """Send a message and return the answer; see `LiveRun.call` for the arguments.
+
+        Asks the flow's live run; without one, one is started for this call alone.
+        """
+        if self.live is not None:
+            return self.live.call(msg, **where)
+        with self.run() as run:
+            return run.call(msg, **where)
+
+    async def acall(self, msg: Message | Any = None, **where: Any) -> Message:
+        """Do what `call` does, without blocking the caller's loop."""
+        if self.live is not None:
+            return await self.live.acall(msg, **where)
+        async with self.run() as run:
+            return await run.acall(msg, **where)
+
+    def map(self, items: Iterable[Any], **where: Any) -> list[Any]:
+        """Call with every item and return the answers in order; see `LiveRun.map`.
+
+        Asks the flow's live run; without one, one is started for these calls alone.
+        """
+        if self.live is not None:
+            return self.live.map(items, **where)
+        with self.run() as run:
+            return run.map(items, **where)
+
+    async def amap(self, items: Iterable[Any], **where: Any) -> list[Any]:
+        """Do what `map` does, without blocking the caller's loop."""
+        if self.live is not None:
+            return await self.live.amap(items, **where)
+        async with self.run() as run:
+            return await run.amap(items, **where)
+
+    # Pins
+
+    def pin(
+        self,
+        node: str,
+        msg: Any = UNDEFINED,
+        *,
+        outputs: Sequence[Any] | None = None,
+        timeout_s: float | None = 60.0,
+    ) -> None:
+        """Pin a node's output: from the next run on, the node sends it instead of running.
+
+        ``flow.pin("read")`` runs the flow up to the node and pins what each of its outputs sends.
+        ``flow.pin("read", table)`` pins a value of your choice. Either replaces an earlier pin,
+        also one that was made on the canvas.
+
+        The pin holds the whole value with its types and is saved with the flow. The pins of a flow
+        are limited to 5 MB compressed. Unattended runs ignore them, and there ``flow.pin("read")``
+        does nothing.
+
+        Args:
+            node: Id or name.
+            msg: The message for the first output; any value but a dict is its payload.
+            outputs: Instead of ``msg``, one item per output: a message, a list of them, or None.
+            timeout_s: The longest wait for the run up to the node; None waits without a limit.
+
+        Raises:
+            UnknownNodeError: No such node.
+            MessageError: A value cannot be stored without loss, contains a secret, or is too large.
+            FlowError: The node has no such output, or it sent nothing.
+        """
+        from vgd_kernel.notebook.pinning import is_unattended, pinned_bytes
+        from vgd_kernel.services.pins import write_pin
+
+        self.settle()
+        id = str(self.find(node)["id"])
+        if msg is not UNDEFINED and outputs is not None:
+            raise FlowError("pin() takes either a message or outputs=, not both.")
+        available = len(self.entry(id).get("wires") or ())
+        if (1 if outputs is None else len(outputs)) > available:
+            raise FlowError(f'Node "{node}" has {available} outputs, too few for this pin.')
+        if outputs is not None:
+            messages = [_messages(output) for output in outputs]
+        elif msg is not UNDEFINED:
+            messages = [[msg if isinstance(msg, dict) else {"payload": msg}]]
+        elif is_unattended():
+            return
+        else:
+            messages = self._output_of_run(id, timeout_s)
+        if not any(messages):
+            raise FlowError("There is no message to pin. Pass at least one, or call unpin().")
+        self._set_pin(id, write_pin(messages, used_bytes=pinned_bytes(self, other_than=id)))
+
+    def unpin(self, node: str | None = None) -> None:
+        """Remove the pin of a node (id or name), or all pins, from the next run on.
+
+        This includes pins that were made on the canvas.
+
+        Raises:
+            UnknownNodeError: No such node.
+        """
+        self.settle()
+        for entry in list(self) if node is None else [self.find(node)]:
+            if pins_of(entry) is not None:
+                self._set_pin(entry["id"], None)
+
+    def _set_pin(self, id: str, pin: dict[str, Any] | None) -> None:
+        """Set or remove a pin as a change of the code, in place of any canvas change to the pin.
+
+        A canvas change would be merged over the code's, so it is undone first. What else the canvas
+        has changed in the same field is put back afterward.
+        """
+        drawn = built = self.entry(id)
+        if self._drawn is not None and id in self._drawn.code:
+            built = self._drawn.code.entry(id)
+        before, in_code, on_canvas = built.get("vgd"), _with_pin(built, pin), _with_pin(drawn, pin)
+
+        def write(options: dict[str, Any] | None) -> None:
+            self.update(id, {"vgd": options} if options else {}, remove=() if options else ["vgd"])
+
+        with self.drawing():
+            write(before)
+        write(in_code)
+        with self.drawing():
+            write(on_canvas)
+        self.take_edits()
+
+    def _output_of_run(self, node: str, timeout_s: float | None) -> list[list[Message]]:
+        """Run the flow up to a node, next to its live run; return the node's messages by output.
+
+        Raises:
+            FlowError: The node sent nothing, or the run did not finish in time.
+        """
+        from vgd_kernel.notebook.live_run import LiveRun
+        from vgd_kernel.notebook.loop import engine_loop
+        from vgd_kernel.services.inspection import Inspection
+
+        entries = [without_pin(entry) if entry["id"] == node else entry for entry in self.entries()]
+        inspection = Inspection()
+        inspection.peeks.expect(node)
+        part = part_of(FlowDocument(entries), node, "to")
+        name = self.entry(node).get("name") or node
+        with LiveRun.start(
+            part,
+            self.registry,
+            name=self.name,
+            inspection=inspection,
+            part=("to", node),
+            file=self.anchor_file(),
+        ) as run:
+            run.press_starts(node)
+            if not run.wait(timeout_s):
+                raise FlowError(
+                    f'The run up to node "{name}" did not finish within {timeout_s:g} s, so '
+                    "nothing was pinned. Run it with the Node panel open, or give flow.pin() a "
+                    "timeout_s."
+                )
+            outputs = engine_loop().call(inspection.peeks.last_output, node)
+        if outputs is None:
+            errors = [line.text for line in run.logs() if line.level == "error"]
+            raise FlowError(
+                f'Node "{name}" sent nothing in a run up to it, so nothing was pinned. '
+                + (errors[0] if errors else "Send it a message, or pass a value to flow.pin().")
+            )
+        return outputs
+
+
+def _with_ids(value: Any) -> Any:
+    if isinstance(value, list) and any(isinstance(item, NodeRef) for item in value):
+        return [_with_ids(item) for item in value]
+    return value.id if isinstance(value, NodeRef) else value
+
+
+def _with_pin(entry: Mapping[str, Any], pin: dict[str, Any] | None) -> dict[str, Any]:
+    """Return the ``vgd`` field of an entry with another pin, or with none."""
+    return {**(without_pin(entry).get("vgd") or {}), **({"pin": pin} if pin else {})}
+
+
+def _messages(output: Any) -> list[Message]:
+    messages = [] if output is None else output if isinstance(output, list) else [output]
+    if not all(isinstance(msg, dict) for msg in messages):
+        raise FlowError(
+            "Each item of outputs must be a message (a dict), a list of messages, or None. "
+            'Write {"payload": value}.'
+        )
+    return messages
+
+
+__all__ = ("BaseFlow",)

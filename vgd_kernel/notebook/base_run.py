@@ -1,0 +1,58 @@
+"""What a live run and a deployment have in common: both answer the questions of a canvas.
+
+Features add methods to both in ``notebook/run_methods.py``.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping
+from typing import Any
+
+from vgd_kernel.cli.progress import Progress
+
+_LOOK_EVERY_S = 0.05
+
+
+class BaseRun:
+    """A running flow, in this process or on a cluster."""
+
+    def _inquire(self, question: str, **args: Any) -> Any:
+        """Return what the run says to a question of the canvas."""
+        raise NotImplementedError
+
+    def questions(self, *, count: int = 0, timeout_s: float = 10.0) -> list[dict[str, Any]]:
+        """Return the questions that wait for a person, oldest first.
+
+        Each has an ``id``, the ``node`` that asks, its ``text``, ``choices`` (none: any answer),
+        ``details`` and the ``thread`` of a graph that waits for it.
+
+        Args:
+            count: Wait until there are so many, or until the time is over.
+            timeout_s: Longest wait, in seconds.
+        """
+        deadline = time.monotonic() + timeout_s
+        with Progress("waiting", unit="questions") as show:
+            while True:
+                questions: list[dict[str, Any]] = self._inquire("person.questions")
+                if len(questions) >= count or time.monotonic() >= deadline:
+                    return questions
+                show(len(questions), of=count)
+                time.sleep(_LOOK_EVERY_S)
+
+    def answer(self, question: str | Mapping[str, Any], answer: Any) -> None:
+        """Answer a question; the flow goes on.
+
+        Args:
+            question: One of `questions`, or its id.
+            answer: One of its choices (True and False are yes and no), or any JSON value when it
+                has none.
+
+        Raises:
+            VgdError: The question is not open, or does not take this answer.
+        """
+        id = question if isinstance(question, str) else question.get("id")
+        self._inquire("person.answer", id=id, answer=answer)
+
+
+__all__ = ("BaseRun",)

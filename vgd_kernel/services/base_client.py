@@ -1,0 +1,291 @@
+"""The client of a Jupyter server with VGD: plain JSON in and out, blocking calls."""
+
+from __future__ import annotations
+
+import logging
+import os
+from collections.abc import Mapping
+from pathlib import Path
+from types import TracebackType
+from typing import Any, Self
+from urllib.parse import quote
+
+import httpx
+
+from vgd_kernel.model.errors import ServerError
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.services.finding import (
+    LocalServer,
+    ServerPlace,
+    find_server,
+    find_space,
+    local_servers,
+    servers_with,
+)
+from vgd_kernel.services.headless import HeadlessServer, Order
+
+TIMEOUT_S = 30.0
+"""Time for an answer, on top of what a call itself waits."""
+
+POLL_S = 20.0
+"""Longest wait in one request; longer waits are several."""
+
+
+Json = dict[str, Any]
+"""A JSON object, as the server's ``openapi.yaml`` describes it."""
+
+
+logger = logging.getLogger(__name__)
+
+
+class BaseClient:
+    """The connection to one server, and the calls that need no feature."""
+
+    def __init__(
+        self, url: str, token: str = "", *, transport: httpx.BaseTransport | None = None
+    ) -> None:
+        """Prepare for a server; nothing is sent yet.
+
+        Args:
+            url: Base URL of the Jupyter server.
+            token: Its token; empty when it needs none.
+            transport: For tests.
+        """
+        self.url = url if url.endswith("/") else url + "/"
+        headers = {"Authorization": f"token {token}"} if token else {}
+        self._http = httpx.Client(
+            base_url=self.url + "vgd/api/",
+            headers=headers,
+            timeout=TIMEOUT_S,
+            transport=transport,
+            trust_env=False,  # a proxy for the internet is no way to a server on this machine
+        )
+        self._server: HeadlessServer | None = None
+        self._found: LocalServer | None = None
+
+    # -- finding one ---------------------------------------------------------------------------
+
+    @classmethod
+    def connect(
+        cls, environment: Mapping[str, str], *, near: Path | None = None, lasting: bool = False
+    ) -> Self:
+        """Return a client of the server that this process belongs to.
+
+        Args:
+            environment: Variables that may name the server; those of this process are
+                ``vgd_kernel.settings.whole_environment()``.
+            near: When this process belongs to none (for scripts and the command line): take the
+                server of this user on this machine whose folder has this one in it, else the only
+                one.
+            lasting: Take none that ends with another process, which has started it for itself.
+
+        Raises:
+            ServerError: There is none, or several have the same right.
+        """
+        place = find_server(environment, os.getppid())
+        if place is not None:
+            return cls(place.url, place.token)
+        servers = [] if near is None else [s for s in local_servers() if s.lasts or not lasting]
+        having = servers_with(near, servers) if near is not None else []
+        found = next(filter(_answers, having), None)
+        if found is None:
+            others = [server for server in servers if server not in having and _answers(server)]
+            if len(others) > 1:
+                named = ", ".join(f"{server.root} ({server.place.url})" for server in others)
+                raise ServerError(
+                    f"no server runs for the folder {near}, and several run for other folders: "
+                    f"{named}; expected one for this folder. Change to the folder of the one that "
+                    "you mean, or set VGD_SERVER_URL and VGD_SERVER_TOKEN."
+                )
+            found = next(iter(others), None)
+        if found is not None:
+            client = cls(found.place.url, found.place.token)
+            client._found = found
+            return client
+        raise ServerError(
+            "no VisualGridDev server was found that keeps flows and jobs running; expected one "
+            f"for the folder {near or Path.cwd()}. Start `vgd serve` or JupyterLab there, or set "
+            "VGD_SERVER_URL and VGD_SERVER_TOKEN."
+        )
+
+    @classmethod
+    def in_space(cls, environment: Mapping[str, str], name: str) -> Self:
+        """Return a client of a space of this process's JupyterHub; raises as `find_space` does."""
+        place = find_space(environment, name)
+        return cls(place.url, place.token)
+
+    @classmethod
+    def embedded(cls, root: Path | str | None = None) -> Self:
+        """Start a headless server for the life of this process and return its client.
+
+        Args:
+            root: Its folder; the working directory when absent.
+
+        Raises:
+            ServerError: It does not start.
+        """
+        server = HeadlessServer(Order(str(Path(root or Path.cwd()).resolve())))
+        client = cls(server.place.url, server.place.token)
+        client._server = server
+        return client
+
+    @property
+    def place(self) -> ServerPlace:
+        """Where the server is, for handing it to another process."""
+        token = self._http.headers.get("Authorization", "").removeprefix("token ")
+        return ServerPlace(self.url, token)
+
+    @property
+    def has_ended(self) -> bool:
+        """Whether the server was started or found by this process, and is not there any more."""
+        if self._server is not None:
+            return self._server.has_ended
+        return self._found is not None and self._found not in local_servers()
+
+    def answers(self) -> bool:
+        """Tell whether the server is there and has VGD."""
+        try:
+            self.me()
+        except ServerError:
+            return False
+        return True
+
+    def close(self) -> None:
+        """Close connections, and the server if it was started here."""
+        self._http.close()
+        if self._server is not None:
+            self._server.close()
+
+    def __enter__(self) -> Self:
+        """Return itself."""
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        trace: TracebackType | None,
+    ) -> None:
+        """Close."""
+        self.close()
+
+    # -- who and what --------------------------------------------------------------------------
+
+    def me(self) -> Json:
+        """Return ``{username, name, permissions}``."""
+        return self._call("GET", "me")
+
+    def palette(self) -> list[Json]:
+        """Return the node types of the server."""
+        return list(self._call("GET", "palette")["types"])
+
+    def flows(self) -> list[Json]:
+        """Return the flow files of the server: ``{path, name, modified}``."""
+        answer = self._call("GET", "flows")
+        if left_out := answer.get("left_out"):
+            logger.warning(
+                "%s or more folders of the server were not looked into, as there are so many; "
+                "flows in them open by their paths.",
+                f"{left_out:,}",
+            )
+        return list(answer["flows"])
+
+    def flow(self, path: str) -> Json:
+        """Return a flow file: ``{path, revision, flow}``."""
+        return self._call("GET", f"flows/{quote(path)}")
+
+    def check_flow(self, entries: list[Entry], *, as_job: bool = False) -> list[Json]:
+        """Return the problems of a flow, as the server sees them; nothing is started.
+
+        With ``as_job``, nodes that the sandbox of its jobs would refuse are among them.
+        """
+        body = {"flow": entries, **({"as_job": True} if as_job else {})}
+        return list(self._call("POST", "flows/check", json=body)["problems"])
+
+    def save_flow(self, path: str, entries: list[Entry], revision: str | None = None) -> Json:
+        """Save a flow file.
+
+        Args:
+            path: Below the server's folder; ends in ``.flow.json``.
+            entries: Of the flow.
+            revision: Of the file that it replaces; None: there is none yet.
+        """
+        return self._call(
+            "PUT", f"flows/{quote(path)}", json={"flow": entries, "revision": revision}
+        )
+
+    def secrets(self) -> list[Json]:
+        """Return which nodes have secrets of which names: ``{node, names}``."""
+        return list(self._call("GET", "secrets")["secrets"])
+
+    def set_secrets(self, node: str, values: Mapping[str, str]) -> None:
+        """Keep secrets of a node by name; an empty text removes one."""
+        self._call("PUT", url_path("secrets", node), json={"values": dict(values)})
+
+    def remove_secrets(self, node: str) -> None:
+        """Forget all secrets of a node."""
+        self._call("DELETE", url_path("secrets", node))
+
+    # -- transport -----------------------------------------------------------------------------
+
+    def _call(self, method: str, path: str, *, wait_s: float = 0.0, **request: Any) -> Json:
+        answer = self._send(method, path, wait_s=wait_s, **request)
+        try:
+            data = answer.json()
+        except ValueError:
+            return {}
+        return data if isinstance(data, dict) else {}
+
+    def _send(
+        self, method: str, path: str, *, wait_s: float = 0.0, **request: Any
+    ) -> httpx.Response:
+        if "json" in request:
+            request["json"] = well_formed(request["json"])
+        try:
+            answer = self._http.request(method, path, timeout=TIMEOUT_S + wait_s, **request)
+        except httpx.HTTPError as error:
+            raise ServerError(
+                f"the Jupyter server at {self.url} is not responding ({error or type(error)}); "
+                "expected it to run. Start it, or correct VGD_SERVER_URL."
+            ) from None
+        if not answer.is_success:
+            raise _refusal(self.url, answer)
+        return answer
+
+
+def _answers(server: LocalServer) -> bool:
+    with BaseClient(server.place.url, server.place.token) as client:
+        return client.answers()
+
+
+def url_path(*parts: object) -> str:
+    """Return a path below the API's root, with each part quoted."""
+    return "/".join(quote(str(part), safe="") for part in parts)
+
+
+def _refusal(url: str, answer: httpx.Response) -> ServerError:
+    """Return the error for an answer that is no success, of the server at an address."""
+    status = answer.status_code
+    try:
+        data = answer.json()
+    except ValueError:
+        data = None
+    if isinstance(data, dict) and data.get("reason") and data.get("message"):
+        text = str(data["message"])
+    elif status in (401, 403):
+        text = (
+            f"the Jupyter server at {url} refused (status {status}); expected a token "
+            "that it knows. Set VGD_SERVER_TOKEN."
+        )
+    elif status == 404:
+        text = (
+            f"the Jupyter server at {url} does not have VisualGridDev; expected its "
+            "server extension. Install visualgriddev there and restart it."
+        )
+    else:
+        text = f"the Jupyter server at {url} answered with status {status}; see its log."
+    return ServerError(text, status=status)
+
+
+__all__ = ("POLL_S", "TIMEOUT_S", "BaseClient", "Json", "url_path")
