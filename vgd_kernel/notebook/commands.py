@@ -1,8 +1,7 @@
 """``%vgd COMMAND``: the command line in a cell, which also knows the flows of the notebook.
 
-``%vgd run cleaning`` and ``%vgd deploy cleaning`` take the name of a flow as well as a file, and
-return what they start; ``ps``, ``logs`` and ``stop`` know what runs in this kernel besides the
-deployments of its server.
+``%vgd run cleaning`` takes the name of a flow as well as a file, and returns the run. A method
+``_NAME`` replaces the command NAME in a cell; features add theirs in ``notebook/commands.py``.
 """
 
 from __future__ import annotations
@@ -29,6 +28,9 @@ OWN_LOOP = frozenset({"ca", "test"})
 class Commands:
     """The commands of one shell."""
 
+    WITH_SPACE: tuple[str, ...] = ()
+    """Commands whose method handles ``--space``; with that option the others go to the server."""
+
     def __init__(self, names: Mapping[str, Any]) -> None:
         """Take the variables of the notebook."""
         self._names = names
@@ -41,7 +43,7 @@ class Commands:
         try:
             if own is not None and not {"-h", "--help", "--json"} & set(words):
                 arguments = make_parser(words[0]).parse_args(words)
-                if words[0] == "deploy" or not getattr(arguments, "space", ""):
+                if words[0] in self.WITH_SPACE or not getattr(arguments, "space", ""):
                     return own(arguments)
             self._call(words)
         except SystemExit:
@@ -91,46 +93,6 @@ class Commands:
             for event in run.events():
                 printer(event)
         return run
-
-    def _deploy(self, arguments: argparse.Namespace) -> Any:
-        """Deploy a flow and return the deployment."""
-        from vgd_kernel.cli.pairs import read_pairs
-
-        return self._flow(arguments.file).deploy(
-            arguments.name or None,
-            on=read_pairs(arguments.on) or None,
-            replicas=arguments.replicas,
-            strict=arguments.strict,
-            kind=arguments.kind,
-            space=arguments.space,
-        )
-
-    def _ps(self, arguments: argparse.Namespace) -> None:
-        """List what runs here, then the deployments."""
-        running = {name: flow.live for name, flow in self.flows().items() if flow.live is not None}
-        if running and not arguments.workers:
-            rows = [{"flow": name, "here": repr(run)} for name, run in running.items()]
-            remote.print_rows(rows, ("flow", "here"), as_json=False)
-        self._call(["ps", *["--workers"] * arguments.workers])
-
-    def _logs(self, arguments: argparse.Namespace) -> None:
-        """Print the log of a run in this kernel, else of a deployment."""
-        flow = self.flows().get(arguments.name)
-        if flow is None or flow.live is None:
-            options = [f"--{name}" for name in ("follow", "messages") if getattr(arguments, name)]
-            self._call(["logs", arguments.name, *options])
-            return
-        for line in flow.live.messages() if arguments.messages else flow.live.logs():
-            print(line)  # noqa: T201 - what the command line does
-
-    def _stop(self, arguments: argparse.Namespace) -> None:
-        """Stop a run in this kernel, else a deployment."""
-        flow = self.flows().get(arguments.name)
-        if flow is None or flow.live is None:
-            self._call(["stop", arguments.name, *["--remove"] * arguments.remove])
-            return
-        flow.stop()
-        print(f"{arguments.name}: stopped in this kernel")  # noqa: T201 - likewise
 
 
 __all__ = ("Commands",)

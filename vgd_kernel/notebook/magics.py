@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from vgd_kernel.extension import extended
 from vgd_kernel.notebook import completion
 
 
@@ -16,7 +17,7 @@ def register(shell: Any) -> None:
         if not commands:
             from vgd_kernel.notebook.commands import Commands
 
-            commands.append(Commands(shell.user_ns))
+            commands.append(extended(Commands, "notebook.commands")(shell.user_ns))
         return commands[0](line)
 
     def flow(line: str, cell: str) -> Any:

@@ -1,0 +1,62 @@
+"""``%vgd`` commands that know the flows of the notebook as well as deployments.
+
+``%vgd deploy cleaning`` takes the name of a flow as well as a file, and returns the deployment;
+``ps``, ``logs`` and ``stop`` also know what runs in this kernel.
+"""
+
+from __future__ import annotations
+
+import argparse
+from typing import Any
+
+from vgd_kernel.cli import remote
+from vgd_kernel.notebook.commands import Commands
+
+
+class DeploymentCommands(Commands):
+    """Replaces ``deploy``, ``ps``, ``logs`` and ``stop`` in a cell."""
+
+    WITH_SPACE = ("deploy",)
+
+    def _deploy(self, arguments: argparse.Namespace) -> Any:
+        """Deploy a flow and return the deployment."""
+        from vgd_kernel.cli.pairs import read_pairs
+
+        return self._flow(arguments.file).deploy(
+            arguments.name or None,
+            on=read_pairs(arguments.on) or None,
+            replicas=arguments.replicas,
+            strict=arguments.strict,
+            kind=arguments.kind,
+            space=arguments.space,
+        )
+
+    def _ps(self, arguments: argparse.Namespace) -> None:
+        """List what runs here, then the deployments."""
+        running = {name: flow.live for name, flow in self.flows().items() if flow.live is not None}
+        if running and not arguments.workers:
+            rows = [{"flow": name, "here": repr(run)} for name, run in running.items()]
+            remote.print_rows(rows, ("flow", "here"), as_json=False)
+        self._call(["ps", *["--workers"] * arguments.workers])
+
+    def _logs(self, arguments: argparse.Namespace) -> None:
+        """Print the log of a run in this kernel, else of a deployment."""
+        flow = self.flows().get(arguments.name)
+        if flow is None or flow.live is None:
+            options = [f"--{name}" for name in ("follow", "messages") if getattr(arguments, name)]
+            self._call(["logs", arguments.name, *options])
+            return
+        for line in flow.live.messages() if arguments.messages else flow.live.logs():
+            print(line)  # noqa: T201 - what the command line does
+
+    def _stop(self, arguments: argparse.Namespace) -> None:
+        """Stop a run in this kernel, else a deployment."""
+        flow = self.flows().get(arguments.name)
+        if flow is None or flow.live is None:
+            self._call(["stop", arguments.name, *["--remove"] * arguments.remove])
+            return
+        flow.stop()
+        print(f"{arguments.name}: stopped in this kernel")  # noqa: T201 - likewise
+
+
+__all__ = ("DeploymentCommands",)
