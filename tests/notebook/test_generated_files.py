@@ -7,9 +7,9 @@ import pytest
 
 from vgd_kernel import Flow
 from vgd_kernel.features.jobs.notebook import base_job, flow_methods
+from vgd_kernel.features.jobs.notebook import job as job_module
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook import base_flow
-from vgd_kernel.notebook import job as job_module
 from vgd_kernel.notebook.drawn.notebook import Notebook
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from vgd_kernel.features.community.palette.questions import CHANGING
 from vgd_kernel.services.base_client import BaseClient, Json
-from vgd_kernel.services.palette.questions import CHANGING
 
 
 class PackageCalls(BaseClient):

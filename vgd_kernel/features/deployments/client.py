@@ -10,11 +10,11 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.features.deployments.rollouts.model import Rollout
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.model.faults import SOURCES_S, shown
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.rollouts import Rollout
 from vgd_kernel.services.base_client import POLL_S, BaseClient, Json, url_path
 
 FOLLOW_EVERY_S = 0.5
@@ -65,7 +65,7 @@ class DeploymentCalls(BaseClient):
             environment: Environment values of its nodes; as before when None.
             strict: Start nothing when anything is wrong; then what runs goes on.
             kind: What may be restarted of what runs.
-            rollout: How it takes the place of what runs; see `vgd_kernel.model.rollouts`.
+            rollout: How it takes the place of what runs; see `vgd_kernel.features.deployments.rollouts.model`.
             source: Its flow file or notebook: absolute, or relative to the server's root folder.
             folder: Where its relative paths start; the folder of the source when None. When both
                 are None, they stay as before.

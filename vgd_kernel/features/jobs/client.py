@@ -8,8 +8,8 @@ from http import HTTPStatus
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.jobs.model import ENDED
 from vgd_kernel.model.errors import FlowError, ServerError
-from vgd_kernel.model.job import ENDED
 from vgd_kernel.services.base_client import POLL_S, BaseClient, Json, url_path
 from vgd_kernel.services.local_zone import with_zone
 
@@ -33,7 +33,7 @@ class JobCalls(BaseClient):
 
         Args:
             target: Notebook or flow; path below the server's folder, or an absolute one there.
-            fields: Of `vgd_kernel.model.job.JobPlan`, as ``trigger={"kind": "cron", …}``; a
+            fields: Of `vgd_kernel.features.jobs.model.JobPlan`, as ``trigger={"kind": "cron", …}``; a
                 time without a zone is meant in the local one.
         """
         if isinstance(trigger := fields.get("trigger"), Mapping):

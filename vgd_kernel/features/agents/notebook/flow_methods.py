@@ -10,9 +10,9 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.agents.offers import PROTOCOLS
 from vgd_kernel.model import Node
 from vgd_kernel.model.errors import FlowError, NodeConfigError, UnknownNodeError
-from vgd_kernel.model.offers import PROTOCOLS
 from vgd_kernel.model.parts import nodes_of
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.type_names import builtin_type
@@ -20,7 +20,7 @@ from vgd_kernel.model.wiring import wires_of
 from vgd_kernel.notebook.base_flow import BaseFlow
 
 if TYPE_CHECKING:
-    from vgd_kernel.notebook.offer import Offer
+    from vgd_kernel.features.agents.notebook.offer import Offer
 
 
 Entry = Mapping[str, Any]
@@ -61,7 +61,7 @@ class FlowOffers(BaseFlow):
         Raises:
             FlowError: A protocol is unknown, or it is unclear where the tab begins or ends.
         """
-        from vgd_kernel.notebook.offer import offer_of_flow
+        from vgd_kernel.features.agents.notebook.offer import offer_of_flow
 
         self.settle()
         if unknown := {name.lower() for name in protocols} - {*PROTOCOLS, "langchain"}:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.ai.notebook.graph_code import graph_fields, is_graph
 from vgd_kernel.model import Node
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
@@ -14,13 +15,12 @@ from vgd_kernel.model.libraries import need_libraries
 from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.notebook.base_flow import BaseFlow
-from vgd_kernel.notebook.graph_code import graph_fields, is_graph
 from vgd_kernel.notebook.node_ref import NodeLike
 
 if TYPE_CHECKING:
     from langgraph.graph.state import CompiledStateGraph
 
-    from vgd_kernel.notebook.chat import Chat
+    from vgd_kernel.features.ai.notebook.chat import Chat
 
 
 _OWN_CATEGORIES = ("ai", "documents")
@@ -46,7 +46,7 @@ class FlowAI(BaseFlow):
             UnknownNodeError: Nothing in the flow could answer, or several could; says what to do.
             FlowInvalidError: The flow has errors.
         """
-        from vgd_kernel.notebook.chat_wiring import chat_of
+        from vgd_kernel.features.ai.notebook.chat_wiring import chat_of
 
         return chat_of(self, node, height)
 
@@ -78,7 +78,7 @@ class FlowAI(BaseFlow):
             )
         if kind := self.registry.get(GRAPH_TYPE):
             need_libraries(kind.spec, starts[0])
-        from vgd_kernel.notebook.graph_export import export_graph
+        from vgd_kernel.features.ai.notebook.graph_export import export_graph
 
         return export_graph(self, expanded, starts[0], checkpointer)
 

@@ -8,8 +8,8 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.equipment import own_palette
+from vgd_kernel.features.community.palette.questions import CHANGING, READING
 from vgd_kernel.notebook.server import connect
-from vgd_kernel.services.palette.questions import CHANGING, READING
 from vgd_kernel.settings import whole_environment
 
 if TYPE_CHECKING:
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def attach(desk: Desk) -> None:
-    """Add the questions ``packages.NAME``; see `vgd_kernel.services.palette.manager`."""
+    """Add the questions ``packages.NAME``; see `vgd_kernel.features.community.palette.manager`."""
     desk.questions.add({f"packages.{name}": partial(_ask, name) for name in (*READING, *CHANGING)})
 
 

@@ -12,22 +12,22 @@ from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, Self
 
 from vgd_kernel.cli.progress import Progress
-from vgd_kernel.cli.rollout_texts import follow
 from vgd_kernel.extension import extended
+from vgd_kernel.features.agents.notebook.offer import Offer
+from vgd_kernel.features.agents.offers import address_of_entry
+from vgd_kernel.features.deployments.cli.rollout_texts import follow
+from vgd_kernel.features.deployments.notebook.deployment_figure import draw, part_name
+from vgd_kernel.features.deployments.notebook.rollouts import History, Promotion
+from vgd_kernel.features.deployments.rollouts.model import Rollout
 from vgd_kernel.model import FlowDocument, Message
 from vgd_kernel.model.errors import FlowError, ServerError, UnknownNodeError
 from vgd_kernel.model.faults import shown
-from vgd_kernel.model.offers import address_of_entry
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.model.rollouts import Rollout
 from vgd_kernel.model.serialise import from_jsonable, to_jsonable
 from vgd_kernel.model.urls import url_lines
 from vgd_kernel.notebook.base_run import BaseRun
 from vgd_kernel.notebook.cards import card
-from vgd_kernel.notebook.deployment_figure import draw, part_name
 from vgd_kernel.notebook.messages import ShownMessages, payload_frame
-from vgd_kernel.notebook.offer import Offer
-from vgd_kernel.notebook.rollouts import History, Promotion
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.services.exact import read
 
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     import plotly.graph_objects as go
 
     from vgd_kernel.assembled import ExtendedRun
-    from vgd_kernel.notebook.chat import Chat
+    from vgd_kernel.features.ai.notebook.chat import Chat
     from vgd_kernel.services.client import Client
 else:
     ExtendedRun = extended(BaseRun, "notebook.run_methods")
@@ -172,8 +172,8 @@ class BaseDeployment(ExtendedRun):
         Raises:
             UnknownNodeError: The deployed flow has none, or several.
         """
-        from vgd_kernel.notebook.chat import Chat
-        from vgd_kernel.notebook.chat_wiring import chat_in_of
+        from vgd_kernel.features.ai.notebook.chat import Chat
+        from vgd_kernel.features.ai.notebook.chat_wiring import chat_in_of
 
         id = chat_in_of(self._deployed_flow(), node)
         return Chat(lambda question, args: self.ask(id, question, **args), height=height)

@@ -9,16 +9,16 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.features.deployments.notebook.portable import portable
+from vgd_kernel.features.deployments.rollouts.model import Rollout
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.replicated import REPLICATED, is_declared
-from vgd_kernel.model.rollouts import Rollout
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, this_notebook
 from vgd_kernel.notebook.server import connect
 
 if TYPE_CHECKING:
-    from vgd_kernel.notebook.deployment import Deployment
+    from vgd_kernel.features.deployments.notebook.deployment import Deployment
 
 
 class FlowDeployments(BaseFlow):
@@ -86,7 +86,7 @@ class FlowDeployments(BaseFlow):
             rollout: How it takes the place of the revision that runs: ``at-once``; ``judged``, in
                 place, and rolled back when it is worse; ``canary``, with a growing share of the
                 messages; ``ab``, side by side until one is better. Or the fields of a
-                `vgd_kernel.model.rollouts.RolloutPlan`: ``{"strategy": "canary", "key": "topic",
+                `vgd_kernel.features.deployments.rollouts.model.RolloutPlan`: ``{"strategy": "canary", "key": "topic",
                 "duration_s": 60}``. It goes on in the server; `Deployment.follow` shows it.
             space: In a JupyterHub, the ``@GROUP`` in whose space it runs; one's own when empty.
 
@@ -94,7 +94,7 @@ class FlowDeployments(BaseFlow):
             FlowInvalidError: The flow has errors; nothing was deployed.
             ServerError: No server, or it refused.
         """
-        from vgd_kernel.notebook.deployment import Deployment
+        from vgd_kernel.features.deployments.notebook.deployment import Deployment
 
         asked = {"labels": on, "resources": resources, "replicas": replicas,
                  "partition_key": partition_key, "bring_packages": bring_packages,
@@ -184,7 +184,7 @@ class FlowDeployments(BaseFlow):
         Raises:
             ServerError: It was not deployed (status 404), or the stage lacks a value or a secret.
         """
-        from vgd_kernel.notebook.deployment import Deployment
+        from vgd_kernel.features.deployments.notebook.deployment import Deployment
 
         return Deployment(name or self.name, space).promote(
             to, on=on, replicas=replicas, environment=environment, rollout=rollout

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from vgd_kernel.features.deployments.notebook.base_deployment import BaseDeployment
-from vgd_kernel.model.sharing import Level
-from vgd_kernel.notebook.sharing import Shares
+from vgd_kernel.features.hub.notebook.sharing import Shares
+from vgd_kernel.features.hub.sharing import Level
 
 
 class DeploymentSharing(BaseDeployment):

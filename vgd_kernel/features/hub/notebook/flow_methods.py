@@ -10,8 +10,8 @@ from vgd_kernel.notebook.server import connect
 from vgd_kernel.services.finding import path_on_server
 
 if TYPE_CHECKING:
-    from vgd_kernel.model.sharing import Level
-    from vgd_kernel.notebook.sharing import Shares
+    from vgd_kernel.features.hub.notebook.sharing import Shares
+    from vgd_kernel.features.hub.sharing import Level
 
 
 class FlowSharing(FlowJobs):
@@ -25,7 +25,7 @@ class FlowSharing(FlowJobs):
             may: ``look``: open it; ``run``: also watch, start and stop the deployment that has the
                 file's name; ``edit``: also save and deploy it, and so run code in your space.
         """
-        from vgd_kernel.notebook.sharing import Shares
+        from vgd_kernel.features.hub.notebook.sharing import Shares
 
         file = self._save_own_file()
         path = path_on_server(file.resolve(), connect().url)

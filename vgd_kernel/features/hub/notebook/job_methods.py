@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from vgd_kernel.features.hub.notebook.sharing import Shares
+from vgd_kernel.features.hub.sharing import Level
 from vgd_kernel.features.jobs.notebook.base_job import BaseJob
-from vgd_kernel.model.sharing import Level
-from vgd_kernel.notebook.sharing import Shares
 
 
 class JobSharing(BaseJob):

@@ -8,12 +8,12 @@ from datetime import date
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli.progress import watch_run
+from vgd_kernel.features.jobs.model import trigger_text, utc_text
+from vgd_kernel.features.jobs.notebook.job_backfill import Backfill
+from vgd_kernel.features.jobs.notebook.job_figure import draw
+from vgd_kernel.features.jobs.notebook.job_runs import ShownRun, comparison, duration_of, table
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.job import trigger_text, utc_text
 from vgd_kernel.notebook.cards import STATE, card
-from vgd_kernel.notebook.job_backfill import Backfill
-from vgd_kernel.notebook.job_figure import draw
-from vgd_kernel.notebook.job_runs import ShownRun, comparison, duration_of, table
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.services.client import Client
 

@@ -9,22 +9,22 @@ from typing import TYPE_CHECKING, Any, Self
 
 from vgd_kernel.app import secret_store
 from vgd_kernel.features.deployments.notebook.portable import portable
+from vgd_kernel.features.jobs.model import JobPlan
 from vgd_kernel.features.jobs.notebook.generated_files import GeneratedFiles, scheduled_file
+from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.from_notebook import flow_of
-from vgd_kernel.model.job import JobPlan
 from vgd_kernel.model.secretless import secrets_of
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere
 from vgd_kernel.notebook.server import connect, known_server
 from vgd_kernel.notebook.whole_files import write_whole
 from vgd_kernel.services.finding import path_on_server
-from vgd_kernel.services.schedule.running.notebook_parameters import read_notebook
 
 if TYPE_CHECKING:
-    from vgd_kernel.notebook.job import Job
+    from vgd_kernel.features.jobs.exporting import Workflow
+    from vgd_kernel.features.jobs.notebook.job import Job
     from vgd_kernel.services.client import Client
-    from vgd_kernel.services.exporting import Workflow
 
 
 When = str | float | timedelta | datetime | Mapping[str, Any] | None
@@ -62,7 +62,7 @@ class FlowJobs(BaseFlow):
             FlowInvalidError: The flow has errors; nothing was saved.
             ServerError: A wrong cron text or parameter (status 400), or no server.
         """
-        from vgd_kernel.notebook.job import schedule
+        from vgd_kernel.features.jobs.notebook.job import schedule
 
         file, switching = self._save_for_job(name or self.name, is_named=bool(name), space=space)
         job = schedule(
@@ -151,7 +151,7 @@ class FlowJobs(BaseFlow):
             FlowError: Airflow would not do the same: another node stands before a notebook, a
                 parameter is computed, ….
         """
-        from vgd_kernel.services.exporting import to_airflow
+        from vgd_kernel.features.jobs.exporting import to_airflow
 
         workflow = self._workflow(when, like, timezone, fields)
         return to_airflow(workflow, datetime.now(UTC).date()).code
@@ -179,7 +179,7 @@ class FlowJobs(BaseFlow):
         Raises:
             FlowError: Argo would not do the same.
         """
-        from vgd_kernel.services.exporting import to_argo
+        from vgd_kernel.features.jobs.exporting import to_argo
 
         return to_argo(self._workflow(when, like, timezone, fields), image=image, claim=claim).code
 
@@ -199,8 +199,8 @@ class FlowJobs(BaseFlow):
     def _workflow(
         self, when: When, like: Job | None, timezone: str, fields: Mapping[str, Any]
     ) -> Workflow:
-        from vgd_kernel.notebook.job import trigger_of
-        from vgd_kernel.services.exporting import read_plan, read_workflow
+        from vgd_kernel.features.jobs.exporting import read_plan, read_workflow
+        from vgd_kernel.features.jobs.notebook.job import trigger_of
 
         self.settle()
         job = {} if like is None else like.status()

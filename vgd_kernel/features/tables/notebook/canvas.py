@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from vgd_kernel.services.inspection.tables.previews import TablePreviews
-from vgd_kernel.services.inspection.tables.upstream import LastMessages
+from vgd_kernel.features.tables.inspection.previews import TablePreviews
+from vgd_kernel.features.tables.inspection.upstream import LastMessages
 from vgd_kernel.settings import process_environment
 
 if TYPE_CHECKING:
