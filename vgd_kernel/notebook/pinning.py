@@ -26,7 +26,7 @@ _JOB_VARIABLES = ("VGD_RUN_FOLDER", "AIRFLOW_CTX_DAG_ID", "ARGO_NODE_ID")
 """Environment variables that a scheduler sets for its tasks."""
 
 _NODE_MODULES = re.compile(
-    r"vgd_kernel\.(engine\.|nodes\.|services\.|features\.\w+\.(?!(cli|notebook)\b))"
+    r"vgd_kernel\.(engine|nodes|services|features\.\w+(?!\w|\.(notebook|cli)\b))\."
 )
 """One of these is on the stack while the code of a node runs, on the loop or off it."""
 
