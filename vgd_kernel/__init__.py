@@ -1,7 +1,7 @@
 """VisualGridDev: visual flows that live in Jupyter.
 
-Importing this package is cheap and needs no Jupyter; the names below are loaded when they are
-first asked for.
+Importing this package is cheap and needs no Jupyter; the public names, including those that
+features declare, are loaded when they are first used.
 """
 
 from __future__ import annotations
@@ -12,53 +12,63 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel._moved_modules import MovedModules
 
-if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.notebook.deployment import Deployment, deployments
-    from vgd_kernel.features.documents.notebook import VectorStore
-    from vgd_kernel.features.hub.notebook.sharing import shared_with_me, shares
-    from vgd_kernel.features.hub.notebook.usage import usage
-    from vgd_kernel.features.jobs.notebook.job import Job, jobs, schedule
-    from vgd_kernel.features.jobs.notebook.result import output, result
-    from vgd_kernel.features.mesh.notebook import mesh
-    from vgd_kernel.features.serving.notebook import ModelRegistry
-    from vgd_kernel.notebook.flow import Flow
-    from vgd_kernel.notebook.live_run import LiveRun
-    from vgd_kernel.notebook.node_types import node
-    from vgd_kernel.notebook.server import connect
+if TYPE_CHECKING:  # for editors only; at run time `Feature.public` decides
+    from vgd_kernel.features.deployments.notebook.deployment import Deployment as Deployment
+    from vgd_kernel.features.deployments.notebook.deployment import deployments as deployments
+    from vgd_kernel.features.documents.notebook import VectorStore as VectorStore
+    from vgd_kernel.features.hub.notebook.sharing import shared_with_me as shared_with_me
+    from vgd_kernel.features.hub.notebook.sharing import shares as shares
+    from vgd_kernel.features.hub.notebook.usage import usage as usage
+    from vgd_kernel.features.jobs.notebook.job import Job as Job
+    from vgd_kernel.features.jobs.notebook.job import jobs as jobs
+    from vgd_kernel.features.jobs.notebook.job import schedule as schedule
+    from vgd_kernel.features.jobs.notebook.result import output as output
+    from vgd_kernel.features.jobs.notebook.result import result as result
+    from vgd_kernel.features.mesh.notebook import mesh as mesh
+    from vgd_kernel.features.serving.notebook import ModelRegistry as ModelRegistry
+    from vgd_kernel.notebook.flow import Flow as Flow
+    from vgd_kernel.notebook.live_run import LiveRun as LiveRun
+    from vgd_kernel.notebook.node_types import node as node
+    from vgd_kernel.notebook.server import connect as connect
 
     __version__: str
 
 sys.meta_path.append(MovedModules())
 
-_HOMES = {
-    "Deployment": "deployment",
-    "Flow": "flow",
-    "Job": "job",
-    "LiveRun": "live_run",
-    "ModelRegistry": "model_registry",
-    "VectorStore": "vector_store",
-    "connect": "server",
-    "deployments": "deployment",
-    "jobs": "job",
-    "mesh": "mesh_view",
-    "node": "node_types",
-    "output": "result",
-    "result": "result",
-    "schedule": "job",
-    "shared_with_me": "sharing",
-    "shares": "sharing",
-    "usage": "usage",
+_CORE_NAMES = {
+    "Flow": "vgd_kernel.notebook.flow",
+    "LiveRun": "vgd_kernel.notebook.live_run",
+    "connect": "vgd_kernel.notebook.server",
+    "node": "vgd_kernel.notebook.node_types",
 }
 
 
+def _public_names() -> dict[str, str]:
+    """Return the module of each public name: those of the core, and those of all features."""
+    from vgd_kernel.feature import PACKAGE, features
+
+    modules = dict(_CORE_NAMES)
+    for folder, feature in features().items():
+        for module, name in (address.split(":") for address in feature.public):
+            modules[name] = f"{PACKAGE}.{folder}.{module}"
+    return modules
+
+
 def __getattr__(name: str) -> Any:
-    """Load a public name from its module of `vgd_kernel.notebook`."""
+    """Load a public name from its module."""
     if name == "__version__":
         return importlib.import_module("importlib.metadata").version("visualgriddev")
-    home = _HOMES.get(name)
-    if home is None:
+    if name == "__all__":
+        return tuple(sorted(_public_names()))
+    module = _CORE_NAMES.get(name) or _public_names().get(name)
+    if module is None:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(importlib.import_module(f"vgd_kernel.notebook.{home}"), name)
+    return getattr(importlib.import_module(module), name)
+
+
+def __dir__() -> list[str]:
+    """List the public names too, although they are not loaded yet."""
+    return [*globals(), *_public_names()]
 
 
 def load_ipython_extension(shell: Any) -> None:
@@ -73,24 +83,3 @@ def load_ipython_extension(shell: Any) -> None:
 def _jupyter_labextension_paths() -> list[dict[str, str]]:
     """Tell JupyterLab where the built extension lies."""
     return [{"src": "labextension", "dest": "@visualgriddev/labextension"}]
-
-
-__all__ = (
-    "Deployment",
-    "Flow",
-    "Job",
-    "LiveRun",
-    "ModelRegistry",
-    "VectorStore",
-    "connect",
-    "deployments",
-    "jobs",
-    "mesh",
-    "node",
-    "output",
-    "result",
-    "schedule",
-    "shared_with_me",
-    "shares",
-    "usage",
-)

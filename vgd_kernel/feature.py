@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import importlib
 import os
+import sys
 from collections.abc import Iterator
 from functools import cache
 from graphlib import TopologicalSorter
@@ -24,10 +25,13 @@ class Feature(NamedTuple):
     Attributes:
         requires: The features that it imports. They start before it and stop after it.
         exports: Its modules or packages that other features may import, relative to its folder.
+        public: The names that it adds to `vgd_kernel`, each as ``module:name`` with the module
+            relative to its folder. They are imported when they are first used.
     """
 
     requires: tuple[str, ...] = ()
     exports: tuple[str, ...] = ()
+    public: tuple[str, ...] = ()
 
 
 @cache
@@ -64,12 +68,42 @@ def features() -> dict[str, Feature]:
 
 def part_names(part: str) -> list[str]:
     """Return the module names of a part of all features that have it, without importing them."""
-    return [f"{PACKAGE}.{name}.{part}" for name in features() if part in _folders()[name]]
+    return [f"{PACKAGE}.{name}.{part}" for name in features() if _has_part(name, part)]
+
+
+def _has_part(feature: str, part: str) -> bool:
+    top, _, below = part.partition(".")
+    if top not in _folders()[feature]:
+        return False
+    folder = sys.modules[f"{PACKAGE}.{feature}"].__path__[0]
+    return not below or os.path.exists(f"{folder}/{top}/{below}.py")  # noqa: PTH110
 
 
 def parts(part: str) -> Iterator[ModuleType]:
-    """Import and yield a part, such as ``routes``, of all features that have it, in order."""
+    """Import and yield a part, such as ``routes`` or ``notebook.canvas``, of all features."""
     return map(importlib.import_module, part_names(part))
 
 
-__all__ = ("PACKAGE", "Feature", "features", "part_names", "parts")
+@cache
+def extended(base: type, part: str) -> type:
+    """Return a class that inherits from every subclass of ``base`` that features define.
+
+    A feature comes before those that it requires in the method resolution order, so it may
+    override their methods, or inherit from their subclasses. Type checkers cannot follow this, so
+    `vgd_kernel.assembled` spells the result out for them.
+
+    Args:
+        base: The core class.
+        part: The part of a feature that has its subclasses, such as ``client``.
+    """
+    subclasses = [
+        value
+        for module in parts(part)
+        for value in vars(module).values()
+        if isinstance(value, type) and value.__module__ == module.__name__ and base in value.__mro__
+    ]
+    name = "Extended" + base.__name__.removeprefix("Base")
+    return type(name, (*reversed(subclasses), base), {"__module__": __name__})
+
+
+__all__ = ("PACKAGE", "Feature", "extended", "features", "part_names", "parts")

@@ -11,7 +11,7 @@ from uuid import uuid4
 
 from vgd_kernel.app import runtime_services, secret_store
 from vgd_kernel.engine.folder import RunFolder
-from vgd_kernel.extension import feature_modules
+from vgd_kernel.feature import parts
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.cases import cases_of
 from vgd_kernel.model.errors import FlowInvalidError, VgdError
@@ -93,7 +93,7 @@ class Desk:
             edit_questions(flow),
             further=lambda: self._shown_remote() or flow.inspection.questions,
         )
-        for module in feature_modules("notebook.canvas"):
+        for module in parts("notebook.canvas"):
             module.attach(self)
         self._forget = flow.observe(self._changed)
         if flow.live is not None:

@@ -20,7 +20,7 @@ from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.lineage import Ancestor
 from vgd_kernel.engine.live import FRAMES_PER_SECOND
 from vgd_kernel.engine.newest import Newest
-from vgd_kernel.extension import extended
+from vgd_kernel.feature import extended
 from vgd_kernel.model import FlowDocument, Message, Registry, clone
 from vgd_kernel.model.errors import MessageError, UnknownNodeError
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from vgd_kernel.extension import extended
+from vgd_kernel.feature import extended
 from vgd_kernel.notebook import completion
 
 

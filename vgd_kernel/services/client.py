@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from vgd_kernel.extension import extended
+from vgd_kernel.feature import extended
 from vgd_kernel.services.base_client import BaseClient
 
 if TYPE_CHECKING:

@@ -1,5 +1,5 @@
 /** *Offer as …*: the nodes that make a tab or subflow something that others call. */
-// Python has the same rule in `vgd_kernel/notebook/flow_offers.py`.
+// Python has the same rule in `vgd_kernel/features/agents/notebook/flow_methods.py`.
 
 import { addWire, newEntry, type Point } from './commands.js';
 import { isTab, labelOf, newId, numberOf, tabOf, textOf, wiresOf, type Entry } from './entry.js';

@@ -1,4 +1,4 @@
-/** The revisions of a notebook's flow; its kernel keeps them (`vgd_kernel/notebook/versioned.py`). */
+/** The revisions of a notebook's flow; its kernel keeps them (`vgd_kernel/notebook/revisions.py`). */
 
 import type { Host } from '../canvas/host.js';
 import { isObject } from '../model/entry.js';

@@ -2,4 +2,7 @@
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("agents", "edge", "mesh", "monitoring", "serving"))
+FEATURE = Feature(
+    requires=("agents", "ai", "edge", "mesh", "monitoring", "serving"),
+    public=("notebook.deployment:Deployment", "notebook.deployment:deployments"),
+)

@@ -65,7 +65,7 @@ class DeploymentCalls(BaseClient):
             environment: Environment values of its nodes; as before when None.
             strict: Start nothing when anything is wrong; then what runs goes on.
             kind: What may be restarted of what runs.
-            rollout: How it takes the place of what runs; see `vgd_kernel.features.deployments.rollouts.model`.
+            rollout: How it takes the place of what runs; see `deployments.rollouts.model`.
             source: Its flow file or notebook: absolute, or relative to the server's root folder.
             folder: Where its relative paths start; the folder of the source when None. When both
                 are None, they stay as before.

@@ -2,4 +2,4 @@
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("ai", "tables"))
+FEATURE = Feature(requires=("ai", "tables"), public=("notebook:VectorStore",))

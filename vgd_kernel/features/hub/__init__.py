@@ -2,4 +2,7 @@
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("audit", "deployments", "jobs", "monitoring"))
+FEATURE = Feature(
+    requires=("audit", "deployments", "jobs", "monitoring"),
+    public=("notebook.sharing:shared_with_me", "notebook.sharing:shares", "notebook.usage:usage"),
+)

@@ -2,4 +2,13 @@
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("tables",))
+FEATURE = Feature(
+    requires=("deployments", "tables"),
+    public=(
+        "notebook.job:Job",
+        "notebook.job:jobs",
+        "notebook.job:schedule",
+        "notebook.result:output",
+        "notebook.result:result",
+    ),
+)

@@ -8,4 +8,4 @@ sandbox or a Dask worker alike (`replicas`).
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("ai", "documents"))
+FEATURE = Feature(requires=("ai", "documents"), public=("notebook:ModelRegistry",))

@@ -9,7 +9,7 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.kept import KeptValues
 from vgd_kernel.engine.live import LiveFrames
-from vgd_kernel.extension import feature_modules
+from vgd_kernel.feature import parts
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.services import StepMemory
 from vgd_kernel.services.inspection.breakpoints import Breakpoints
@@ -61,7 +61,7 @@ class Inspection:
             self.recordings.questions(),
             self.peeks.questions(),
         )
-        for module in feature_modules("questions"):
+        for module in parts("questions"):
             module.attach(self)
 
     def on_prepare(self, prepare: Callable[[Run], None]) -> None:

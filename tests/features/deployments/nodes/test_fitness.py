@@ -4,9 +4,9 @@ import pytest
 
 from vgd_kernel.engine import start
 from vgd_kernel.features.deployments.nodes.fitness import Fitness
-from vgd_kernel.features.deployments.questions import fitness_questions
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import NodeConfigError
+from vgd_kernel.services.inspection import Inspection
 
 SLOW = "import asyncio\nawait asyncio.sleep(0.03)\nraise ValueError"
 
@@ -18,7 +18,9 @@ async def read(entry, payloads):
     for payload in payloads:
         run.send("f", {"payload": payload})
     await run.idle()
-    reading = await fitness_questions(lambda: run)["run.fitness"](memory=True)
+    inspection = Inspection()
+    inspection.prepare(run)
+    reading = await inspection.questions.answer("run.fitness", {"memory": True})
     passed = run.counters()["f"].sent[0]
     await run.stop()
     return reading, passed

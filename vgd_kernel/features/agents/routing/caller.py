@@ -19,7 +19,7 @@ RECENT_CALLS = 50
 
 
 class NodeCaller:
-    """Implements `vgd_kernel.features.agents.router.Caller`; `agents.questions` asks its offers."""
+    """Implements `agents.router.Caller`; `agents.questions` asks its offers."""
 
     def __init__(
         self, ctx: Context, send_again: Callable[[Message], Awaitable[Any]] | None

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def attach(desk: Desk) -> None:
-    """Add the questions ``packages.NAME``; see `vgd_kernel.features.community.palette.manager`."""
+    """Add the questions ``packages.NAME``; see `community.palette.manager`."""
     desk.questions.add({f"packages.{name}": partial(_ask, name) for name in (*READING, *CHANGING)})
 
 

@@ -12,7 +12,7 @@ from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, Self
 
 from vgd_kernel.cli.progress import Progress
-from vgd_kernel.extension import extended
+from vgd_kernel.feature import extended
 from vgd_kernel.features.agents.notebook.offer import Offer
 from vgd_kernel.features.agents.offers import address_of_entry
 from vgd_kernel.features.deployments.cli.rollout_texts import follow

@@ -86,7 +86,7 @@ class FlowDeployments(BaseFlow):
             rollout: How it takes the place of the revision that runs: ``at-once``; ``judged``, in
                 place, and rolled back when it is worse; ``canary``, with a growing share of the
                 messages; ``ab``, side by side until one is better. Or the fields of a
-                `vgd_kernel.features.deployments.rollouts.model.RolloutPlan`: ``{"strategy": "canary", "key": "topic",
+                `deployments.rollouts.model.RolloutPlan`: ``{"strategy": "canary", "key": "topic",
                 "duration_s": 60}``. It goes on in the server; `Deployment.follow` shows it.
             space: In a JupyterHub, the ``@GROUP`` in whose space it runs; one's own when empty.
 

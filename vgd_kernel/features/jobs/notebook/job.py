@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.extension import extended
+from vgd_kernel.feature import extended
 from vgd_kernel.features.jobs.client import job_target
 from vgd_kernel.features.jobs.notebook.base_job import BaseJob, show_warnings
 from vgd_kernel.model.errors import FlowError

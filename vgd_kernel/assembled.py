@@ -1,5 +1,8 @@
-# What type checkers and editors see of the features. At run time they are discovered instead, so a
-# feature works without an entry here; see `vgd_kernel.extension`.
+"""What type checkers and editors see of the methods that features add to core classes.
+
+Import this module only under ``TYPE_CHECKING``. At run time `vgd_kernel.feature.extended` discovers
+the same classes, so a feature works without an entry here.
+"""
 
 from vgd_kernel.features.agents.notebook.flow_methods import FlowOffers
 from vgd_kernel.features.agents.notebook.run_methods import DeadLetters
@@ -22,6 +25,7 @@ from vgd_kernel.features.monitoring.client import MonitoringCalls
 from vgd_kernel.features.servers.client import ServerCalls
 from vgd_kernel.features.tables.notebook.flow_methods import FlowScripts
 
+
 class ExtendedClient(
     HubCalls,
     AuditCalls,
@@ -32,8 +36,24 @@ class ExtendedClient(
     MeshCalls,
     PackageCalls,
     MonitoringCalls,
-): ...
-class ExtendedFlow(FlowSharing, FlowJobs, FlowDeployments, FlowOffers, FlowAI, FlowScripts): ...
-class ExtendedRun(DeadLetters, Threads): ...
-class ExtendedDeployment(DeploymentSharing, DeploymentHealing): ...
-class ExtendedJob(JobSharing): ...
+):
+    """`BaseClient` with the methods of all features."""
+
+
+class ExtendedFlow(FlowSharing, FlowJobs, FlowDeployments, FlowOffers, FlowAI, FlowScripts):
+    """`BaseFlow` with the methods of all features."""
+
+
+class ExtendedRun(DeadLetters, Threads):
+    """`BaseRun` with the methods of all features."""
+
+
+class ExtendedDeployment(DeploymentSharing, DeploymentHealing):
+    """`BaseDeployment` with the methods of all features."""
+
+
+class ExtendedJob(JobSharing):
+    """`BaseJob` with the methods of all features."""
+
+
+__all__ = ("ExtendedClient", "ExtendedDeployment", "ExtendedFlow", "ExtendedJob", "ExtendedRun")

@@ -1,0 +1,1 @@
+"""The objects of this feature in a notebook."""
