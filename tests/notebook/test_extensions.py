@@ -1,6 +1,7 @@
 """Features add notebook objects, methods, questions and client calls from their own folders."""
 
 import json
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -57,10 +58,12 @@ print(json.dumps([heavy, greetings, found]))
 """
 
 
-def test_a_new_folder_extends_the_notebook_and_a_missing_one_breaks_nothing(tmp_path):
+def test_a_new_folder_extends_the_notebook_and_missing_parts_break_nothing(tmp_path):
     for folder in Path(features.__path__[0]).iterdir():
-        if folder.is_dir() and folder.name not in ("healing", "libp2p"):
+        if folder.is_dir() and folder.name != "healing":
             (tmp_path / folder.name).symlink_to(folder, target_is_directory=True)
+    surfaces = shutil.ignore_patterns("client.py", "notebook", "questions.py")
+    shutil.copytree(Path(features.__path__[0], "healing"), tmp_path / "healing", ignore=surfaces)
     (tmp_path / "greeter/notebook").mkdir(parents=True)
     for name, source in GREETER.items():
         (tmp_path / "greeter" / name).write_text(source)

@@ -52,7 +52,9 @@ def test_a_zone_without_a_name_is_no_utc_without_a_word(live_in):
 
 def test_six_in_the_morning_is_six_in_the_morning_all_the_year(live_in):
     live_in("Europe/Berlin")
-    trigger = Client().create_job("a.ipynb", trigger={"kind": "cron", "cron": "0 6 * * *"})
+    trigger = Client("http://server").create_job(
+        "a.ipynb", trigger={"kind": "cron", "cron": "0 6 * * *"}
+    )
     zone = trigger["trigger"]["timezone"]
     for day in ("2026-01-10", "2026-03-29", "2026-07-10", "2026-10-25"):  # clocks change on two
         midnight = datetime.fromisoformat(day).astimezone().timestamp()
@@ -72,7 +74,9 @@ def test_six_in_the_morning_is_six_in_the_morning_all_the_year(live_in):
 )
 def test_only_times_without_a_zone_get_one(live_in, trigger, sent):
     live_in("Europe/Berlin")
-    assert Client().create_job("a.ipynb", trigger=trigger)["trigger"] == trigger | sent
+    assert (
+        Client("http://server").create_job("a.ipynb", trigger=trigger)["trigger"] == trigger | sent
+    )
 
 
 @pytest.mark.parametrize(
@@ -87,6 +91,8 @@ def test_the_zone_that_a_cron_expression_gets_is_logged_once(
 ):
     live_in(setting)
     for named in ({"timezone": "Asia/Tokyo"}, {}, {}):
-        job = Client().create_job("a.ipynb", trigger={"kind": "cron", "cron": "0 6 * * *", **named})
+        job = Client("http://server").create_job(
+            "a.ipynb", trigger={"kind": "cron", "cron": "0 6 * * *", **named}
+        )
         assert job["trigger"]["timezone"] == named.get("timezone", zone)
     assert [f"use {zone}, {reason}" in text for text in caplog.messages] == [True]
