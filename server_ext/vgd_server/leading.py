@@ -21,7 +21,6 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.services.finding import ServerPlace
-from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.security.identity import KEY
 from vgd_kernel.services.servers.campaign import Leader
@@ -32,6 +31,7 @@ from vgd_kernel.services.servers.seat import SCHEDULER, Address, Seat
 from vgd_kernel.services.servers.standby import NoCluster
 from vgd_kernel.services.servers.term import PATIENCE, NoTerm, Term
 from vgd_kernel.settings import Settings, identity_folder, secrets_folder, security_folder
+from vgd_kernel.system.files import write_private
 from vgd_server.forwarding import ElsewhereError
 
 _NEEDED_TO_LEAD = (

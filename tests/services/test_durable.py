@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from vgd_kernel.services.audit import AuditLog
-from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.runtime.files import RuntimeFiles
+from vgd_kernel.system.files import write_private
 
 
 @pytest.fixture

@@ -21,8 +21,8 @@ from vgd_kernel.notebook.drawn import Drawable
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, this_notebook
 from vgd_kernel.notebook.generated_files import GeneratedFiles, scheduled_file
 from vgd_kernel.notebook.portable import portable
-from vgd_kernel.notebook.whole_files import write_whole
 from vgd_kernel.services.finding import path_on_server
+from vgd_kernel.system.files import write_whole
 
 if TYPE_CHECKING:
     from vgd_kernel.model.sharing import Level

@@ -17,8 +17,8 @@ from typing import Any
 
 from vgd_kernel.notebook.drawn.notebook import this_notebook
 from vgd_kernel.notebook.drawn.record import digest
-from vgd_kernel.notebook.whole_files import write_whole
 from vgd_kernel.settings import read_settings, secrets_folder
+from vgd_kernel.system.files import write_whole
 
 Json = Mapping[str, Any]
 

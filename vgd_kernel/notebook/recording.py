@@ -14,7 +14,7 @@ from vgd_kernel.model.cases import FlowCase, add_case, parse_case
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError
 from vgd_kernel.notebook.cards import card, label_of
 from vgd_kernel.notebook.loop import engine_loop
-from vgd_kernel.notebook.whole_files import write_whole
+from vgd_kernel.system.files import write_whole
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow

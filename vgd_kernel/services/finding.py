@@ -12,7 +12,7 @@ from typing import Any
 from urllib.parse import quote, urlsplit, urlunsplit
 
 from vgd_kernel.model.errors import ServerError
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,6 +13,7 @@ import time
 from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.system.files import DRAFT_SUFFIX
 
 LIMIT_S = 10.0
 """A change is shared within half a second while a majority of the servers runs."""
@@ -35,7 +36,7 @@ def stamp_of(folder: Path) -> str:
     marks = []
     with contextlib.suppress(FileNotFoundError):
         for name in sorted(os.listdir(folder)):  # noqa: PTH208 - names are wanted
-            if not name.startswith(_PREFIX) and not name.endswith(("lock", ".new")):
+            if not name.startswith(_PREFIX) and not name.endswith(("lock", DRAFT_SUFFIX)):
                 status = (folder / name).stat()
                 marks.append(f"{name}:{status.st_ino}:{status.st_mtime_ns}:{status.st_size}")
     return " ".join(marks)

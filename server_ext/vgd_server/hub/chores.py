@@ -27,6 +27,7 @@ from vgd_kernel.services.store.lock import lock
 from vgd_kernel.services.usage.limits import table_json
 from vgd_kernel.services.usage.of_hub import ASK_EVERY_S, HubUsage, SpaceReport
 from vgd_kernel.settings import process_environment
+from vgd_kernel.system.files import atomic_writer
 from vgd_server.forwarding import API, Forwarder
 from vgd_server.hub.running_spaces import RunningSpaces
 
@@ -120,10 +121,8 @@ class Chores:
                 self._limits.touch()  # what cleans the folder of temporary files leaves it alone
                 return
         self._limits.parent.chmod(0o711)
-        beside = self._limits.with_name(f"{time.monotonic_ns()}.new")
-        beside.write_text(text, "ascii")
-        beside.chmod(0o644)
-        beside.replace(self._limits)
+        with atomic_writer(self._limits, mode=0o644, preserve=False, sync=False) as file:
+            file.write(text.encode("ascii"))
 
     async def _back_up_when_due(self) -> None:
         folder = self._note.spaces

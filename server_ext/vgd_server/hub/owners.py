@@ -18,10 +18,10 @@ from urllib.parse import quote
 import aiohttp
 
 from vgd_kernel.model.rights import granted
-from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.rights import RightsSettings
 from vgd_kernel.services.spaces import SHARED
 from vgd_kernel.services.spaces.entry import GROUP
+from vgd_kernel.system.files import write_private
 
 SCOPES = ("list:users", "list:groups", "read:users", "read:roles:groups")
 """What the service must be allowed to read: who lacks it is told that nobody is there."""

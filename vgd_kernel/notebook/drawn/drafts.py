@@ -21,8 +21,8 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook.drawn.contents import Contents
 from vgd_kernel.notebook.drawn.notebook import Notebook, kernel_id
 from vgd_kernel.notebook.drawn.record import Record, digest
-from vgd_kernel.notebook.whole_files import write_whole
 from vgd_kernel.settings import read_settings, secrets_folder
+from vgd_kernel.system.files import write_whole
 
 Delivery = Literal["metadata", "output", "none"]
 """Where the front end has the record, and so how it gets into the file."""

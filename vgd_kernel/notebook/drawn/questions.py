@@ -9,8 +9,8 @@ from vgd_kernel.app import secret_store
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.notebook.drawn.notebook import notebook_shell
-from vgd_kernel.notebook.whole_files import write_whole
 from vgd_kernel.services.inspection import Ask
+from vgd_kernel.system.files import write_whole
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.drawn.drawn import Drawn

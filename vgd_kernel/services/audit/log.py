@@ -21,8 +21,7 @@ from typing import Any, BinaryIO
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.audit.chain import Entry, link
 from vgd_kernel.services.audit.changes import Question, answer
-from vgd_kernel.services.durable import sync_folder
-from vgd_kernel.services.private_files import locked
+from vgd_kernel.system.files import locked, sync_folder
 
 FILE = "audit.jsonl"
 

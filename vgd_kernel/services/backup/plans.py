@@ -14,8 +14,8 @@ from vgd_kernel.model.backups import BackupOrder
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.backup.manifest import BackupError
-from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.schedule.timetable import next_cron
+from vgd_kernel.system.files import write_private
 
 JOB = "backup"
 FLOW_FILE = "backup.flow.json"

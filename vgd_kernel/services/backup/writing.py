@@ -34,10 +34,9 @@ from vgd_kernel.services.backup.manifest import (
 from vgd_kernel.services.backup.sealing import Sealer, check_passphrase
 from vgd_kernel.services.backup.snapshots import SIDE_FILES, Snapshot, of_bytes, snapshot
 from vgd_kernel.services.backup.walking import Walk
-from vgd_kernel.services.durable import put_in_place
-from vgd_kernel.services.private_files import locked
 from vgd_kernel.services.states.origin import name_of_state
 from vgd_kernel.services.store.migrations import MIGRATIONS
+from vgd_kernel.system.files import atomic_writer, locked
 
 MOST_WARNINGS = 20
 
@@ -110,23 +109,17 @@ def _new_name(folder: Path, series: str, suffix: str) -> Path:
 
 @contextlib.contextmanager
 def _created(archive: Path, passphrase: str | None) -> Iterator[tarfile.TarFile]:
-    unfinished = archive.with_name(f"{archive.name}.part")
-    try:
-        with open(unfinished, "xb", opener=lambda p, flags: os.open(p, flags, 0o600)) as file:
-            sealer = None if passphrase is None else Sealer(file, passphrase)
-            sink: Any = sealer or file
-            packed: Any = Compressor(sink)
-            with contextlib.closing(packed):
-                with tarfile.TarFile(fileobj=packed, mode="w", copybufsize=BLOCK_BYTES) as tar:
-                    yield tar
-                packed.finish()
-            if sealer is not None:
-                sealer.finish()
-            file.flush()
-            os.fsync(file.fileno())
-        put_in_place(unfinished, archive)
-    finally:
-        unfinished.unlink(missing_ok=True)
+    draft_name = f"{archive.name}.part"
+    with atomic_writer(archive, mode=0o600, preserve=False, draft_name=draft_name) as file:
+        sealer = None if passphrase is None else Sealer(file, passphrase)
+        sink: Any = sealer or file
+        packed: Any = Compressor(sink)
+        with contextlib.closing(packed):
+            with tarfile.TarFile(fileobj=packed, mode="w", copybufsize=BLOCK_BYTES) as tar:
+                yield tar
+            packed.finish()
+        if sealer is not None:
+            sealer.finish()
 
 
 class _Packer:

@@ -9,10 +9,10 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-import os
 from pathlib import Path
 
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.system.files import write_private
 
 LOOK_EVERY_S = 0.02
 
@@ -23,9 +23,7 @@ def leave_card(folder: Path, card: WorkerCard) -> None:
     """Write the card of this process into a folder; when that fails, Dask still tells of it."""
     try:
         folder.mkdir(parents=True, exist_ok=True, mode=0o700)
-        flags = os.O_WRONLY | os.O_CREAT | os.O_TRUNC
-        with open(os.open(_file(folder, card.name), flags, 0o600), "w", encoding="utf-8") as file:  # noqa: PTH123 - a descriptor
-            file.write(card.to_text())
+        write_private(_file(folder, card.name), card.to_text().encode(), sync=False)
     except OSError as error:
         logger.warning("the card of this worker cannot be written: %s", error)
 
@@ -38,7 +36,7 @@ async def await_card(folder: Path, name: str, pid: int) -> WorkerCard:
 
 
 def _take(file: Path, pid: int) -> WorkerCard | None:
-    with contextlib.suppress(OSError, ValueError):  # not there yet, or half written
+    with contextlib.suppress(OSError, ValueError):  # not there yet, or damaged
         card = WorkerCard.from_text(file.read_text("utf-8"))
         if card.pid == pid:
             file.unlink()

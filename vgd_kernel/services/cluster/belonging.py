@@ -11,7 +11,7 @@ import logging
 import secrets
 from pathlib import Path
 
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 FILE = "cluster"
 """In the folder of an identity: the cluster's id, then its schedulers, one in a line."""

@@ -29,6 +29,7 @@ from vgd_kernel.services.cluster.dashboard import Dashboard
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.services.cluster.ending import runs
 from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.system.files import write_whole
 
 if TYPE_CHECKING:
     from vgd_kernel.services.cluster.trust import Trust
@@ -330,9 +331,7 @@ class EmbeddedCluster:
         return data if isinstance(data, dict) else {}
 
     def _write(self, file: str, data: dict[str, Any]) -> None:
-        temporary = self._folder / f"{file}.new"
-        temporary.write_text(json.dumps(data), encoding="utf-8")
-        temporary.replace(self._folder / file)
+        write_whole(self._folder / file, json.dumps(data).encode(), sync=False)
 
 
 def _name(number: int) -> str:

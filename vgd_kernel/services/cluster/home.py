@@ -27,7 +27,7 @@ from typing import IO, Self
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.cluster.order import Order
 from vgd_kernel.services.cluster.saved_flow import ORDER_SUFFIX, SavedFlow
-from vgd_kernel.services.private_files import locked, write_private
+from vgd_kernel.system.files import lock_file, locked, write_private
 
 
 class Home:
@@ -141,16 +141,10 @@ def _read_key(path: Path) -> bytes:
 def _take(path: Path) -> IO[bytes] | None:
     """Hold a lock until it is closed or the process ends; None when another process has it."""
     lock = path.open("ab")
-    try:
-        import fcntl
-
-        fcntl.lockf(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)  # unlike flock, children do not inherit it
-    except ImportError:
-        pass  # Windows has none: one worker for each name
-    except (BlockingIOError, PermissionError):
-        lock.close()
-        return None
-    return lock
+    if lock_file(lock, per_process=True):
+        return lock
+    lock.close()
+    return None
 
 
 __all__ = ("Home", "digest", "home_folder")

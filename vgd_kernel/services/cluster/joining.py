@@ -26,11 +26,11 @@ from vgd_kernel.model.errors import PeerError, PlatformError, VgdError
 from vgd_kernel.services.cluster.addresses import host_of
 from vgd_kernel.services.cluster.channel import Channel
 from vgd_kernel.services.mesh.config import MeshSettings, own_address
-from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.security.authority import SECRET_BYTES, Authority, RevokedError
 from vgd_kernel.services.security.certificates import key_to_pem, make_request, new_key, to_pem
 from vgd_kernel.services.security.identity import DOORS, KEY, Identity, keep_identity
 from vgd_kernel.services.security.names import Peer
+from vgd_kernel.system.files import write_private
 
 LIMIT_S = 10.0
 """Time for one connection, at either end."""

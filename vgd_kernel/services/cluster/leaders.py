@@ -12,7 +12,7 @@ from weakref import WeakKeyDictionary
 
 from vgd_kernel.services.cluster.addresses import host_of
 from vgd_kernel.services.cluster.channel import Channel
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 SCHEDULERS = "schedulers.json"
 """File in the folder of an identity: the Dask schedulers of all servers."""

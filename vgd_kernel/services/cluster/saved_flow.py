@@ -15,9 +15,8 @@ from pathlib import Path
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.cluster.order import Order
 from vgd_kernel.services.contexts.value_file import ValueFile
-from vgd_kernel.services.durable import sync_folder
-from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.store import StateKey
+from vgd_kernel.system.files import sync_folder, write_private
 
 ORDER_SUFFIX = ".order"
 
@@ -177,7 +176,7 @@ class SavedFlow:
             with contextlib.suppress(FileNotFoundError):
                 self._path.unlink()
                 sync_folder(self._path.parent)
-            for path in self._path.parent.glob(f"{self._path.stem}.*"):
+            for path in self._path.parent.glob(f"*{self._path.stem}.*"):  # drafts too
                 path.unlink(missing_ok=True)
         except OSError as error:
             self._refusal = (

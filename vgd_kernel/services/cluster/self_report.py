@@ -13,7 +13,7 @@ from typing import Any
 import psutil  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel.services.cluster.ending import runs
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 FILE = "status.json"
 

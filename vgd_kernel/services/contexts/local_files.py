@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import itertools
 import logging
-import os
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
@@ -18,7 +17,7 @@ from vgd_kernel.model.context_backend import ScopeId
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.contexts.file_text import read_text, write_text
 from vgd_kernel.services.contexts.write_behind import WriteBehind
-from vgd_kernel.services.durable import put_in_place
+from vgd_kernel.system.files import write_whole
 
 logger = logging.getLogger(__name__)
 
@@ -138,7 +137,8 @@ class LocalFiles:
                 if path.parent.is_dir() and not any(path.parent.iterdir()):
                     path.parent.rmdir()
             else:
-                _write_whole(path, data)
+                path.parent.mkdir(parents=True, exist_ok=True)
+                write_whole(path, data)
             self._stamps[scope] = _stamp(path)
 
 
@@ -182,20 +182,6 @@ def _stamp(path: Path) -> _Stamp | None:
     except OSError:
         return None
     return found.st_ino, found.st_mtime_ns, found.st_size
-
-
-def _write_whole(path: Path, data: bytes) -> None:
-    path.parent.mkdir(parents=True, exist_ok=True)
-    beside = path.with_name(f"{path.name}.{os.getpid()}.tmp")
-    try:
-        with beside.open("wb") as file:
-            file.write(data)
-            file.flush()
-            os.fsync(file.fileno())
-        put_in_place(beside, path)
-    except OSError:
-        beside.unlink(missing_ok=True)
-        raise
 
 
 __all__ = ("LocalFiles",)

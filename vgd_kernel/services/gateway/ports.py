@@ -20,7 +20,7 @@ from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import Listener, bind
 from vgd_kernel.services.network.port_holders import Holder, PortHolders
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 OWN_PORTS = range(28_000, 30_000)
 """Below the ports that systems assign to outgoing connections, and below Kubernetes' node ports."""

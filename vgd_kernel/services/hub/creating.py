@@ -16,7 +16,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.guide import guide_files, guide_folder
 from vgd_kernel.services.hub.accounts import check_reach, is_root, spaces_account
 from vgd_kernel.services.hub.folder import TOKENS, HubFolder
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 LAST_PORT = 65535
 

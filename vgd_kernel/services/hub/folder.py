@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Literal, Self
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 Key = Literal["service-token", "admin-token", "proxy-token", "cookie-secret", "password"]
 

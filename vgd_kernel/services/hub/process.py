@@ -25,7 +25,7 @@ from vgd_kernel.services.hub.api import HubApi
 from vgd_kernel.services.hub.config import HubSettings
 from vgd_kernel.services.hub.creating import is_free
 from vgd_kernel.services.hub.folder import HAND_OVER, SERVICE, HubFolder
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 LIMIT_S = 180.0
 """Time for a start or a stop; five seconds are usual."""

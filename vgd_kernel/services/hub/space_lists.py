@@ -7,7 +7,7 @@ import logging
 from collections.abc import Iterable
 from pathlib import Path
 
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 RUNNING = "running.json"
 """The spaces that start with the service."""

@@ -23,7 +23,7 @@ from vgd_kernel.services.mesh.config import MeshSettings, join_address
 from vgd_kernel.services.mesh.gossip import Gossip, Rumour
 from vgd_kernel.services.mesh.paths import DIAL_LIMIT_S, StrangerError
 from vgd_kernel.services.mesh.roster import Member
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 if TYPE_CHECKING:
     from vgd_kernel.services.mesh.node import Mesh

@@ -15,7 +15,7 @@ from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.file_style import FileStyle
 from vgd_kernel.model.flow import Entry, parse_entries
 from vgd_kernel.services.moves.move import Move, relative
-from vgd_kernel.services.reports.publishing import LocalPublishing
+from vgd_kernel.system.files import write_whole
 
 logger = logging.getLogger(__name__)
 
@@ -99,8 +99,7 @@ def _retarget_file(file: Path, move: Move, root: Path) -> None:
         return
     if not os.access(file, os.W_OK):
         raise PermissionError("the file is read-only")
-    with LocalPublishing().replacing(file) as draft:
-        draft.write_bytes(FileStyle(source).write(updated).encode())
+    write_whole(file, FileStyle(source).write(updated).encode())
     logger.info("Updated the notebook nodes of %s: %s moved to %s.", file, move.old, move.new)
 
 

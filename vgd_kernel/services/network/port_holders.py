@@ -13,6 +13,8 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Literal
 
+from vgd_kernel.system.files import write_private
+
 Role = Literal["run", "server", "standby"]
 """``standby`` is a worker that holds its server's port while that server is down."""
 
@@ -53,10 +55,8 @@ class PortHolders:
             return
         with contextlib.suppress(OSError):
             self._folder.mkdir(parents=True, exist_ok=True, mode=0o700)
-            draft = self._folder / f"{holder.port}.{holder.pid}.new"
-            draft.touch(mode=0o600)
-            draft.write_text(json.dumps(asdict(holder)), encoding="utf-8")
-            draft.replace(self._folder / f"{holder.port}.json")
+            data = json.dumps(asdict(holder)).encode()
+            write_private(self._folder / f"{holder.port}.json", data, sync=False)
 
     def release(self, port: int) -> None:
         """Remove the record of a port; call it before the port is closed."""

@@ -28,7 +28,7 @@ from vgd_kernel.services.palette.specs import (
     not_allowed,
     parse_spec,
 )
-from vgd_kernel.services.private_files import locked, write_private
+from vgd_kernel.system.files import locked, write_private
 
 INSTALL_LIMIT_S = 1800.0
 """Longest run of npm; compiling SQLite takes a quarter of an hour on a Raspberry Pi."""
@@ -210,7 +210,7 @@ class Installer:
             own = {"private": True, **read_json(path)}
             own |= {key: table(own.get(key)) for key in ("dependencies", _SKIPPED)}
             yield own
-            write_private(path, f"{json.dumps(own, indent=2)}\n".encode())
+            write_private(path.resolve(), f"{json.dumps(own, indent=2)}\n".encode())
 
     @contextmanager
     def _staging(self) -> Iterator[Path]:

@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import contextlib
-import os
 import secrets
-import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
-from vgd_kernel.services.durable import put_in_place
 from vgd_kernel.services.reports.pdf import to_pdf
+from vgd_kernel.system.files import atomic_writer
 
 
 class LocalPublishing:
@@ -29,17 +27,9 @@ class LocalPublishing:
         """See `Publishing.replacing`; a link is followed, and a file keeps its permissions."""
         path = path.resolve()
         path.parent.mkdir(parents=True, exist_ok=True)
-        beside = path.with_name(f".{secrets.token_hex(4)}-{path.name[-100:]}")
-        beside.touch(exist_ok=False)
-        try:
-            if path.is_file():
-                shutil.copymode(path, beside)
-            yield beside
-            with beside.open("rb+") as file:
-                os.fsync(file.fileno())
-            put_in_place(beside, path)
-        finally:
-            beside.unlink(missing_ok=True)
+        draft_name = f".{secrets.token_hex(4)}-{path.name[-100:]}"  # writers go by the suffix
+        with atomic_writer(path, draft_name=draft_name) as file:
+            yield Path(file.name)
 
     def to_pdf(self, html: str) -> bytes:
         """See `Publishing.to_pdf`."""

@@ -6,7 +6,7 @@ from pathlib import Path, PurePosixPath
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.reports.publishing import LocalPublishing
+from vgd_kernel.system.files import write_whole
 
 MOST_BYTES = 25_000_000
 """Of one file; it travels as one JSON text, which each server on its way holds in memory."""
@@ -67,8 +67,8 @@ class GroupFiles:
         file = self._place(path)
         check_size(path, len(content))
         try:
-            with LocalPublishing().replacing(file) as beside:
-                beside.write_bytes(content)
+            file.resolve().parent.mkdir(parents=True, exist_ok=True)
+            write_whole(file, content)
         except OSError as error:
             raise FlowError(
                 f"{path} cannot be written: {error.strerror}; expected the path of a file, and "

@@ -10,7 +10,7 @@ from pydantic import TypeAdapter
 
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.sharing import Share
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 FILE = "shares.json"
 

@@ -12,8 +12,8 @@ from collections.abc import Collection
 from pathlib import Path
 
 from vgd_kernel.model.rights import granted
-from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.rights.config import RightsSettings
+from vgd_kernel.system.files import write_private
 
 NEEDED = "jobs:run"
 

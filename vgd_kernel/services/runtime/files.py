@@ -7,16 +7,15 @@ place; the old one stays as ``.NAME.backup``.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, BinaryIO
 
 from vgd_kernel.model.errors import FlowSyntaxError, PlatformError
-from vgd_kernel.services.durable import put_in_place
 from vgd_kernel.services.runtime.json_text import make_pretty, read_json, write_json
 from vgd_kernel.services.runtime.long_texts import Change, copy_with
+from vgd_kernel.system.files import atomic_writer
 
 DEFAULT_NAME = "flows.json"
 
@@ -194,19 +193,18 @@ class RuntimeFiles:
 
     def _replace(self, path: Path, fill: Callable[[BinaryIO], object]) -> None:
         """Write a file beside an old one, and put it in its place."""
-        with _refusing(path):
-            mode = path.stat().st_mode & 0o777 if path.exists() else None
-            path = path.resolve()  # a link stays a link
-            beside = path.with_name(f"{path.name}.$$$")
-            with beside.open("wb") as file:
-                if mode is not None or path != self.flows.resolve():
-                    beside.chmod(mode or 0o600)
-                fill(file)
-                file.flush()
-                os.fsync(file.fileno())
+
+        def back_up() -> None:
             self.give_back()
-            self._dropped = _keep(path) if path.exists() else None
-            put_in_place(beside, path)
+            self._dropped = _keep(target) if target.exists() else None
+
+        with _refusing(path):
+            target = path.resolve()
+            mode = None if target == self.flows.resolve() else 0o600
+            with atomic_writer(
+                target, mode=mode, draft_name=f"{target.name}.$$$", before_replace=back_up
+            ) as file:
+                fill(file)
 
 
 @contextmanager

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import IO
 
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.system.files import lock_file
 
 
 class ServedElsewhereError(PlatformError):
@@ -35,25 +36,23 @@ class FlowsHold:
         self._write("")
 
     def _lock(self, flows: Path) -> IO[str] | None:
-        try:
-            import fcntl
-        except ImportError:
+        if os.name == "nt":  # it has no such locks, and cannot remove an open file
             return None
         while True:
             file = self._path.open("a+", encoding="utf-8")
             try:
-                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError:
+                is_ours = lock_file(file)
+            except OSError:  # a file system without locks
+                file.close()
+                return None
+            if not is_ours:
                 file.seek(0)
                 where = file.read().strip() or "another process"
                 file.close()
                 raise ServedElsewhereError(
                     f"{flows} is served by {where}; expected one server per flows file, since two "
                     "would overwrite each other. Use that one, end it, or serve a copy."
-                ) from None
-            except OSError:  # a file system without locks
-                file.close()
-                return None
+                )
             if self._path.exists() and os.path.samestat(os.fstat(file.fileno()), self._path.stat()):
                 return file
             file.close()  # the one before has just removed it

@@ -11,9 +11,9 @@ from urllib.parse import quote
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.job import JobRun
 from vgd_kernel.model.reports import PAGE_SUFFIX, PDF_SUFFIX
-from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.schedule.config import ScheduleSettings
 from vgd_kernel.services.schedule.run_page import notebook_page, results_page
+from vgd_kernel.system.files import write_private
 
 TABLES = (".csv", ".tsv", ".xlsx", ".ods", ".parquet")
 """Endings of the files of a run that count as tables."""

@@ -28,11 +28,11 @@ from vgd_kernel.model.errors import PlatformError, Problem
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.secretless import secrets_of, without_secrets
-from vgd_kernel.services.private_files import locked, write_private
 from vgd_kernel.services.runtime.cipher import decrypt, encrypt
 from vgd_kernel.services.runtime.credentials import CredentialSet
 from vgd_kernel.services.runtime.json_text import read_json, write_json
 from vgd_kernel.services.secrets.external import ExternalSecrets
+from vgd_kernel.system.files import locked, write_private
 
 _FILE = "secrets.json"
 _KEY = "secrets.key"
@@ -199,7 +199,7 @@ class SecretStore:
             if not key.exists():
                 write_private(key, secrets.token_hex(32).encode())
             text = write_json(encrypt(key.read_text("ascii"), values))
-            write_private(self.folder / _FILE, text)
+            write_private((self.folder / _FILE).resolve(), text)
         except OSError as error:
             raise PlatformError(
                 f"{self.folder} cannot be written: {error.strerror}; expected a folder with free "

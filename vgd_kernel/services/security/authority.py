@@ -24,7 +24,6 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from vgd_kernel.model.errors import PeerError, PlatformError
-from vgd_kernel.services.private_files import locked, write_private
 from vgd_kernel.services.security.certificates import (
     at,
     half_life_s,
@@ -43,6 +42,7 @@ from vgd_kernel.services.security.ledger import GRACE_S, Invitation, Issued, Led
 from vgd_kernel.services.security.names import Peer, Role, check_name
 from vgd_kernel.services.security.reasons import JOIN
 from vgd_kernel.services.shared_files import wait_until_shared
+from vgd_kernel.system.files import locked, write_private
 
 LIFETIME_S = 7 * 24 * 3600.0
 """How long a certificate is valid; the server renews it long before."""

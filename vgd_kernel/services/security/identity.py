@@ -22,7 +22,6 @@ from cryptography.hazmat.primitives.asymmetric.ec import (
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from vgd_kernel.model.errors import PeerError, PlatformError
-from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.security.certificates import (
     SKEW,
     at,
@@ -37,6 +36,7 @@ from vgd_kernel.services.security.contexts import Connections, RoleContext, make
 from vgd_kernel.services.security.curve import derive_curve_keys
 from vgd_kernel.services.security.ledger import GRACE_S
 from vgd_kernel.services.security.names import Peer, Role
+from vgd_kernel.system.files import write_private
 
 KEY, CERTIFICATE, AUTHORITY, REVOKED = FILES = (
     "key.pem",

@@ -21,9 +21,9 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
-from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.security import certificates
 from vgd_kernel.services.security.names import Peer
+from vgd_kernel.system.files import write_private
 
 BACKDATED = timedelta(days=2)
 """A server whose clock is wrong has to get in, if only to be told so."""

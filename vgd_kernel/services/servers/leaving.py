@@ -8,7 +8,6 @@ import sqlite3
 import time
 from pathlib import Path
 
-from vgd_kernel.services.durable import sync_folder
 from vgd_kernel.services.servers import etcd as steps
 from vgd_kernel.services.servers.campaign import server_key
 from vgd_kernel.services.servers.errors import EtcdRefusedError, GroupError, NoMajorityError
@@ -17,6 +16,7 @@ from vgd_kernel.services.servers.etcd_process import member_at
 from vgd_kernel.services.servers.roster import Status
 from vgd_kernel.services.servers.seat import Address, own_folder
 from vgd_kernel.services.store.recording import SEAT
+from vgd_kernel.system.files import sync_folder
 
 PATIENCE_S = 12.0
 """etcd changes its members only when those that stay have been connected for 5 s."""

@@ -13,11 +13,11 @@ from cryptography.hazmat.primitives.asymmetric.ec import EllipticCurvePrivateKey
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.private_files import locked, write_private
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.security.certificates import at, make_revocations, to_pem
 from vgd_kernel.services.security.identity import AUTHORITY, KEY, REVOKED, Identity
+from vgd_kernel.system.files import locked, write_private
 
 Records = dict[str, str]
 

@@ -13,11 +13,11 @@ from pathlib import Path
 from typing import Self
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.security.names import check_name
 from vgd_kernel.services.servers.errors import GroupError
 from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.services.store.recording import SEAT
+from vgd_kernel.system.files import write_private
 
 GATE, CLIENTS, MEMBERS, SCHEDULER = range(4)
 """The ports of a server, counted from its first one."""

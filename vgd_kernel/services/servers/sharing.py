@@ -17,12 +17,12 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Protocol
 
-from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.servers import etcd as steps
 from vgd_kernel.services.servers.etcd import Etcd
 from vgd_kernel.services.servers.keys import Keys
 from vgd_kernel.services.servers.records import Records
 from vgd_kernel.services.shared_files import base_file, stamp_of
+from vgd_kernel.system.files import write_private
 
 SHARED = "shared"
 

@@ -6,9 +6,7 @@ import contextlib
 import getpass
 import hashlib
 import math
-import os
 import sqlite3
-import tempfile
 import time
 import uuid
 from collections.abc import Iterator, Mapping
@@ -17,7 +15,6 @@ from pathlib import Path
 import msgspec
 
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.services.durable import put_in_place
 from vgd_kernel.services.serving.errors import UnknownModelError
 from vgd_kernel.services.serving.versions import (
     Recipe,
@@ -27,6 +24,7 @@ from vgd_kernel.services.serving.versions import (
     check_name,
     shares,
 )
+from vgd_kernel.system.files import write_private
 
 _SCHEMA = """
 CREATE TABLE IF NOT EXISTS registry (one INTEGER PRIMARY KEY CHECK (one = 1), id TEXT NOT NULL);
@@ -155,11 +153,7 @@ class Registry:
         file = self.file(sha256)
         with self._writing():
             file.parent.mkdir(exist_ok=True)
-            with tempfile.NamedTemporaryFile(dir=file.parent, delete=False) as beside:
-                beside.write(content)
-                beside.flush()
-                os.fsync(beside.fileno())
-            put_in_place(Path(beside.name), file)
+            write_private(file, content)
         return sha256
 
     def read(self, version: Version) -> bytes:

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.spaces.config import SpaceSettings
+from vgd_kernel.system.files import write_private
 
 FILE = "vgd-hub.json"
 

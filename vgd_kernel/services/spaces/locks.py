@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.private_files import locked, write_private
+from vgd_kernel.system.files import locked, write_private
 
 
 class SpaceLocks:

@@ -17,7 +17,6 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.private_files import locked
 from vgd_kernel.services.revisions import RevisionStore
 from vgd_kernel.services.states.origin import describe, name_of_state, read_origin, write_origin
 from vgd_kernel.services.states.surveying import (
@@ -30,6 +29,7 @@ from vgd_kernel.services.states.surveying import (
 from vgd_kernel.services.store import Database
 from vgd_kernel.services.store.lock import lock
 from vgd_kernel.services.store.recording import is_replica
+from vgd_kernel.system.files import locked
 
 MOST_OFFERED = 3
 """So many lines are read; the command lists all."""

@@ -14,7 +14,7 @@ from collections.abc import Iterable
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 FILE = "folder.json"
 

@@ -17,7 +17,7 @@ from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationEr
 
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.sizes import read_size, size_text
-from vgd_kernel.services.private_files import locked, write_private
+from vgd_kernel.system.files import locked, write_private
 
 FILE = "limits.json"
 

@@ -16,11 +16,11 @@ from typing import Any
 from pydantic import BaseModel, ConfigDict, Field
 
 from vgd_kernel.services.hub.space_lists import KNOWN, read_names
-from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.spaces.locks import SpaceLocks
 from vgd_kernel.services.usage.ledger import Ledger, days_of, report
 from vgd_kernel.services.usage.limits import FILE, RESOURCES, LimitFile, in_force
 from vgd_kernel.services.usage.rulings import Kind
+from vgd_kernel.system.files import write_private
 
 ASK_EVERY_S = 30.0
 """How often the service asks the running spaces."""

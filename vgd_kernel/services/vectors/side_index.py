@@ -12,7 +12,6 @@ true neighbours of some rows and sees in which lists they lie.
 from __future__ import annotations
 
 import math
-import os
 import zlib
 from collections.abc import Callable
 from pathlib import Path
@@ -23,6 +22,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from vgd_kernel.services.vectors.cores import one_core
+from vgd_kernel.system.files import write_whole
 
 Ids = NDArray[np.int64]
 ReadVectors = Callable[[Ids], tuple[Ids, NDArray[np.float32]]]
@@ -103,12 +103,7 @@ class SideIndex:
             OSError: It cannot be written.
         """
         data = self._trained_until.to_bytes(8, "little") + faiss.serialize_index(self._index).data
-        beside = path.with_name(f"{path.name}.{os.getpid()}.part")
-        try:
-            beside.write_bytes(data)
-            beside.replace(path)
-        finally:
-            beside.unlink(missing_ok=True)
+        write_whole(path, data, sync=False)
         self.unsaved = 0
         return zlib.crc32(data)
 

@@ -1,0 +1,177 @@
+"""Atomic file replacement and advisory file locks.
+
+For a lock that must also hold on Windows, see `vgd_kernel.system.sqlite.lock`.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import os
+import stat
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import IO, Any, BinaryIO
+
+DRAFT_SUFFIX = ".new"
+"""Suffix of a temporary file that has not replaced its target yet."""
+
+_SYNC_UNSUPPORTED = frozenset({errno.EINVAL, errno.ENOTSUP, errno.EBADF})
+"""Errors of file systems that cannot sync a folder."""
+
+
+@contextlib.contextmanager
+def atomic_writer(
+    path: Path,
+    *,
+    mode: int | None = None,
+    preserve: bool = True,
+    sync: bool = True,
+    draft_name: str = "",
+    before_replace: Callable[[], object] | None = None,
+) -> Iterator[BinaryIO]:
+    """Yield a temporary file that replaces ``path`` in one step when the block succeeds.
+
+    Readers see the old content or the new one, and a failure leaves the old content.
+
+    Args:
+        path: The file to create or replace.
+        mode: Permissions of a new file, which are never wider even briefly. The default follows
+            the umask.
+        preserve: Write through a symbolic link, and keep the mode of an existing file and, as far
+            as this user may, its owner and group. Pass False where someone else could have planted
+            a link or a file: whatever has the name is then replaced by a new file of this user.
+        sync: Make the content and the name survive a power failure.
+        draft_name: Name of the temporary file, in place of a hidden and unique one. A leftover
+            with this name is removed, so the caller must be the only writer.
+        before_replace: Called when the new content is complete and the old file is still there.
+
+    Raises:
+        OSError: The file cannot be written.
+    """
+    old = None
+    if preserve:
+        with contextlib.suppress(FileNotFoundError):
+            old = path.stat()
+        if old is not None and not stat.S_ISREG(old.st_mode):
+            with path.open("wb") as device:  # a device or a pipe must not be replaced by a file
+                yield device
+            return
+        path = path.resolve()
+    if old is not None:
+        mode = stat.S_IMODE(old.st_mode)
+    draft = path.with_name(draft_name or f".{path.name[:60]}.{os.urandom(4).hex()}{DRAFT_SUFFIX}")
+    if draft_name:
+        draft.unlink(missing_ok=True)
+    initial = 0o666 if mode is None else 0o600
+    try:
+        with open(draft, "xb", opener=lambda name, flags: os.open(name, flags, initial)) as file:
+            if mode is not None:
+                _set_permissions(file.fileno(), mode, old)
+            yield file
+            if sync:
+                file.flush()
+                os.fsync(file.fileno())
+        if before_replace is not None:
+            before_replace()
+        draft.replace(path)
+    except BaseException:
+        with contextlib.suppress(OSError):
+            draft.unlink()
+        raise
+    if sync:
+        sync_folder(path.parent)
+
+
+def _set_permissions(descriptor: int, mode: int, old: os.stat_result | None) -> None:
+    """Set them by descriptor: the name could have been replaced by a link in the meantime."""
+    if os.name == "nt":
+        return
+    if old is not None:
+        for owner, group in ((-1, old.st_gid), (old.st_uid, -1)):  # the second needs root
+            with contextlib.suppress(OSError):
+                os.fchown(descriptor, owner, group)
+    with contextlib.suppress(PermissionError):  # some network file systems have no modes
+        os.fchmod(descriptor, mode)
+
+
+def write_whole(file: Path, data: bytes, *, sync: bool = True) -> None:
+    """Replace a file's content atomically, keeping its links, mode and owner."""
+    with atomic_writer(file, sync=sync) as stream:
+        stream.write(data)
+
+
+def write_private(path: Path, data: bytes, *, sync: bool = True) -> None:
+    """Replace a file atomically with one that only this user can read.
+
+    A symbolic link is replaced, not followed, because a hub's privileged processes write such files
+    into other users' folders. Pass ``path.resolve()`` where the link is the user's own.
+    """
+    with atomic_writer(path, mode=0o600, preserve=False, sync=sync) as stream:
+        stream.write(data)
+
+
+def sync_folder(folder: Path) -> None:
+    """Write a folder's entries to the disk; Windows does so by itself.
+
+    Syncing a file does not sync its name (``man 2 fsync``), so without this a power failure can
+    bring back the old file after the new one was confirmed.
+    """
+    if os.name == "nt":
+        return
+    descriptor = os.open(folder, os.O_RDONLY)
+    try:
+        os.fsync(descriptor)
+    except OSError as error:
+        if error.errno not in _SYNC_UNSUPPORTED:
+            raise
+    finally:
+        os.close(descriptor)
+
+
+def lock_file(file: IO[Any], *, wait: bool = False, per_process: bool = False) -> bool:
+    """Lock an open file until it is closed; return False if someone else holds the lock.
+
+    Windows has no such locks, so there it always succeeds and the last writer wins.
+
+    Args:
+        file: A file that is open for writing.
+        wait: Block until the lock is free.
+        per_process: Take a POSIX lock, which forked children do not inherit, but which does not
+            exclude other threads. All users of one file must agree on this.
+
+    Raises:
+        OSError: The file system has no locks.
+    """
+    try:
+        import fcntl
+    except ImportError:
+        return True
+    try:
+        (fcntl.lockf if per_process else fcntl.flock)(
+            file, fcntl.LOCK_EX if wait else fcntl.LOCK_EX | fcntl.LOCK_NB
+        )
+    except (BlockingIOError, PermissionError):
+        if wait:
+            raise
+        return False
+    return True
+
+
+@contextlib.contextmanager
+def locked(path: Path) -> Iterator[None]:
+    """Hold a lock file while the block runs, creating its folder for this user only.
+
+    Raises:
+        OSError: The folder or the file cannot be created.
+    """
+    path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
+    with path.open("ab") as file:
+        lock_file(file, wait=True)
+        yield
+
+
+__all__ = (
+    "DRAFT_SUFFIX", "atomic_writer", "lock_file", "locked", "sync_folder", "write_private",
+    "write_whole",
+)  # fmt: skip
