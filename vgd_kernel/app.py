@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from vgd_kernel.services.cluster.trust import Trust
     from vgd_kernel.services.moves import Move
     from vgd_kernel.services.schedule.running.on_worker import Delivery, Order
-    from vgd_kernel.services.store.recording import Sequencer
+    from vgd_kernel.system.sqlite import Sequencer
 
 CLUSTER_START_S = 30.0
 """Longest wait for the scheduler of the own cluster; it takes a second on an idle machine."""

@@ -16,9 +16,9 @@ from vgd_kernel.app import Platform
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.services.finding import ServerPlace, note_holder, place_of_holder
 from vgd_kernel.services.store import StateInUseError
-from vgd_kernel.services.store.lock import lock
-from vgd_kernel.services.store.recording import is_replica
+from vgd_kernel.services.store.store import is_replica
 from vgd_kernel.settings import Settings, state_folder
+from vgd_kernel.system.sqlite import lock
 from vgd_server.forwarding import ElsewhereError
 
 if TYPE_CHECKING:

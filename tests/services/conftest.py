@@ -23,7 +23,6 @@ PATIENT = {
     "servers.gate": ["CONNECT_LIMIT_S"],
     "servers.joining": ["PATIENCE_S"],
     "servers.leaving": ["PATIENCE_S"],
-    "store.database": ["WAIT_S"],
     "telemetry.cluster_samples": ["ANSWER_LIMIT_S"],
     "telemetry.collector": ["SOURCE_LIMIT_S"],
     "telemetry.snapshot": ["_LATE_S"],
@@ -38,4 +37,5 @@ def patience():
         for module, names in PATIENT.items():
             for name in names:
                 patch.setattr(f"vgd_kernel.services.{module}.{name}", 60)
+        patch.setattr("vgd_kernel.system.sqlite.WAIT_S", 60)
         yield

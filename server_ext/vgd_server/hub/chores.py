@@ -23,11 +23,11 @@ from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.spaces import SpaceSettings
 from vgd_kernel.services.spaces.hub_note import SERVICE_LOCK, HubNote, write_note
-from vgd_kernel.services.store.lock import lock
 from vgd_kernel.services.usage.limits import table_json
 from vgd_kernel.services.usage.of_hub import ASK_EVERY_S, HubUsage, SpaceReport
 from vgd_kernel.settings import process_environment
 from vgd_kernel.system.files import atomic_writer
+from vgd_kernel.system.sqlite import lock
 from vgd_server.forwarding import API, Forwarder
 from vgd_server.hub.running_spaces import RunningSpaces
 

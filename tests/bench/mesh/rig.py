@@ -17,8 +17,9 @@ from vgd_kernel.services.servers.errors import NoMajorityError
 from vgd_kernel.services.servers.member import Duties, Member
 from vgd_kernel.services.servers.records import AuthorityRecords, SecretRecords
 from vgd_kernel.services.servers.term import NoTerm
-from vgd_kernel.services.store import Database, StoreSettings, UnwritableError
+from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.services.store.migrations import MIGRATIONS
+from vgd_kernel.system.sqlite import Database, UnwritableError
 
 HOST = f"127.{1 + os.getpid() % 250}.{os.getpid() // 250 % 250}.1"
 """Of this process alone, so that no other test takes a port between two starts."""

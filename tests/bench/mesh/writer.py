@@ -21,8 +21,9 @@ from mesh.machines import host_of
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.servers import joining
 from vgd_kernel.services.servers.member import Duties, Member
-from vgd_kernel.services.store import Database, StoreSettings
-from vgd_kernel.services.store.recording import is_replica
+from vgd_kernel.services.store import StoreSettings
+from vgd_kernel.services.store.store import is_replica
+from vgd_kernel.system.sqlite import Database
 
 SCHEMA = (
     """

@@ -19,8 +19,8 @@ from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.servers.joining import join
 from vgd_kernel.services.servers.roster import Status
-from vgd_kernel.services.store import UnwritableError
 from vgd_kernel.settings import read_settings
+from vgd_kernel.system.sqlite import UnwritableError
 
 pytestmark = [
     pytest.mark.asyncio,

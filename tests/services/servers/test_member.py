@@ -22,7 +22,8 @@ from vgd_kernel.services.servers.errors import GroupError, NotLeaderError
 from vgd_kernel.services.servers.seat import CLIENTS, MEMBERS
 from vgd_kernel.services.servers.term import Term
 from vgd_kernel.services.shared_files import wait_until_shared
-from vgd_kernel.services.store import Database, StateInUseError, Store, UnwritableError
+from vgd_kernel.services.store import StateInUseError, Store
+from vgd_kernel.system.sqlite import Database, UnwritableError
 
 pytestmark = [
     pytest.mark.asyncio,

@@ -19,7 +19,8 @@ from vgd_kernel.services.servers.roster import Roster, Status
 from vgd_kernel.services.servers.seat import choose_place
 from vgd_kernel.services.servers.sharing import digests, merge
 from vgd_kernel.services.shared_files import base_file, wait_until_shared
-from vgd_kernel.services.store import Database, StoreSettings, UnwritableError
+from vgd_kernel.services.store import StoreSettings
+from vgd_kernel.system.sqlite import Database, UnwritableError
 
 SCHEMA = ("CREATE TABLE journal (line); CREATE TABLE note (key PRIMARY KEY, value)",)
 

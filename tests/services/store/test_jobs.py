@@ -3,8 +3,9 @@
 import pytest
 
 from vgd_kernel.model.job import Job, JobRun, Keep
-from vgd_kernel.services.store import Database, Store, Turn
-from vgd_kernel.services.store.database import MIGRATIONS
+from vgd_kernel.services.store import Store, Turn
+from vgd_kernel.services.store.migrations import MIGRATIONS
+from vgd_kernel.system.sqlite import Database
 
 
 @pytest.fixture

@@ -11,15 +11,9 @@ import pytest
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.services.store import (
-    Cursor,
-    Database,
-    PlacedCopy,
-    Record,
-    Store,
-    StoreSettings,
-)
-from vgd_kernel.services.store.database import MIGRATIONS
+from vgd_kernel.services.store import Cursor, PlacedCopy, Record, Store, StoreSettings
+from vgd_kernel.services.store.migrations import MIGRATIONS
+from vgd_kernel.system.sqlite import Database
 
 FLOW = [{"id": "a", "type": "tab"}]
 
@@ -112,7 +106,7 @@ def test_a_folder_that_was_closed_can_be_opened_again(store, tmp_path):
 
 
 def test_a_failed_transaction_leaves_nothing(tmp_path):
-    database = Database(tmp_path / "db.sqlite")
+    database = Database(tmp_path / "db.sqlite", MIGRATIONS)
 
     def add_and_fail():
         with database.transaction() as connection:
@@ -129,20 +123,20 @@ def test_a_file_that_is_no_database_is_named(tmp_path):
     path = tmp_path / "db.sqlite"
     path.write_bytes(b"this is a letter, not a database, and long enough for SQLite to look at it")
     with pytest.raises(PlatformError, match=r"db\.sqlite cannot be read"):
-        Database(path)
+        Database(path, MIGRATIONS)
 
 
 def test_a_file_that_another_process_holds_is_not_called_broken(tmp_path, monkeypatch):
-    monkeypatch.setattr("vgd_kernel.services.store.database.WAIT_S", 0)
+    monkeypatch.setattr("vgd_kernel.system.sqlite.WAIT_S", 0)
     other = sqlite3.connect(tmp_path / "db.sqlite")
     other.execute("BEGIN EXCLUSIVE")
     with pytest.raises(PlatformError, match=r"is locked; expected no other process .* Wait for it"):
-        Database(tmp_path / "db.sqlite")
+        Database(tmp_path / "db.sqlite", MIGRATIONS)
     other.close()
 
 
 def test_a_full_disk_is_told_as_such(tmp_path):
-    database = Database(tmp_path / "db.sqlite")
+    database = Database(tmp_path / "db.sqlite", MIGRATIONS)
     database.read("PRAGMA max_page_count = 4")
     insertion = "INSERT INTO job_notice VALUES (1, ?)"
     with (
@@ -159,7 +153,7 @@ def test_a_database_of_a_newer_version_is_left_alone(tmp_path):
     connection.execute(f"PRAGMA user_version={len(MIGRATIONS) + 1}")
     connection.close()
     with pytest.raises(PlatformError, match="newer VisualGridDev"):
-        Database(path)
+        Database(path, MIGRATIONS)
 
 
 def test_a_deployment_of_an_older_version_goes_on_where_it_was(tmp_path):
@@ -209,7 +203,7 @@ def test_a_new_file_is_made_once_by_all_who_open_it_at_the_same_time(tmp_path):
     def open_all(_):
         for number in range(3):
             together.wait()
-            Database(tmp_path / f"{number}.sqlite").close()
+            Database(tmp_path / f"{number}.sqlite", MIGRATIONS).close()
 
     with ThreadPoolExecutor(6) as threads:
         list(threads.map(open_all, range(6)))
@@ -218,7 +212,7 @@ def test_a_new_file_is_made_once_by_all_who_open_it_at_the_same_time(tmp_path):
 def test_an_sqlite_without_strict_tables_will_do(tmp_path, monkeypatch):
     """RHEL 9 has SQLite 3.34."""
     monkeypatch.setattr(sqlite3, "sqlite_version_info", (3, 34, 1))
-    database = Database(tmp_path / "old.sqlite")
+    database = Database(tmp_path / "old.sqlite", MIGRATIONS)
     tables = database.read("SELECT name, sql FROM sqlite_schema WHERE type = 'table'")
     assert {"deployment", "scheduled_job"} <= {name for name, _ in tables}
     assert not [name for name, sql in tables if "STRICT" in sql]

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.nodes.ai._chat_turn import ChatTurn, Json
+from vgd_kernel.system.sqlite import connect
 
 MOST_OF_VISITORS = 2_000
 """Conversations of the page; strangers cannot fill the disk. The oldest go, rated ones last."""
@@ -49,15 +50,8 @@ class ChatStore:
         if self._connection is None:
             self._file.parent.mkdir(parents=True, exist_ok=True)
             self._file.touch(mode=0o600)
-            connection = sqlite3.connect(self._file)
-            try:
-                connection.executescript(
-                    f"PRAGMA foreign_keys = ON; PRAGMA secure_delete = ON; {_TABLES}"
-                )
-            except sqlite3.Error:
-                connection.close()
-                raise
-            self._connection = connection
+            pragmas = "PRAGMA foreign_keys = ON; PRAGMA secure_delete = ON;"
+            self._connection = connect(self._file, pragmas + _TABLES)
         return self._connection
 
     def _rows(self, query: str, **values: Any) -> list[Any]:

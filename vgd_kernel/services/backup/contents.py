@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import sqlite3
 from collections.abc import Iterator
-from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -16,6 +15,7 @@ from vgd_kernel.services.spaces.home import FIRST_PERSON, Account, find_account
 from vgd_kernel.services.spaces.hub_note import HubNote
 from vgd_kernel.services.spaces.locks import SpaceLocks
 from vgd_kernel.services.states.origin import name_of_state
+from vgd_kernel.system.sqlite import opened
 
 OF_ACCOUNT = frozenset({
     "models", "palette", "revisions.sqlite", "secrets", "security", "tables.sqlite", "workers",
@@ -185,7 +185,7 @@ def _people(note: HubNote) -> list[str]:
     if not database.is_file():
         return []
     try:
-        with closing(sqlite3.connect(f"{database.as_uri()}?mode=ro", uri=True)) as connection:
+        with opened(database, access="ro") as connection:
             if not connection.execute("SELECT 1 FROM sqlite_master WHERE name='users'").fetchone():
                 return []  # the hub has not run yet
             return [name for (name,) in connection.execute("SELECT name FROM users")]

@@ -16,6 +16,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
+from vgd_kernel.system.sqlite import opened
+
 SQLITE = b"SQLite format 3\x00"
 
 SIDE_FILES = ("-wal", "-shm", "-journal")
@@ -91,8 +93,7 @@ def _of_database(path: Path, status: os.stat_result) -> Iterator[Snapshot]:
     with tempfile.TemporaryDirectory(prefix="vgd-backup-") as folder:
         copy = Path(folder) / "copy.sqlite"
         # not read-only: such a connection leaves the side files behind that it makes
-        source = sqlite3.connect(f"{path.as_uri()}?mode=rw", WAIT_S, isolation_level=None, uri=True)
-        with contextlib.closing(source), contextlib.closing(sqlite3.connect(copy)) as target:
+        with opened(path, access="rw", wait_s=WAIT_S) as source, opened(copy) as target:
             # without a transaction, each write of the server would start the copy over
             source.execute("BEGIN")
             source.execute("SELECT count(*) FROM sqlite_master").fetchall()

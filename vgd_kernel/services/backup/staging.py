@@ -26,7 +26,7 @@ from vgd_kernel.services.spaces.home import Account, find_account
 from vgd_kernel.services.states import origin
 from vgd_kernel.services.states.moving import correct_runs
 from vgd_kernel.services.states.surveying import DATABASE
-from vgd_kernel.services.store.lock import lock
+from vgd_kernel.system.sqlite import lock
 
 REVISIONS = "revisions.sqlite"
 

@@ -16,7 +16,7 @@ from vgd_kernel.services.backup.manifest import ARCHIVE_NAME, BackupError, Manif
 from vgd_kernel.services.backup.walking import STAGE
 from vgd_kernel.services.spaces.home import find_account
 from vgd_kernel.services.spaces.hub_note import SERVICE_LOCK
-from vgd_kernel.services.store.lock import lock
+from vgd_kernel.system.sqlite import lock
 
 MOST_NAMED = 3
 

@@ -22,7 +22,7 @@ from vgd_kernel.services.contexts.encoding import decode, encode
 from vgd_kernel.services.contexts.value_file import ValueFile
 from vgd_kernel.services.contexts.weighing import exceeds, rough_size
 from vgd_kernel.services.contexts.write_behind import LONGEST_TURN_S, told
-from vgd_kernel.services.store.lock import lock
+from vgd_kernel.system.sqlite import lock
 
 logger = logging.getLogger(__name__)
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from pathlib import Path
 
-from vgd_kernel.services.store.database import Database
+from vgd_kernel.system.sqlite import Database
 
 Key = tuple[str, str, str]
 """Store, scope and top-level key."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.services.store.database import Database
+from vgd_kernel.system.sqlite import Database
 
 _MIGRATIONS = (
     """

@@ -12,8 +12,7 @@ from pathlib import Path
 
 from vgd_kernel.model.edge import Stored
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.store.database import Database
-from vgd_kernel.services.store.lock import lock
+from vgd_kernel.system.sqlite import Database, lock
 
 READ_BYTES = 4 << 20
 """No further items are read when so much has been."""

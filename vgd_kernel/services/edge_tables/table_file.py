@@ -23,7 +23,7 @@ from vgd_kernel.services.edge_tables.layout import MIGRATIONS, listed, matching,
 from vgd_kernel.services.edge_tables.replica import Replica
 from vgd_kernel.services.edge_tables.values import from_column, to_columns
 from vgd_kernel.services.edge_tables.versions import Version
-from vgd_kernel.services.store.database import Database
+from vgd_kernel.system.sqlite import Database
 
 logger = logging.getLogger(__name__)
 

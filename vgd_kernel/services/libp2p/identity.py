@@ -12,7 +12,7 @@ from pathlib import Path
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.secrets import SecretStore
-from vgd_kernel.services.store.lock import lock
+from vgd_kernel.system.sqlite import lock
 
 _ED25519_HEAD = b"\x08\x01\x12\x40"
 """libp2p's protobuf ``PrivateKey``: type 1, then 64 bytes, the seed and the public key."""

@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-import contextlib
-import sqlite3
 import zlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
 import msgspec
 
 from vgd_kernel.services.mesh.picture import Level, Picture
+from vgd_kernel.system.sqlite import opened
 
 KEEP_S = 24 * 3600.0
 """How far time can be turned back."""
@@ -39,16 +38,10 @@ class History:
         """Name the file."""
         self._path = path
 
-    @contextlib.contextmanager
-    def _opened(self) -> Iterator[sqlite3.Connection]:
-        with contextlib.closing(sqlite3.connect(self._path, timeout=10)) as connection, connection:
-            connection.executescript(SCHEMA)
-            yield connection
-
     def add(self, picture: Picture, events: Iterable[tuple[Level, str]]) -> None:
         """Keep a picture with what has changed in it, and forget what is too old."""
         data, time = zlib.compress(msgspec.json.encode(picture)), picture.time
-        with self._opened() as connection:
+        with opened(self._path, SCHEMA) as connection:
             execute = connection.execute
             execute("INSERT OR REPLACE INTO pictures VALUES (?, ?, ?)", (time, len(data), data))
             connection.executemany(
@@ -63,7 +56,7 @@ class History:
         """Return the last picture that was taken up to a time; None when there is none."""
         if not self._path.exists():
             return None
-        with self._opened() as connection:
+        with opened(self._path, SCHEMA) as connection:
             row = connection.execute(
                 "SELECT data FROM pictures WHERE time <= ? ORDER BY time DESC LIMIT 1", (time,)
             ).fetchone()
@@ -73,7 +66,7 @@ class History:
         """Return the time of the first picture and the changes since, newest first, as JSON."""
         if not self._path.exists():
             return {"since": None, "events": []}
-        with self._opened() as connection:
+        with opened(self._path, SCHEMA) as connection:
             since = connection.execute("SELECT min(time) FROM pictures").fetchone()[0]
             rows = connection.execute(
                 "SELECT time, level, text FROM events ORDER BY time DESC, rowid LIMIT ?",

@@ -15,7 +15,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.services.store.database import Database
+from vgd_kernel.system.sqlite import Database
 
 MIGRATIONS = (
     """

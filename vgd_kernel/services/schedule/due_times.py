@@ -12,7 +12,8 @@ from functools import partial
 from vgd_kernel.services.schedule.decisions import Limits, due_by, turn
 from vgd_kernel.services.schedule.execution import Execution
 from vgd_kernel.services.schedule.timetable import CronError
-from vgd_kernel.services.store import DueJob, JobTable, Turn, UnwritableError
+from vgd_kernel.services.store import DueJob, JobTable, Turn
+from vgd_kernel.system.sqlite import UnwritableError
 
 LONGEST_WAIT_S = 60.0
 """The clock is looked at this often at least, so that a changed system time is noticed."""

@@ -17,7 +17,8 @@ from vgd_kernel.services.schedule.decisions import Limits, follows, new_run, nex
 from vgd_kernel.services.schedule.line import Line, Waiting
 from vgd_kernel.services.schedule.notifier import Notifier
 from vgd_kernel.services.schedule.telling import notices
-from vgd_kernel.services.store import Store, UnwritableError
+from vgd_kernel.services.store import Store
+from vgd_kernel.system.sqlite import UnwritableError
 
 T = TypeVar("T")
 

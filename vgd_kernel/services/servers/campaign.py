@@ -20,7 +20,7 @@ from vgd_kernel.services.servers.roster import Roster, Status
 from vgd_kernel.services.servers.seat import Address, Seat
 from vgd_kernel.services.servers.sharing import SHARED
 from vgd_kernel.services.servers.term import Term
-from vgd_kernel.services.store.database import UnwritableError
+from vgd_kernel.system.sqlite import UnwritableError
 
 BEAT, GROUP, SERVERS = "beat", "group", "server"
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.store.database import UnwritableError
+from vgd_kernel.system.sqlite import UnwritableError
 
 
 class NoMajorityError(UnwritableError):

@@ -12,7 +12,6 @@ import contextlib
 import hashlib
 import logging
 import secrets
-import sqlite3
 import ssl
 from collections.abc import Iterator
 from pathlib import Path
@@ -36,8 +35,8 @@ from vgd_kernel.services.servers.leaving import forget_seat, set_aside
 from vgd_kernel.services.servers.roster import Status
 from vgd_kernel.services.servers.seat import Address, Seat, choose_place, own_folder
 from vgd_kernel.services.store import StoreSettings
-from vgd_kernel.services.store.lock import lock
-from vgd_kernel.services.store.recording import is_replica
+from vgd_kernel.services.store.store import is_replica
+from vgd_kernel.system.sqlite import lock, opened
 
 SECRET_BYTES = 16
 FINGERPRINT_BYTES = 32
@@ -232,7 +231,7 @@ def _empty(state: Path) -> Iterator[None]:
 def _has_work(database: Path) -> bool:
     if not database.exists():
         return False
-    with contextlib.closing(sqlite3.connect(database)) as connection:
+    with opened(database) as connection:
         tables = {name for (name,) in connection.execute("SELECT name FROM sqlite_master")}
         return any(
             connection.execute(f"SELECT 1 FROM {table} LIMIT 1").fetchall()  # noqa: S608 - constants

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import contextlib
 import shutil
-import sqlite3
 import time
 from pathlib import Path
 
@@ -15,8 +13,9 @@ from vgd_kernel.services.servers.etcd import Etcd
 from vgd_kernel.services.servers.etcd_process import member_at
 from vgd_kernel.services.servers.roster import Status
 from vgd_kernel.services.servers.seat import Address, own_folder
-from vgd_kernel.services.store.recording import SEAT
+from vgd_kernel.services.store.store import SEAT
 from vgd_kernel.system.files import sync_folder
+from vgd_kernel.system.sqlite import opened
 
 PATIENCE_S = 12.0
 """etcd changes its members only when those that stay have been connected for 5 s."""
@@ -60,7 +59,7 @@ def set_aside(state: Path, why: str) -> Path:
     """Rename the SQLite file, so that nothing in it is run here; return its new path."""
     path, aside = state / "vgd.sqlite", state / f"vgd.{why}.sqlite"
     if path.exists():
-        with contextlib.closing(sqlite3.connect(path)) as connection:
+        with opened(path) as connection:
             connection.execute("PRAGMA wal_checkpoint(TRUNCATE)")
         path.replace(aside)
         sync_folder(state)

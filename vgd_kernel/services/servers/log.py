@@ -17,8 +17,7 @@ from vgd_kernel.services.servers import etcd as steps
 from vgd_kernel.services.servers.errors import NotLeaderError
 from vgd_kernel.services.servers.etcd import Etcd, Outcome
 from vgd_kernel.services.servers.seat import Address
-from vgd_kernel.services.store.database import UnwritableError
-from vgd_kernel.services.store.recording import Statement
+from vgd_kernel.system.sqlite import Statement, UnwritableError
 
 HEAD, TERM = "head", "term"
 

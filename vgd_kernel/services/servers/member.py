@@ -40,8 +40,9 @@ from vgd_kernel.services.servers.roster import Roster, Status
 from vgd_kernel.services.servers.seat import Address, Seat, own_folder
 from vgd_kernel.services.servers.sharing import Sharing
 from vgd_kernel.services.servers.term import Term
-from vgd_kernel.services.store import StoreSettings, UnwritableError
+from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.services.store.migrations import MIGRATIONS
+from vgd_kernel.system.sqlite import UnwritableError
 
 LOOK_S = 0.2
 """How often a follower asks etcd; its file is that much behind at most."""

@@ -13,8 +13,8 @@ from contextlib import closing
 from pathlib import Path
 
 from vgd_kernel.services.servers.log import decode
-from vgd_kernel.services.store.database import WAIT_S
 from vgd_kernel.services.store.migrations import LOCAL_TABLES
+from vgd_kernel.system.sqlite import connect
 
 NOTHING = -1
 """How far a file has come that needs a snapshot first."""
@@ -33,7 +33,7 @@ class Replica:
         """Open the file, made when it is not there."""
         self.path = path
         self._lock = threading.Lock()
-        self._connection = _connect(path)
+        self._connection = connect(path, autocommit=True)
         path.chmod(0o600)
         for pragma in ("journal_mode=WAL", "synchronous=FULL", "foreign_keys=ON"):
             self._connection.execute(f"PRAGMA {pragma}")
@@ -89,7 +89,10 @@ class Replica:
 
     def export(self, target: Path) -> int:
         """Write a snapshot without the rows that stay local; return how far it has come."""
-        with closing(_connect(self.path)) as source, closing(_connect(target)) as copy:
+        with (
+            closing(connect(self.path, autocommit=True)) as source,
+            closing(connect(target, autocommit=True)) as copy,
+        ):
             source.backup(copy)  # page by page, so rowids stay what they are; VACUUM would not
             copy.execute("PRAGMA journal_mode=OFF")
             copy.execute("PRAGMA secure_delete=ON")
@@ -100,17 +103,13 @@ class Replica:
 
     def restore(self, snapshot: Path) -> None:
         """Replace all that is in the file, in one transaction."""
-        with closing(_connect(snapshot)) as source, self._lock:
+        with closing(connect(snapshot, autocommit=True)) as source, self._lock:
             source.backup(self._connection)
 
     def close(self) -> None:
         """Close the connection."""
         with self._lock:
             self._connection.close()
-
-
-def _connect(path: Path) -> sqlite3.Connection:
-    return sqlite3.connect(path, check_same_thread=False, isolation_level=None, timeout=WAIT_S)
 
 
 def _applied(connection: sqlite3.Connection) -> int:

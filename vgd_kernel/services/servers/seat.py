@@ -16,7 +16,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.security.names import check_name
 from vgd_kernel.services.servers.errors import GroupError
 from vgd_kernel.services.store import StoreSettings
-from vgd_kernel.services.store.recording import SEAT
+from vgd_kernel.services.store.store import SEAT
 from vgd_kernel.system.files import write_private
 
 GATE, CLIENTS, MEMBERS, SCHEDULER = range(4)

@@ -17,7 +17,7 @@ from vgd_kernel.services.cluster.lease import boot_clock
 from vgd_kernel.services.servers import log
 from vgd_kernel.services.servers.errors import EtcdRefusedError, NoMajorityError, NotLeaderError
 from vgd_kernel.services.servers.etcd import Etcd
-from vgd_kernel.services.store.recording import Statement
+from vgd_kernel.system.sqlite import Statement
 
 PATIENCE = 3
 """A write waits for a majority this many times as long as a takeover takes."""

@@ -25,6 +25,7 @@ from vgd_kernel.services.serving.versions import (
     shares,
 )
 from vgd_kernel.system.files import write_private
+from vgd_kernel.system.sqlite import opened
 
 _SCHEMA = """
 CREATE TABLE IF NOT EXISTS registry (one INTEGER PRIMARY KEY CHECK (one = 1), id TEXT NOT NULL);
@@ -185,8 +186,7 @@ class Registry:
     @contextlib.contextmanager
     def _database(self) -> Iterator[sqlite3.Connection]:
         file = self.folder / "registry.sqlite"
-        with self._writing(), contextlib.closing(sqlite3.connect(file, 30)) as database, database:
-            database.executescript(_SCHEMA)
+        with self._writing(), opened(file, _SCHEMA, wait_s=30) as database:
             yield database
 
 

@@ -26,10 +26,10 @@ from vgd_kernel.services.states.surveying import (
     read_state,
     survey,
 )
-from vgd_kernel.services.store import Database
-from vgd_kernel.services.store.lock import lock
-from vgd_kernel.services.store.recording import is_replica
+from vgd_kernel.services.store.migrations import MIGRATIONS
+from vgd_kernel.services.store.store import is_replica
 from vgd_kernel.system.files import locked
+from vgd_kernel.system.sqlite import Database, lock
 
 MOST_OFFERED = 3
 """So many lines are read; the command lists all."""
@@ -213,7 +213,7 @@ def correct_runs(state: Path, before: Path, after: Path) -> None:
     """Correct the paths of runs below a folder that has moved; no server may use the state."""
     if not (state / DATABASE).exists() or is_replica(state):  # that one changes by the log alone
         return
-    with contextlib.closing(Database(state / DATABASE)) as database:
+    with contextlib.closing(Database(state / DATABASE, MIGRATIONS)) as database:
         rows = database.read(
             "SELECT id, body FROM scheduled_run WHERE instr(body, ?)", (before.name,)
         )

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
 import sqlite3
 from collections.abc import Iterator
@@ -12,6 +11,7 @@ from pathlib import Path
 
 from vgd_kernel.services.schedule.running.folder import read_record
 from vgd_kernel.services.states.origin import Origin, folder_among, read_origin
+from vgd_kernel.system.sqlite import opened
 
 DATABASE = "vgd.sqlite"
 
@@ -124,9 +124,7 @@ def survey(states: Path, folder: Path, files: tuple[str, ...] = ()) -> list[Kept
 def read_state(path: Path) -> KeptState | None:
     """Return what is kept in a state folder; None: nothing, or no server can read it."""
     try:
-        with contextlib.closing(
-            sqlite3.connect(f"{(path / DATABASE).as_uri()}?mode=rw", uri=True)
-        ) as connection:
+        with opened(path / DATABASE, access="rw") as connection:
             jobs = connection.execute("SELECT body FROM scheduled_job").fetchall()
             (deployments,) = connection.execute("SELECT count(*) FROM deployment").fetchone()
             runs = connection.execute(

@@ -2,7 +2,6 @@
 
 from vgd_kernel.services.store.config import StoreSettings
 from vgd_kernel.services.store.copies import CopyTable, PlacedCopy
-from vgd_kernel.services.store.database import Database, UnwritableError
 from vgd_kernel.services.store.deployments import Deployment, DeploymentTable, Revision
 from vgd_kernel.services.store.job_files import JobFileTable, Marks
 from vgd_kernel.services.store.jobs import DueJob, JobTable, Turn
@@ -15,7 +14,6 @@ from vgd_kernel.services.store.store import StateInUseError, Store
 __all__ = (
     "CopyTable",
     "Cursor",
-    "Database",
     "Deployment",
     "DeploymentTable",
     "DueJob",
@@ -35,5 +33,4 @@ __all__ = (
     "Store",
     "StoreSettings",
     "Turn",
-    "UnwritableError",
 )

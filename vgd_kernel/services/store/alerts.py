@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from vgd_kernel.services.store.database import Database
+from vgd_kernel.system.sqlite import Database
 
 
 class AlertTable:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from vgd_kernel.services.store.database import Database
+from vgd_kernel.system.sqlite import Database
 
 
 @dataclass(frozen=True, slots=True)

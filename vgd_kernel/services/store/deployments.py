@@ -10,7 +10,7 @@ from typing import Any, Literal
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.origin import Origin
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.services.store.database import Database
+from vgd_kernel.system.sqlite import Database
 
 Desired = Literal["running", "stopped"]
 

@@ -6,8 +6,8 @@ import json
 from collections.abc import Iterable, Mapping
 
 from vgd_kernel.model.job import JobRun
-from vgd_kernel.services.store.database import Database
 from vgd_kernel.services.store.runs import insert_run
+from vgd_kernel.system.sqlite import Database
 
 Marks = Mapping[str, tuple[int, int]]
 """Path of a file to its time of change in nanoseconds and its size in bytes."""

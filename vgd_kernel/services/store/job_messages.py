@@ -7,8 +7,8 @@ from collections.abc import Iterable
 
 from vgd_kernel.model.job import JobRun
 from vgd_kernel.model.mqtt import MqttMessage
-from vgd_kernel.services.store.database import Database
 from vgd_kernel.services.store.runs import insert_run
+from vgd_kernel.system.sqlite import Database
 
 
 class JobMessageTable:

@@ -11,8 +11,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from vgd_kernel.model.job import Job, JobRun
-from vgd_kernel.services.store.database import Database
 from vgd_kernel.services.store.runs import insert_run
+from vgd_kernel.system.sqlite import Database
 
 
 @dataclass(frozen=True, slots=True)

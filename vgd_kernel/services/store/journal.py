@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from vgd_kernel.services.store.database import Database
+from vgd_kernel.system.sqlite import Database
 
 
 @dataclass(frozen=True, slots=True)

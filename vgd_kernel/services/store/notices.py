@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlite3
 
 from vgd_kernel.model.job import Notice
-from vgd_kernel.services.store.database import Database
+from vgd_kernel.system.sqlite import Database
 
 
 def insert_notice(connection: sqlite3.Connection, notice: Notice) -> None:

@@ -7,8 +7,8 @@ import sqlite3
 from collections.abc import Callable, Iterable
 
 from vgd_kernel.model.job import JobRun, Keep, Notice
-from vgd_kernel.services.store.database import Database
 from vgd_kernel.services.store.notices import insert_notice
+from vgd_kernel.system.sqlite import Database
 
 DAY_S = 86400.0
 

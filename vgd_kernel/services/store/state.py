@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 
-from vgd_kernel.services.store.database import Database
+from vgd_kernel.system.sqlite import Database
 
 StateKey = tuple[str, str, str]
 """Store, scope and key; see `vgd_kernel.engine.ledger`."""

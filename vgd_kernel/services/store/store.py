@@ -12,19 +12,21 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.store.alerts import AlertTable
 from vgd_kernel.services.store.config import StoreSettings
 from vgd_kernel.services.store.copies import CopyTable
-from vgd_kernel.services.store.database import Database
 from vgd_kernel.services.store.deployments import DeploymentTable
 from vgd_kernel.services.store.healing import HealingTables
 from vgd_kernel.services.store.job_files import JobFileTable
 from vgd_kernel.services.store.job_messages import JobMessageTable
 from vgd_kernel.services.store.jobs import JobTable
 from vgd_kernel.services.store.journal import JournalTable
-from vgd_kernel.services.store.lock import lock
+from vgd_kernel.services.store.migrations import MIGRATIONS
 from vgd_kernel.services.store.notices import NoticeTable
 from vgd_kernel.services.store.outcomes import OutcomeTable
-from vgd_kernel.services.store.recording import Sequencer, is_replica
 from vgd_kernel.services.store.runs import RunTable
 from vgd_kernel.services.store.state import StateTable
+from vgd_kernel.system.sqlite import Database, Sequencer, lock
+
+SEAT = Path("servers", "seat.json")
+"""Lies in the state folder of a server that is one of several."""
 
 
 class StateInUseError(PlatformError):
@@ -78,7 +80,7 @@ class Store:
         folder.mkdir(parents=True, exist_ok=True, mode=0o700)
         self._lock = _hold(folder)
         try:
-            self._database = Database(folder / "vgd.sqlite", sequencer=sequencer)
+            self._database = Database(folder / "vgd.sqlite", MIGRATIONS, sequencer=sequencer)
         except BaseException:
             self._lock.close()
             raise
@@ -135,4 +137,9 @@ def _hold(folder: Path) -> sqlite3.Connection:
     return held
 
 
-__all__ = ("StateInUseError", "Store")
+def is_replica(folder: Path) -> bool:
+    """Tell whether a state folder belongs to one of several servers."""
+    return (folder / SEAT).exists()
+
+
+__all__ = ("SEAT", "StateInUseError", "Store", "is_replica")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import os
-import sqlite3
 import threading
 from collections import Counter
 from dataclasses import dataclass, field
@@ -12,6 +11,7 @@ from pathlib import Path
 
 from vgd_kernel.services.schedule.running.folder import RUNS
 from vgd_kernel.services.states.surveying import DATABASE
+from vgd_kernel.system.sqlite import opened
 
 _OF_DEPLOYMENTS = """
     SELECT deployment, sum(length(flow)) FROM revision GROUP BY 1 UNION ALL
@@ -56,7 +56,7 @@ def measure(root: Path, state: Path, ending: threading.Event) -> DiskUse:
                     if entry.is_dir(follow_symlinks=False):
                         folders.append((entry.path, entry.path if holds_runs else run))
     flows = Counter[tuple[str, str]]()
-    with contextlib.closing(sqlite3.connect(state / DATABASE)) as store:
+    with opened(state / DATABASE) as store:
         for name, size in store.execute(_OF_DEPLOYMENTS).fetchall():
             flows["deployment", name] += size
         for name, folder in store.execute(_OF_JOBS).fetchall():

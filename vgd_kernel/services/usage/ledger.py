@@ -9,8 +9,8 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.services.store import Database
 from vgd_kernel.services.usage.limits import RESOURCES
+from vgd_kernel.system.sqlite import Database
 
 SUMS = ("cpu_s", "memory_byte_s", "worker_s", "runs", "run_s")
 PEAKS = ("memory_peak", "disk_peak")

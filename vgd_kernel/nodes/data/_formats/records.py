@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
 import sqlite3
 from collections.abc import Iterator, Mapping, Sequence
@@ -16,6 +15,7 @@ from vgd_kernel.nodes.data._formats.grid import cells_of
 from vgd_kernel.nodes.data._formats.layout import find_header
 from vgd_kernel.nodes.data._formats.terms import Options, Reading, TableError, listed, quoted
 from vgd_kernel.nodes.data._formats.workbooks import choose
+from vgd_kernel.system.sqlite import opened
 
 _SHAPES = "a list of objects, an object of lists, or a list of lists"
 
@@ -159,8 +159,7 @@ def read_database(path: Path, options: Options, reading: Reading) -> Cells:
         TableError: It has no such table, or is damaged.
     """
     try:
-        address = f"{path.absolute().as_uri()}?mode=ro"
-        with contextlib.closing(sqlite3.connect(address, uri=True)) as database:
+        with opened(path, access="ro") as database:
             listing = database.execute(
                 "SELECT name FROM sqlite_master WHERE type IN ('table', 'view') "
                 "AND name NOT LIKE 'sqlite!_%' ESCAPE '!' ORDER BY type, rowid"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import datetime
 import sqlite3
 import tempfile
@@ -25,6 +24,7 @@ from vgd_kernel.nodes.data._formats.sources import (
 )
 from vgd_kernel.nodes.data._formats.terms import Format, Options, TableError, quoted
 from vgd_kernel.nodes.data._table import kind_of, literal
+from vgd_kernel.system.sqlite import opened
 
 FORMULA = r"^('*[=+\-@\t\r])"
 """How a cell begins that a spreadsheet would calculate (OWASP, "CSV Injection"), or that has been
@@ -205,7 +205,7 @@ def _write_database(frame: pd.DataFrame, path: Path, table: str) -> None:
     columns = [f"{sql_name(n)} {kinds.get(frame[n].dtype.kind, 'TEXT')}" for n in frame.columns]
     cells = frame.astype(object).where(frame.notna(), None).itertuples(index=False, name=None)
     rows = ([_for_sqlite(cell) for cell in row] for row in cells)
-    with contextlib.closing(sqlite3.connect(path, isolation_level=None)) as database, database:
+    with opened(path) as database:
         database.execute("BEGIN IMMEDIATE")
         database.execute(f"DROP TABLE IF EXISTS {sql_name(table)}")
         database.execute(f"CREATE TABLE {sql_name(table)} ({', '.join(columns)})")

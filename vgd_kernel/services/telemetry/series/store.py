@@ -22,8 +22,8 @@ from dataclasses import dataclass, field
 from operator import itemgetter
 from pathlib import Path
 
-from vgd_kernel.services.store.database import Database
 from vgd_kernel.services.telemetry.series.blocks import Block, Statistic, downsample, pack, unpack
+from vgd_kernel.system.sqlite import Database
 
 Key = tuple[str, tuple[tuple[str, str], ...]]
 """A series: its name, and its labels as pairs."""

@@ -1,13 +1,16 @@
-"""The SQLite file: one connection, write-ahead log, migrations, short transactions.
+"""SQLite files: connections, a lock, and `Database`, which adds migrations and replication.
 
-A committed transaction survives ``kill -9`` (write-ahead log) and a power cut
+What a `Database` has committed survives ``kill -9`` (write-ahead log) and a power cut
 (``synchronous=FULL``). All calls are blocking and thread-safe; on an event loop they go through
 ``asyncio.to_thread``.
 
 SQLite 3.34 is enough, which RHEL 9 has. Tables are STRICT where SQLite knows that (3.37); elsewhere
 they are made without it, and a file that a newer SQLite has made is refused with that reason.
 
-With several servers a `Sequencer` gets the statements of each transaction before its ``COMMIT``.
+With several servers a `Sequencer` gets the statements of each transaction before its ``COMMIT``,
+and the others replay them. So a statement must change the same rows wherever it runs: times and
+random values come in as parameters. The number of changed rows is recorded with it, so a replica
+that differs is noticed.
 """
 
 from __future__ import annotations
@@ -15,14 +18,12 @@ from __future__ import annotations
 import sqlite3
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from pathlib import Path
-from typing import Any, cast
+from typing import Any, Literal, NamedTuple, Protocol, cast
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.store.migrations import MIGRATIONS
-from vgd_kernel.services.store.recording import Recorder, Sequencer
 
 STRICT_SINCE = (3, 37, 0)
 """The first SQLite with tables that keep to the types of their columns."""
@@ -32,9 +33,149 @@ WAIT_S = 10
 
 _DISK_FAULTS = frozenset({sqlite3.SQLITE_FULL, sqlite3.SQLITE_IOERR, sqlite3.SQLITE_READONLY})
 
+Parameters = Sequence[Any] | Mapping[str, Any]
+
+Access = Literal["create", "rw", "ro"]
+"""Whether a missing file is created; if not, whether the file may be written."""
+
 
 class UnwritableError(PlatformError, sqlite3.OperationalError):
     """What was to be kept could not be written; everything is as it was before."""
+
+
+def connect(
+    path: Path,
+    setup: str = "",
+    *,
+    access: Access = "create",
+    autocommit: bool = False,
+    wait_s: float | None = None,
+) -> sqlite3.Connection:
+    """Open a file without changing its journal mode or schema version; any thread may use it.
+
+    Args:
+        path: The file.
+        setup: A script to run first, such as pragmas and ``CREATE TABLE IF NOT EXISTS``.
+        access: See `Access`. A read-only connection leaves the side files that it creates behind.
+        autocommit: Only an explicit ``BEGIN`` starts a transaction.
+        wait_s: How long to wait for another writer; `WAIT_S` by default.
+
+    Raises:
+        sqlite3.Error: The file cannot be opened, or the script fails.
+    """
+    connection = sqlite3.connect(
+        path if access == "create" else f"{path.absolute().as_uri()}?mode={access}",
+        timeout=WAIT_S if wait_s is None else wait_s,
+        isolation_level=None if autocommit else "DEFERRED",
+        check_same_thread=False,
+        uri=access != "create",
+    )
+    try:
+        connection.executescript(setup)
+    except sqlite3.Error:
+        connection.close()
+        raise
+    return connection
+
+
+@contextmanager
+def opened(
+    path: Path, setup: str = "", *, access: Access = "create", wait_s: float | None = None
+) -> Iterator[sqlite3.Connection]:
+    """`connect` for one block: commit if it succeeds, roll back if it raises, and close."""
+    with closing(connect(path, setup, access=access, wait_s=wait_s)) as connection, connection:
+        yield connection
+
+
+def lock(path: Path) -> sqlite3.Connection | None:
+    """Hold a file until the connection is closed or the process ends; None when another has it.
+
+    Unlike `vgd_kernel.system.files.lock_file` this works on Windows too, and it both excludes other
+    threads and is not inherited by forked children. Earlier releases take the same lock.
+    """
+    connection = connect(path, autocommit=True, wait_s=0)
+    try:
+        connection.execute("BEGIN EXCLUSIVE")
+    except sqlite3.OperationalError:
+        connection.close()
+        return None
+    return connection
+
+
+class Statement(NamedTuple):
+    """A statement that ran; ``changed_rows`` is -1 where SQLite does not count them."""
+
+    sql: str
+    parameters: Parameters
+    changed_rows: int
+
+
+class Sequencer(Protocol):
+    """Puts the transactions of the leading server into the log that all servers apply."""
+
+    def admit(self) -> None:
+        """Wait until this server may write; `UnwritableError` says why it may not."""
+
+    def append(self, index: int, statements: Sequence[Statement]) -> None:
+        """Return when a majority has a transaction on disk; else raise `UnwritableError`."""
+
+    def fail(self, reason: str) -> None:
+        """Hear that the file of this server cannot be written: another one has to lead."""
+
+
+class Rows:
+    """What a cursor gives, read to its end: before that ``RETURNING`` has no right count."""
+
+    def __init__(self, cursor: sqlite3.Cursor) -> None:
+        """Read a cursor."""
+        self._rows = iter(cursor.fetchall())
+        self.rowcount = cursor.rowcount
+        self.lastrowid = cursor.lastrowid
+        self.description = cursor.description
+
+    def __iter__(self) -> Iterator[Any]:
+        """Yield the rows that are left."""
+        return self._rows
+
+    def fetchone(self) -> Any:
+        """Return the next row, None after the last."""
+        return next(self._rows, None)
+
+    def fetchall(self) -> list[Any]:
+        """Return the rows that are left."""
+        return list(self._rows)
+
+
+class Recorder:
+    """Stands for the connection inside of a transaction, and notes what changes something."""
+
+    def __init__(self, connection: sqlite3.Connection) -> None:
+        """Record on a connection whose transaction has begun."""
+        self._connection = connection
+        self._statements: list[Statement] = []
+
+    def execute(self, sql: str, parameters: Parameters = ()) -> Rows:
+        """Run a statement."""
+        rows = Rows(self._connection.execute(sql, parameters))
+        if rows.rowcount != 0 and sql.lstrip()[:6].upper() != "SELECT":
+            values = dict(parameters) if isinstance(parameters, Mapping) else tuple(parameters)
+            self._statements.append(Statement(sql, values, rows.rowcount))
+        return rows
+
+    def executemany(self, sql: str, rows: Iterable[Parameters]) -> Rows:
+        """Run a statement once for each row of parameters."""
+        total = Rows(self._connection.cursor())
+        total.rowcount = sum(self.execute(sql, parameters).rowcount for parameters in rows)
+        return total
+
+    def submit(self, sequencer: Sequencer) -> bool:
+        """Make what was recorded the next entry of the log; False when nothing was changed."""
+        if not self._statements:
+            return False
+        self._connection.execute("UPDATE replica SET applied = applied + 1")
+        (index,) = self._connection.execute("SELECT applied FROM replica").fetchone()
+        sequencer.append(index, self._statements)
+        return True
 
 
 class Database:
@@ -43,7 +184,7 @@ class Database:
     def __init__(
         self,
         path: Path,
-        migrations: Sequence[str] = MIGRATIONS,
+        migrations: Sequence[str],
         *,
         sequencer: Sequencer | None = None,
     ) -> None:
@@ -51,7 +192,7 @@ class Database:
 
         Args:
             path: The file.
-            migrations: One script per schema version; those of the server when absent.
+            migrations: One script per schema version.
             sequencer: Commits on several servers, migrations included; None with one server.
 
         Raises:
@@ -63,9 +204,7 @@ class Database:
         self._sequencer = sequencer
         try:
             path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
-            self._connection = sqlite3.connect(
-                path, check_same_thread=False, isolation_level=None, timeout=WAIT_S
-            )
+            self._connection = connect(path, autocommit=True)
         except (sqlite3.Error, OSError) as error:
             raise _unusable(path, error) from None
         try:
@@ -167,7 +306,7 @@ class Database:
                 return self._connection.execute(query, parameters).fetchall()
             finally:
                 self._lock.release()
-        with closing(sqlite3.connect(self.path, timeout=WAIT_S)) as reader:
+        with opened(self.path) as reader:
             return reader.execute(query, parameters).fetchall()
 
     def close(self) -> None:
@@ -216,4 +355,6 @@ def _advice(error: Exception) -> str:
     return "expected a file that this user can read and write. Correct its rights, or the path."
 
 
-__all__ = ("MIGRATIONS", "Database", "UnwritableError")
+__all__ = (
+    "Database", "Sequencer", "Statement", "UnwritableError", "connect", "lock", "opened",
+)  # fmt: skip
