@@ -2,17 +2,11 @@
 
 from __future__ import annotations
 
-import codecs
 import re
 from typing import NamedTuple
 
-_MARKS = {
-    codecs.BOM_UTF32_LE: "utf-32",
-    codecs.BOM_UTF32_BE: "utf-32",
-    codecs.BOM_UTF8: "utf-8-sig",
-    codecs.BOM_UTF16_LE: "utf-16",
-    codecs.BOM_UTF16_BE: "utf-16",
-}
+from vgd_kernel.system.encodings import detect_encoding, marked_encoding
+
 _COLOURS = re.compile(r"\x1b\[[\d;]*m")
 _CONTROLS = re.compile(r"[\0-\x08\x0e-\x1f]")
 
@@ -30,10 +24,9 @@ def decode(data: bytes, encoding: str = "") -> Decoded:
     Raises:
         ValueError: It is not text, or not in that encoding.
     """
-    encoding = next((name for mark, name in _MARKS.items() if data.startswith(mark)), encoding)
-    guess = "" if encoding else _guess(data)
+    encoding = marked_encoding(data) or encoding
     try:
-        text = data.decode(encoding or guess or "utf-8")
+        text, guess = (data.decode(encoding), "") if encoding else _guessed(data)
     except LookupError:
         raise ValueError(f'there is no encoding "{encoding}"; expected one like cp1252') from None
     except UnicodeDecodeError as error:
@@ -46,28 +39,13 @@ def decode(data: bytes, encoding: str = "") -> Decoded:
     return Decoded(text.replace("\r\n", "\n").replace("\r", "\n"), guess)
 
 
-def _guess(data: bytes) -> str:
-    """Return the likeliest encoding; nothing for UTF-8, which no other text is by chance."""
-    even, odd = data[:4096:2].count(0), data[1:4096:2].count(0)
-    if abs(even - odd) > len(data[:4096]) / 4:
-        return "utf-16-be" if even > odd else "utf-16-le"
+def _guessed(data: bytes) -> Decoded:
+    """Decode by the likeliest encoding; valid UTF-8 is no guess, as no other text is by chance."""
+    encoding = detect_encoding(data)
     try:
-        data.decode()
-    except UnicodeDecodeError:
-        from charset_normalizer import from_bytes
-
-        matches = from_bytes(data)
-        best = matches.best()
-        # one-byte sets are hard to tell apart; where it reads as well, Windows's western one wins
-        for match in matches:
-            if (
-                best
-                and "cp1252" in match.could_be_from_charset
-                and match.chaos <= best.chaos + 0.05
-            ):
-                return "cp1252"
-        return best.encoding if best else "cp1252"
-    return ""
+        return Decoded(data.decode(encoding), "" if encoding == "utf-8" else encoding)
+    except UnicodeDecodeError:  # a few damaged bytes do not cost the whole document
+        return Decoded(data.decode(encoding, "replace"), encoding)
 
 
 __all__ = ("Decoded", "decode")

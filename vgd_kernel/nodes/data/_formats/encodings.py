@@ -1,37 +1,11 @@
-"""The encoding of a text file."""
+"""The encoding of a table's file, with errors that point to the form's field."""
 
 from __future__ import annotations
 
 import codecs
-import re
-from collections import Counter
 
 from vgd_kernel.nodes.data._formats.terms import TableError
-
-_MARKS = {
-    codecs.BOM_UTF32_LE: "utf-32", codecs.BOM_UTF32_BE: "utf-32", codecs.BOM_UTF8: "utf-8-sig",
-    codecs.BOM_UTF16_LE: "utf-16", codecs.BOM_UTF16_BE: "utf-16",
-}  # fmt: skip
-
-_WESTERN = (
-    "äöüßé", "àâçéèêëîïôùûüœ", "áéíñóúüºª", "áàâãçéêíóôõúºª", "àèéìòù", "åäöé", "æøåé",
-    "áðéíóúýþæö",
-)  # fmt: skip
-_ALPHABETS = {
-    "cp1252": _WESTERN,
-    "cp1250": ("ąćęłńóśźż", "áčďéěíňóřšťúůýž", "áéíóöőúüű", "ăâîşţ", "čćđšž", "áäčďéíľĺňóôŕšťúýž"),
-    "cp1254": ("çğıi̇öşü",),
-    "mac_roman": _WESTERN,
-    "cp850": _WESTERN,
-}
-"""One-byte sets for Latin letters, the likeliest first, with the alphabets written in them.
-
-A table has too few words for charset-normalizer to tell these apart.
-"""
-
-_SIGNS = re.compile(r"(?<![^\W\d])[€£¥§©®±×«„“‘–—…•¿¡µ]|[€°²³®™»“”’–—…\xa0](?![^\W\d])|[’\xa0°]")
-_LINES_BEYOND_ASCII = re.compile(rb"[ -~]{0,24}[\x80-\xff][^\r\n]{0,200}")
-_WORDS_BEYOND_ASCII = re.compile(rb"[\x80-\xff]{4}")
+from vgd_kernel.system.encodings import detect_encoding, marked_encoding
 
 
 def encoding_of(data: bytes, named: str, *, is_whole: bool) -> str:
@@ -40,9 +14,8 @@ def encoding_of(data: bytes, named: str, *, is_whole: bool) -> str:
     Raises:
         TableError: The named one does not exist.
     """
-    for mark, name in _MARKS.items():
-        if data.startswith(mark):
-            return name
+    if marked := marked_encoding(data):
+        return marked
     if named:
         try:
             "a".encode(named)
@@ -52,14 +25,7 @@ def encoding_of(data: bytes, named: str, *, is_whole: bool) -> str:
                 field="encoding",
             ) from None
         return codecs.lookup(named).name
-    even, odd = data[:4096:2].count(0), data[1:4096:2].count(0)
-    if abs(even - odd) > len(data[:4096]) / 4:
-        return "utf-16-be" if even > odd else "utf-16-le"
-    try:
-        codecs.getincrementaldecoder("utf-8")().decode(data, is_whole)
-    except UnicodeDecodeError:
-        return _legacy(data)
-    return "utf-8"
+    return detect_encoding(data, is_whole=is_whole)
 
 
 def decoded(data: bytes, encoding: str, *, is_whole: bool = True) -> str:
@@ -78,47 +44,6 @@ def decoded(data: bytes, encoding: str, *, is_whole: bool = True) -> str:
             field="encoding",
         ) from None
     return text.lstrip("\ufeff").rstrip("\0\x1a")
-
-
-def _legacy(data: bytes) -> str:
-    lines = (match[0] for match in _LINES_BEYOND_ASCII.finditer(data))
-    sample = b"\n".join(line for line, _ in zip(lines, range(500), strict=False))
-    as_utf8 = sample.decode("utf-8", "replace")
-    broken = as_utf8.count("\ufffd")
-    if sum(not letter.isascii() for letter in as_utf8) - broken >= max(broken, 1):
-        return "utf-8"  # with a damaged line, which `decoded` names
-    fits = {name: _fit(sample, name) for name in _ALPHABETS}
-    best = max(fits, key=fits.__getitem__)
-    if fits[best] < 0.6 or _WORDS_BEYOND_ASCII.search(sample):
-        from charset_normalizer import from_bytes
-
-        match = from_bytes(sample, cp_isolation=list(_OTHER_SCRIPTS)).best()
-        if match is not None and fits[best] < 1:
-            return match.encoding
-    return best
-
-
-_OTHER_SCRIPTS = (
-    "cp1251", "koi8_r", "cp866", "cp1253", "cp1255", "cp1256", "cp1257", "cp874", "cp932",
-    "euc_jp", "gb18030", "big5", "cp949",
-)  # fmt: skip
-
-
-def _fit(sample: bytes, encoding: str) -> float:
-    """Return how well the characters beyond ASCII suit the set's languages, up to 1."""
-    try:
-        text = sample.decode(encoding)
-    except UnicodeDecodeError:
-        return -1
-    letters = Counter(letter for letter in _SIGNS.sub("", text).lower() if not letter.isascii())
-    if not letters:
-        return 1
-    shares = [sum(letters[letter] for letter in alphabet) for alphabet in _ALPHABETS[encoding]]
-    known = sum(letters[letter] for letter in set("".join(_ALPHABETS[encoding])))
-    capitals: int = sum(
-        pair[0].islower() and pair[1].isupper() for pair in re.findall(r"\w[^\0-\x7f]", text)
-    )  # in the middle of a word
-    return (0.1 * max(shares) + 0.9 * known - capitals) / letters.total()
 
 
 __all__ = ("decoded", "encoding_of")
