@@ -21,6 +21,7 @@ from vgd_kernel.model.errors import (
     VgdError,
 )
 from vgd_kernel.model.rights import PERMISSIONS
+from vgd_kernel.model.times import parse_duration
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.services.cluster.errors import (
     DeploymentStateError,
@@ -118,15 +119,21 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
             text = "; ".join(f'field "{p["field"]}": {p["text"]}' for p in problems)
             raise BodyError(f"{text}. Correct the request.", problems) from None
 
-    def query_number(self, name: str, default: float, *, most: float | None = None) -> float:
+    def query_number(
+        self, name: str, default: float, *, most: float | None = None, unit: str = ""
+    ) -> float:
         """Return a number of the query, at least 0 and at most ``most``.
+
+        With a ``unit`` it is a duration in that unit, and may also be written like ``1h30m``.
 
         Raises:
             BodyError: It is not a number.
         """
         text = self.get_query_argument(name, "")
         try:
-            number = max(0.0, float(text)) if text else default
+            number = (
+                max(0.0, parse_duration(text, unit) if unit else float(text)) if text else default
+            )
         except ValueError:
             raise BodyError(
                 f"the query has {name}={text!r}; expected a number. Correct the request.",

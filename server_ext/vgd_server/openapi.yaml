@@ -8,6 +8,8 @@ info:
     the resource `vgd`: `read` looks, `write` changes files, `execute` changes what runs. The
     user's roles must give them the operation's `x-permission`, too. In a JupyterHub, `?in_space=NAME`
     on a user's server asks the space of a group, or of somebody who shares something.
+    A duration in a request is a number in the unit that its field names, or a string such as
+    `1h30m`, `1.5h` or `15min`; responses always have the number.
 servers:
   - url: /vgd/api
     description: below the base URL of the Jupyter server

@@ -7,6 +7,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.cli import durations
 from vgd_kernel.cli.pairs import read_pairs
 from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.terminal import say
@@ -39,7 +40,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "labels", nargs="+", metavar="LABEL=VALUE", help="as in flow=plant or alertname=VgdFlowDown"
     )
     silence.add_argument(
-        "--for", dest="duration", default="1h", metavar="DURATION", help="as in 30m (default: 1h)"
+        "--for",
+        dest="duration",
+        type=durations.seconds,
+        default="1h",
+        metavar="DURATION",
+        help="as in 30m (default: 1h)",
     )
     silence.add_argument("--comment", default="", help="why")
     end = verbs.add_parser("unsilence", help="end a silence")
@@ -69,8 +75,6 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _ask(client: Client, arguments: argparse.Namespace) -> None:
-    from vgd_kernel.services.telemetry.promql.parser import parse_duration
-
     match arguments.verb:
         case "rules":
             _print_rules(client.alert_rules(), arguments)
@@ -79,7 +83,7 @@ def _ask(client: Client, arguments: argparse.Namespace) -> None:
         case "ack":
             _print_alerts([client.acknowledge(arguments.id)], arguments)
         case "silence":
-            labels, duration_s = read_pairs(arguments.labels), parse_duration(arguments.duration)
+            labels, duration_s = read_pairs(arguments.labels), arguments.duration
             _print_silences([client.silence(labels, duration_s, arguments.comment)], arguments)
         case "unsilence":
             client.unsilence(arguments.id)

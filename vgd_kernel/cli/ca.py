@@ -11,6 +11,7 @@ import time
 from datetime import UTC, datetime
 from pathlib import Path
 
+from vgd_kernel.cli import durations
 from vgd_kernel.cli.remote import print_rows
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.security.names import ROLES
@@ -38,11 +39,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     issue.add_argument(
         "--host", action="append", default=[], help="host name or address in the certificate"
     )
-    issue.add_argument("--days", type=float, default=7.0, help="how long it is valid (default: 7)")
+    issue.add_argument(
+        "--days", type=durations.days, default=7.0, help="how long it is valid (default: 7)"
+    )
     token = parts.add_parser("token", help="print a command that lets a new machine join, once")
     token.add_argument("name", help="name of the machine, such as edge-1")
     token.add_argument("--role", choices=ROLES, default="worker", help="default: worker")
-    token.add_argument("--hours", type=float, default=1.0, help="how long it is valid (default: 1)")
+    token.add_argument(
+        "--hours", type=durations.hours, default=1.0, help="how long it is valid (default: 1)"
+    )
     join = parts.add_parser("join", help="join with the token that `vgd ca token` printed")
     join.add_argument("invitation", metavar="TOKEN@HOST:PORT")
     revoke = parts.add_parser("revoke", help="revoke all certificates and tokens of a name")

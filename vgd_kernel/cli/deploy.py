@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.app import check_flow
+from vgd_kernel.cli import durations
 from vgd_kernel.cli.files import flow_file, read_flow
 from vgd_kernel.cli.pairs import read_pair, read_pairs
 from vgd_kernel.cli.remote import server
@@ -66,7 +67,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )  # fmt: skip
     parser.add_argument(
         "--wait",
-        type=float,
+        type=durations.seconds,
         default=10.0,
         metavar="S",
         help="how long to wait until a worker runs it (default: 10); its sources then get up to 30 "

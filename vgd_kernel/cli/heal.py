@@ -8,6 +8,7 @@ import time
 from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.cli import durations
 from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.terminal import visible
 from vgd_kernel.model.errors import FlowSyntaxError
@@ -41,7 +42,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     verbs = parser.add_subparsers(dest="verb", metavar="VERB")
     listing = verbs.add_parser("list", help="show incidents and the outlook (the default)")
     listing.add_argument("name", nargs="?", default="", metavar="NAME", help="only this deployment")
-    listing.add_argument("--hours", type=float, default=24.0, help="how far back (default: 24)")
+    listing.add_argument(
+        "--hours", type=durations.hours, default=24.0, help="how far back (default: 24)"
+    )
     do = _about_deployment(verbs, "do", "carry out a remedy now")
     do.add_argument("remedy", choices=REMEDIES, metavar="REMEDY", help=", ".join(REMEDIES))
     do.add_argument(

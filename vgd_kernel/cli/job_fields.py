@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import argparse
-import re
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any, get_args
 
+from vgd_kernel.cli import durations
 from vgd_kernel.cli.pairs import read_pairs
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.model.errors import FlowError, ServerError
@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from vgd_kernel.services.client import Client
 
 BAD_REQUEST = 400
-
-_UNITS = {"": 1.0, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0}
 
 _FLAGS = {
     "cron": "--cron", "interval": "--every", "once": "--at", "file": "--file", "topic": "--topic",
@@ -34,20 +32,6 @@ _TRIGGERS_OF = {
     "when_busy": tuple(_FLAGS),
 }
 """The kinds of triggers with which each option has an effect."""
-
-
-def duration(text: str) -> float:
-    """Return a time in seconds: ``90``, ``90s``, ``15m``, ``1.5h``, ``1d``.
-
-    >>> duration("15m")
-    900.0
-    """
-    found = re.fullmatch(r"(\d+(?:\.\d+)?)\s*([smhd]?)", text.strip())
-    if found is None:
-        raise argparse.ArgumentTypeError(
-            f"{text!r} is not a duration; expected one such as 90s, 15m, 2h, 1d"
-        )
-    return float(found[1]) * _UNITS[found[2]]
 
 
 def _some_of(words: tuple[str, ...]) -> Callable[[str], list[str]]:
@@ -69,7 +53,7 @@ def add_fields(parser: argparse.ArgumentParser) -> None:
         "--cron", metavar="TEXT",
         help="minute hour day month weekday, as in '0 6 * * MON-FRI', or a word, as in @daily",
     )  # fmt: skip
-    when.add_argument("--every", type=duration, metavar="TIME", help="repeatedly: 15m")
+    when.add_argument("--every", type=durations.seconds, metavar="TIME", help="repeatedly: 15m")
     when.add_argument("--at", metavar="MOMENT", help="once: 2026-12-24T06:00")
     when.add_argument(
         "--file", metavar="PATTERN",
@@ -104,7 +88,7 @@ def add_fields(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         "--timeout",
-        type=duration,
+        type=durations.seconds,
         metavar="TIME",
         help="time limit, such as 10m; a run that is stopped has 10 s to clean up",
     )
@@ -267,7 +251,6 @@ def read_fields(arguments: argparse.Namespace) -> dict[str, Any]:
 __all__ = (
     "add_fields",
     "add_parameters",
-    "duration",
     "read_fields",
     "read_parameters",
     "refuse_unused",

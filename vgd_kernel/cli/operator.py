@@ -9,6 +9,7 @@ import logging
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.cli import durations
 from vgd_kernel.model.errors import PlatformError
 
 NAME = "operator"
@@ -35,7 +36,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="largest flow (default: 2 MiB)",
     )  # fmt: skip
     parser.add_argument(
-        "--fetch-seconds", type=float, default=30.0, metavar="S",
+        "--fetch-seconds", type=durations.seconds, default=30.0, metavar="S",
         help="time to fetch a flow by URL or git (default: 30)",
     )  # fmt: skip
     parser.add_argument(

@@ -6,6 +6,7 @@ import argparse
 import sys
 from typing import Any
 
+from vgd_kernel.cli import durations
 from vgd_kernel.cli.pairs import read_pair, read_pairs
 from vgd_kernel.cli.remote import print_rows, server
 from vgd_kernel.cli.rollout import add_plan, plan_of, report
@@ -37,7 +38,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--dry-run", action="store_true", help="only show what differs")
     parser.add_argument("--yes", action="store_true", help="do not ask; needed without a terminal")
     parser.add_argument(
-        "--wait", type=float, default=10.0, metavar="S",
+        "--wait", type=durations.seconds, default=10.0, metavar="S",
         help="how long to wait until it runs (default: 10)",
     )  # fmt: skip
     add_plan(parser)

@@ -19,6 +19,7 @@ from collections.abc import Iterator
 from dataclasses import asdict
 from pathlib import Path
 
+from vgd_kernel.cli import durations
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.authoring.review import Finding
@@ -51,7 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="build with what is installed, where no package index is in reach",
     )  # fmt: skip
     parser.add_argument(
-        "--timeout", type=float, default=600, metavar="S",
+        "--timeout", type=durations.seconds, default=600, metavar="S",
         help="time limit for each step in seconds (default 600)",
     )  # fmt: skip
 

@@ -7,6 +7,7 @@ import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.cli import durations
 from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.rollout_texts import figure_texts, follow, percent
 from vgd_kernel.cli.terminal import say
@@ -43,7 +44,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     history = verbs.add_parser("history", help="list the revisions with their verdicts")
     history.add_argument("name", nargs="?", default="", metavar="NAME", help="default: all")
     history.add_argument(
-        "--days", type=float, default=30.0, help="what the figures are about (default: 30)"
+        "--days", type=durations.days, default=30.0, help="what the figures are about (default: 30)"
     )
     take_json(verbs.choices.values())
 
@@ -55,7 +56,7 @@ def add_plan(parser: argparse.ArgumentParser) -> None:
         help="; ".join(map(": ".join, STRATEGIES.items())) + " (default: at-once)",
     )  # fmt: skip
     parser.add_argument(
-        "--duration", type=float, metavar="S",
+        "--duration", type=durations.seconds, metavar="S",
         help="how long the revision is judged (default: 120 judged, 300 canary, 3600 ab)",
     )  # fmt: skip
     parser.add_argument(

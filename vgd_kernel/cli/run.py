@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.app import check_flow, start_run, under_policy
+from vgd_kernel.cli import durations
 from vgd_kernel.cli.ending import end_for_certain
 from vgd_kernel.cli.files import flow_file, read_flow
 from vgd_kernel.cli.number_format import add_number_format, number_format
@@ -49,7 +50,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="stop when nothing is left to do; waits for messages that a node holds for a time "
         "(delay, trigger), but not for those that it holds until others arrive (join)",
     )
-    parser.add_argument("--timeout", type=float, metavar="S", help="stop after S seconds")
+    parser.add_argument(
+        "--timeout", type=durations.seconds, metavar="S", help="stop after S seconds"
+    )
     parser.add_argument(
         "--state", type=Path, metavar="PATH",
         help="file or folder that keeps node state and context data between runs",
@@ -61,7 +64,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "and the rest runs, and the exit code is 1",
     )
     parser.add_argument(
-        "--node-timeout", type=float, default=30.0, metavar="S",
+        "--node-timeout", type=durations.seconds, default=30.0, metavar="S",
         help="interrupt a node that does not return within S seconds (default 30)",
     )  # fmt: skip
     add_number_format(parser)

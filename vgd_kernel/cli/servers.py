@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import json
 
+from vgd_kernel.cli import durations
 from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.terminal import say
 
@@ -35,7 +36,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     verbs = parser.add_subparsers(dest="verb", metavar="VERB")
     verbs.add_parser("list", help="list the servers (the default)")
     token = verbs.add_parser("token", help="print a command that lets one more server join, once")
-    token.add_argument("--hours", type=float, default=1.0, help="how long it is valid (default: 1)")
+    token.add_argument(
+        "--hours", type=durations.hours, default=1.0, help="how long it is valid (default: 1)"
+    )
     remove = verbs.add_parser("remove", help="remove another server, running or not")
     remove.add_argument("name", help="as in the list")
     dissolve = verbs.add_parser("dissolve", help="go back to one server: this one")

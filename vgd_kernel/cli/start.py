@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 
+from vgd_kernel.cli import durations
 from vgd_kernel.cli.remote import server
 from vgd_kernel.cli.rollout import explain_timeout, print_deployment
 from vgd_kernel.model.faults import shown
@@ -17,7 +18,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
     parser.add_argument("name", metavar="NAME", help="name of the deployment")
     parser.add_argument(
-        "--wait", type=float, default=10.0, metavar="S",
+        "--wait", type=durations.seconds, default=10.0, metavar="S",
         help="how long to wait until a worker runs it (default: 10); 0 returns at once",
     )  # fmt: skip
 

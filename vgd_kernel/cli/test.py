@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from xml.etree import ElementTree
 
+from vgd_kernel.cli import durations
 from vgd_kernel.cli.ending import end_for_certain
 from vgd_kernel.cli.files import flow_file, read_flow
 from vgd_kernel.cli.terminal import say
@@ -28,7 +29,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument("--junit", metavar="FILE", help="also write a report in JUnit's XML format")
     parser.add_argument(
-        "--timeout", type=float, default=CASE_TIMEOUT_S, metavar="S",
+        "--timeout", type=durations.seconds, default=CASE_TIMEOUT_S, metavar="S",
         help=f"time limit for one case in seconds (default {CASE_TIMEOUT_S:g})",
     )  # fmt: skip
 

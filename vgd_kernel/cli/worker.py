@@ -12,6 +12,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from vgd_kernel.cli import durations
 from vgd_kernel.cli.ending import end_for_certain
 from vgd_kernel.cli.pairs import read_pairs
 from vgd_kernel.model.errors import FlowError, PlatformError
@@ -66,7 +67,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--host", default="", help="address to listen on")
     parser.add_argument(
         "--orphan-timeout",
-        type=float,
+        type=durations.seconds,
         metavar="SECONDS",
         help="stop after this long without contact to a server",
     )

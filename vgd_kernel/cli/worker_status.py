@@ -13,6 +13,7 @@ from typing import Any
 from vgd_kernel.cli.remote import print_rows
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.model.placement import WHEN_ALONE
+from vgd_kernel.model.times import format_duration
 from vgd_kernel.services.cluster.card import describe_labels
 from vgd_kernel.services.cluster.self_report import read_reports
 
@@ -90,10 +91,7 @@ def _row(flow: Report, *, is_running: bool) -> dict[str, Any]:
 
 def _when(time_s: float) -> str:
     """Return a moment in local time, and how far it is from now."""
-    away_s = abs(time.time() - time_s)
-    units = ((86400, "days"), (3600, "h"), (60, "min"), (1, "s"))
-    size_s, unit = next((each for each in units if away_s >= 2 * each[0]), units[-1])
-    span = f"{away_s / size_s:.0f} {unit}"
+    span = format_duration(abs(time.time() - time_s))
     moment = f"{datetime.fromtimestamp(time_s).astimezone():%Y-%m-%d %H:%M:%S}"
     return f"{moment} (in {span})" if time_s > time.time() else f"{moment} ({span} ago)"
 

@@ -13,6 +13,7 @@ from typing import Annotated, Any, Literal
 from pydantic import AwareDatetime, BaseModel, ConfigDict, Field, model_serializer
 
 from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.times import OptionalDays, OptionalSeconds, Seconds, exact_duration
 
 RunState = Literal["queued", "running", "succeeded", "failed", "cancelled", "skipped"]
 
@@ -80,7 +81,7 @@ class IntervalTrigger(TimeTrigger):
     """
 
     kind: Literal["interval"] = "interval"
-    every_s: float = Field(ge=1, allow_inf_nan=False)
+    every_s: Seconds = Field(ge=1, allow_inf_nan=False)
 
 
 class OnceTrigger(TimeTrigger):
@@ -170,9 +171,9 @@ class Retries(_Part):
     """
 
     times: int = Field(default=0, ge=0, le=MOST_RETRIES)
-    delay_s: float = Field(default=30.0, ge=0, allow_inf_nan=False)
+    delay_s: Seconds = Field(default=30.0, ge=0, allow_inf_nan=False)
     factor: float = Field(default=2.0, ge=1, allow_inf_nan=False)
-    most_s: float = Field(default=3600.0, ge=0, allow_inf_nan=False)
+    most_s: Seconds = Field(default=3600.0, ge=0, allow_inf_nan=False)
 
 
 class Notify(_Part):
@@ -206,7 +207,7 @@ class Keep(_Part):
     """
 
     runs: int = Field(default=200, ge=1, le=100_000)
-    days: float | None = Field(default=None, gt=0, allow_inf_nan=False)
+    days: OptionalDays = Field(default=None, gt=0, allow_inf_nan=False)
 
 
 class JobPlan(_Part):
@@ -237,7 +238,7 @@ class JobPlan(_Part):
     kernel: str = ""
     trigger: Trigger = Field(default_factory=NoTrigger)
     retries: Retries = Field(default_factory=Retries)
-    timeout_s: float | None = Field(default=None, gt=0, allow_inf_nan=False)
+    timeout_s: OptionalSeconds = Field(default=None, gt=0, allow_inf_nan=False)
     at_once: int = Field(default=1, ge=1, le=1000)
     when_busy: Literal["wait", "skip"] = "wait"
     catch_up: Literal["skip", "once", "all"] = "once"
@@ -345,9 +346,6 @@ class Notice(_Part):
     attach: tuple[Enclosure, ...] = ()
 
 
-_UNITS = ((3600, "h"), (60, "min"), (1, "s"))
-
-
 def trigger_text(trigger: Mapping[str, Any]) -> str:
     """Return a trigger's JSON for people.
 
@@ -362,8 +360,8 @@ def trigger_text(trigger: Mapping[str, Any]) -> str:
         case {"kind": "cron", "cron": cron, "timezone": timezone}:
             return f"{cron} ({timezone})"
         case {"kind": "interval", "every_s": every_s}:
-            size, unit = next(pair for pair in _UNITS if every_s % pair[0] == 0 or pair[0] == 1)
-            return f"every {every_s / size:g} {unit}"
+            count, unit = exact_duration(every_s, ("h", "min", "s"))
+            return f"every {count:g} {unit}"
         case {"kind": "once", "at": at}:
             return f"once at {at}"
         case {"kind": "job", "job": job, "when": when}:

@@ -6,11 +6,13 @@ wall-clock times, so they are read without a zone, and `bounds` takes them as th
 
 from __future__ import annotations
 
+import contextlib
 import math
 import re
 from datetime import datetime, timedelta
 
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.times import parse_duration
 
 _WEEKDAYS = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
 _MONTHS = (
@@ -35,6 +37,8 @@ def period(words: str, now: datetime) -> Period:
         FlowError: They mean none.
     """
     try:
+        if re.search(r"\d ?M\b", words):  # among calendar words it may well mean months
+            raise ValueError(words)
         return _period(" ".join(words.lower().split()), now)
     except (ValueError, OverflowError):
         raise FlowError(
@@ -97,6 +101,10 @@ def _period(words: str, now: datetime) -> Period:
             if name in (each, each[:3]):
                 back = (present - number) % len(names)
                 return _whole(unit, now, back=back or len(names) * (name != words))
+    with contextlib.suppress(ValueError):
+        duration = re.sub(r"^(the )?(last|past) | ago$", "", words)
+        first = _shifted(now, "second", -parse_duration(duration, allow_bare=False))
+        return first, first if words.endswith(" ago") else now
     return _dated(words)
 
 
@@ -126,10 +134,10 @@ def _whole(unit: str, now: datetime, *, back: int) -> Period:
     return _shifted(first, unit, -back), _shifted(first, unit, 1 - back)
 
 
-def _shifted(moment: datetime, unit: str, count: int) -> datetime:
+def _shifted(moment: datetime, unit: str, count: float) -> datetime:
     if unit in ("month", "year"):
         year, month = divmod(
-            moment.year * 12 + moment.month - 1 + count * 12 ** (unit == "year"), 12
+            moment.year * 12 + moment.month - 1 + int(count) * 12 ** (unit == "year"), 12
         )
         first = moment.replace(year=year, month=month + 1, day=1)
         last = (first + timedelta(days=31)).replace(day=1) - timedelta(days=1)

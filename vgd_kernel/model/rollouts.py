@@ -9,6 +9,7 @@ from typing import Annotated, Any, Literal, Self
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from vgd_kernel.model.fields import PathText
+from vgd_kernel.model.times import Seconds, format_duration
 
 Strategy = Literal["at-once", "judged", "canary", "ab"]
 
@@ -49,7 +50,7 @@ class RolloutPlan(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     strategy: Strategy = "at-once"
-    duration_s: float = Field(default=0.0, ge=0, le=LONGEST_S, allow_inf_nan=False)
+    duration_s: Seconds = Field(default=0.0, ge=0, le=LONGEST_S, allow_inf_nan=False)
     shares: tuple[Annotated[int, Field(ge=1, le=99)], ...] = Field(default=(), max_length=20)
     key: PathText = Field(default="", max_length=200)
 
@@ -83,9 +84,7 @@ def span_text(seconds: float) -> str:
     >>> span_text(2.345), span_text(45.6), span_text(290), span_text(36_000)
     ('2.3 s', '46 s', '5 min', '10.0 h')
     """
-    if seconds < 120:
-        return f"{seconds:.1f} s" if seconds < 10 else f"{seconds:.0f} s"
-    return f"{seconds / 60:.0f} min" if seconds < 7200 else f"{seconds / 3600:.1f} h"
+    return format_duration(seconds, ("h", "min", "s"), decimals=0 if 10 <= seconds < 7200 else 1)
 
 
 __all__ = ("LONGEST_S", "STRATEGIES", "Rollout", "RolloutPlan", "Strategy", "span_text")

@@ -13,6 +13,7 @@ from vgd_kernel.cli.terminal import say
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.job import trigger_text, utc_text
 from vgd_kernel.model.sharing import Level
+from vgd_kernel.model.times import to_number
 from vgd_kernel.notebook.cards import STATE, card
 from vgd_kernel.notebook.job_backfill import Backfill
 from vgd_kernel.notebook.job_figure import draw
@@ -249,10 +250,11 @@ def schedule(
 
     Args:
         target: Path of the file, absolute or relative to this process's folder.
-        when: Cron text with five fields (``"0 6 * * *"``) or six (seconds first); seconds or a
-            `timedelta` from run to run; a moment for a single run; a job that it starts after; or
-            a trigger as `vgd_kernel.model.job` has it. The path of a file trigger,
-            ``{"kind": "file", "path": "data/*.csv"}``, starts at the server's root folder.
+        when: Cron text with five fields (``"0 6 * * *"``) or six (seconds first); seconds, a
+            duration such as ``"15m"`` or a `timedelta` from run to run; a moment for a single run;
+            a job that it starts after; or a trigger as `vgd_kernel.model.job` has it. The path of a
+            file trigger, ``{"kind": "file", "path": "data/*.csv"}``, starts at the server's root
+            folder.
         parameters: Values for the parameters of the target (a notebook's cell tagged
             ``parameters``).
         name: Name of the job; the target's name when absent.
@@ -302,6 +304,8 @@ def trigger_of(
     """
     trigger: dict[str, Any]
     match when:
+        case str() if when.strip()[-1:].isalpha() and (every_s := to_number(when)) != when:
+            trigger = {"kind": "interval", "every_s": every_s}
         case str():
             trigger = {"kind": "cron", "cron": when}
         case timedelta():

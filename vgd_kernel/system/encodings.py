@@ -33,7 +33,10 @@ A table has too few words for charset-normalizer to tell these apart.
 _RARE = ("iso8859_2", "cp852")
 """These have letters where cp1252 has signs such as ± and ¼, so they need a varied sample."""
 
-_SIGNS = re.compile(r"(?<![^\W\d])[€£¥§©®±×«„“‘–—…•¿¡µ]|[€°²³®™»“”’–—…\xa0](?![^\W\d])|[’\xa0°]")
+_SIGNS = re.compile(
+    r"(?<![^\W\d])[€£¥§©®±×«„“‘–—…•¿¡µ]|[€°²³®™»“”’–—…\xa0](?![^\W\d])|[’\xa0°]"
+    r"|(?<![^\W\d])[¼½¾](?![^\W\d])"
+)
 _LINES_BEYOND_ASCII = re.compile(rb"[ -~]{0,24}[\x80-\xff][^\r\n]{0,200}[\x30-\xff]{0,8192}")
 """A piece ends before a byte below 0x30, which no character of several bytes contains."""
 _WORDS_BEYOND_ASCII = re.compile(rb"[\x80-\xff]{4}")

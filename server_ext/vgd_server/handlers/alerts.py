@@ -6,6 +6,7 @@ from typing import Annotated
 
 from pydantic import Field
 
+from vgd_kernel.model.times import Seconds
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 
@@ -48,7 +49,7 @@ class SilenceBody(Body):
     """Which alerts nobody is told of, and for how long."""
 
     matchers: dict[_Text, _Text] = Field(min_length=1, max_length=20)
-    duration_s: float = Field(default=3600.0, gt=0, le=LONGEST_SILENCE_S)
+    duration_s: Seconds = Field(default=3600.0, gt=0, le=LONGEST_SILENCE_S)
     comment: _Text = ""
 
 

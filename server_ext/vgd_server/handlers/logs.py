@@ -14,7 +14,7 @@ class LogsHandler(VGDHandler):
         """Return the lines after a number; wait for the first one if asked."""
         deployments = (await self.platform()).deployments
         after = int(self.query_number("after", 0))
-        wait_s = self.query_number("wait_s", 0, most=MAX_WAIT_S)
+        wait_s = self.query_number("wait_s", 0, most=MAX_WAIT_S, unit="s")
         found = await deployments.journal(name).wait("log", after=after, timeout_s=wait_s)
         logs = [{"seq": record.seq, **record.body} for record in found]
         self.answer({"logs": logs, "next": found[-1].seq if found else after})

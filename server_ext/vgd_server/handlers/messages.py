@@ -37,7 +37,7 @@ class MessagesHandler(VGDHandler):
         deployments = (await self.platform()).deployments
         node = self.get_query_argument("node", "")
         after = int(self.query_number("after", 0))
-        wait_s = self.query_number("wait_s", 0, most=MAX_WAIT_S)
+        wait_s = self.query_number("wait_s", 0, most=MAX_WAIT_S, unit="s")
         is_marked = wants_marked_numbers(self)
         journal = deployments.journal(name)
         id = await deployments.node_id(name, node) if node else ""

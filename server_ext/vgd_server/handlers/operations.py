@@ -47,7 +47,7 @@ class SeriesHandler(VGDHandler):
         names, flows, workers = map(self.get_query_arguments, ("name", "flow", "worker"))
         statistic = self.get_query_argument("statistic", "mean")
         end_s = self.query_number("end", time.time(), most=LATEST_S)
-        start_s = max(end_s - self.query_number("span", 3600, most=LATEST_S), 0)
+        start_s = max(end_s - self.query_number("span", 3600, most=LATEST_S, unit="s"), 0)
         points = max(self.query_number("points", 360, most=MOST_POINTS), 1)
         if len(names) > MOST_NAMES or len(flows) + len(workers) > MOST_FLOWS:
             raise BodyError(

@@ -113,7 +113,7 @@ async def _prepare(handler: VGDHandler, name: str, body: StageBody) -> Promotion
 
 
 def _days(handler: VGDHandler) -> float:
-    return handler.query_number("days", DAYS, most=MOST_DAYS) or DAYS
+    return handler.query_number("days", DAYS, most=MOST_DAYS, unit="d") or DAYS
 
 
 ROUTES = [

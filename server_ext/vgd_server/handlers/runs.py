@@ -73,7 +73,7 @@ class RunHandler(VGDHandler):
         """Return one run; wait for its end if asked."""
         schedule = (await self.platform()).schedule
         await schedule.run(id, run)
-        wait_s = self.query_number("wait_s", 0, most=MAX_WAIT_S)
+        wait_s = self.query_number("wait_s", 0, most=MAX_WAIT_S, unit="s")
         await schedule.wait(run, timeout_s=wait_s)
         self.answer((await schedule.run(id, run)).model_dump(mode="json"))
 

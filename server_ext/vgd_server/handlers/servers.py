@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from pydantic import Field
 
+from vgd_kernel.model.times import Hours
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 
@@ -39,7 +40,7 @@ class ServerHandler(VGDHandler):
 class TokenBody(Body):
     """How long a token can be used."""
 
-    hours: float = Field(default=1.0, gt=0, le=24 * 30)
+    hours: Hours = Field(default=1.0, gt=0, le=24 * 30)
 
 
 class TokensHandler(VGDHandler):

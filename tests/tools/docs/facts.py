@@ -36,7 +36,8 @@ def settings() -> str:
     parts = [
         "# Settings",
         "A setting `name` is the key `name` in the table of its service in the file `vgd.toml` of "
-        "the server's folder, or the environment variable `VGD_NAME`, which wins.",
+        "the server's folder, or the environment variable `VGD_NAME`, which wins. A setting whose "
+        "name ends in `_s` or `_days` takes a number in that unit, or a duration such as `1h30m`.",
     ]
     for name, section in Settings.model_fields.items():
         model: Any = section.annotation

@@ -6,6 +6,8 @@ from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from vgd_kernel.model.times import Seconds
+
 
 class ClusterSettings(BaseModel):
     """Which workers run deployments, and when one of them counts as lost."""
@@ -34,11 +36,11 @@ class ClusterSettings(BaseModel):
     most_workers: int = Field(default=0, ge=0, le=64)
     """Worker processes that the own cluster grows to while much waits or answers are late, and
     shrinks from when it is calm; 0 (or not more than ``workers``): their number is fixed."""
-    silent_after_s: float = Field(default=2.0, gt=0.5)
+    silent_after_s: Seconds = Field(default=2.0, gt=0.5)
     """A worker whose pulse is not heard for this long is lost (a killed one is noticed at once)."""
-    orphan_timeout_s: float = Field(default=60.0, gt=0)
+    orphan_timeout_s: Seconds = Field(default=60.0, gt=0)
     """Workers of the own cluster end when no server has spoken to them for this long."""
-    look_every_s: float = Field(default=0.5, gt=0)
+    look_every_s: Seconds = Field(default=0.5, gt=0)
     """How often the Dask scheduler is asked which workers there are."""
 
 

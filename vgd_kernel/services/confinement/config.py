@@ -7,6 +7,7 @@ from typing import Literal, get_args
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
 from vgd_kernel.model.confinement import TRUSTED, Policy, listed
+from vgd_kernel.model.times import Seconds
 
 Place = Literal["deployments", "jobs", "spaces", "imported"]
 
@@ -32,9 +33,9 @@ class SandboxSettings(BaseModel):
     """Node types that run in confined flows although they reach past the sandbox."""
     sandbox_variables: str = ""
     """Variables of the process that confined flows see: `TZ, PLANT_*`."""
-    sandbox_time_s: float = Field(default=TRUSTED.time_s, gt=0, le=1e6)
+    sandbox_time_s: Seconds = Field(default=TRUSTED.time_s, gt=0, le=1e6)
     """Wall time that confined code has for one message."""
-    sandbox_cpu_s: float = Field(default=TRUSTED.cpu_s, gt=0, le=1e6)
+    sandbox_cpu_s: Seconds = Field(default=TRUSTED.cpu_s, gt=0, le=1e6)
     """Processor time that it has for one message."""
     sandbox_memory_mib: int = Field(default=TRUSTED.memory_mib, ge=16, le=1 << 20)
     """Memory of one confined node."""

@@ -10,6 +10,7 @@ from typing import Any, Literal
 from pydantic import AliasChoices, BaseModel, ConfigDict, Field, field_validator, model_validator
 
 from vgd_kernel.model.replicated import REPLICATED
+from vgd_kernel.model.times import Seconds
 
 _NAME = re.compile(r"[A-Za-z0-9_]+\Z")
 
@@ -27,7 +28,7 @@ class ContextStoreSettings(BaseModel):
     """Folder (``localfilesystem``) or name of the file (``sqlite``) inside of ``dir``."""
     cache: bool = True
     """``localfilesystem``: false looks at every access whether a file was changed by others."""
-    flush_interval_s: float = Field(
+    flush_interval_s: Seconds = Field(
         default=30.0, ge=0, validation_alias=AliasChoices("flush_interval_s", "flushInterval")
     )
     """Seconds from a change to its write; what a killed process loses at most."""
@@ -52,7 +53,7 @@ class ContextSettings(BaseModel):
     """The named stores; as a variable JSON, or ``file=localfilesystem,fast=memory``."""
     default_store: str = ""
     """Name of the store that is used where none is named; ``default`` or the first when empty."""
-    state_interval_s: float = Field(default=5.0, ge=0.05)
+    state_interval_s: Seconds = Field(default=5.0, ge=0.05)
     """How often what changed of a deployment's state is kept; what a killed worker loses."""
 
     @model_validator(mode="before")

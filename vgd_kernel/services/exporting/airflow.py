@@ -14,6 +14,7 @@ from string import Template
 from typing import Any
 
 from vgd_kernel.model.job import CronTrigger, IntervalTrigger, JobPlan, OnceTrigger
+from vgd_kernel.model.times import exact_duration
 from vgd_kernel.services.exporting.crontab import portable_cron
 from vgd_kernel.services.exporting.plans import all_notes
 from vgd_kernel.services.exporting.workflow import (
@@ -148,10 +149,8 @@ def _param(default: Any) -> str:
 
 
 def _duration(seconds: float) -> str:
-    for unit, size_s in (("days", 86400), ("hours", 3600), ("minutes", 60), ("seconds", 1)):
-        if seconds >= size_s and seconds % size_s == 0:
-            return f"timedelta({unit}={int(seconds // size_s)})"
-    return f"timedelta(seconds={seconds})"
+    count, unit = exact_duration(seconds, ("days", "hours", "minutes", "seconds"))
+    return f"timedelta({unit}={count})"
 
 
 def _mapping(items: Mapping[str, str]) -> str:

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from statistics import fmean, median
 from typing import Literal
 
+from vgd_kernel.model.times import format_duration
 from vgd_kernel.model.trends import Trend, fit
 from vgd_kernel.services.healing.incidents import Json
 
@@ -168,9 +169,7 @@ def span(seconds: float) -> str:
     >>> span(100), span(11_000), span(400_000)
     ('2 min', '3 h', '5 days')
     """
-    if seconds < 1.5 * HOUR_S:
-        return f"{max(1, round(seconds / MINUTE_S))} min"
-    return f"{seconds / HOUR_S:.0f} h" if seconds < 2 * DAY_S else f"{seconds / DAY_S:,.0f} days"
+    return format_duration(max(seconds, MINUTE_S), ("days", "h", "min"))
 
 
 __all__ = (

@@ -8,6 +8,8 @@ from urllib.parse import urlsplit
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
+from vgd_kernel.model.times import Seconds
+
 EVERY_SPACE = "*"
 
 
@@ -27,7 +29,7 @@ class HubSettings(BaseModel):
     hub_accounts: Literal["system", "one"] = "one"
     """`system`: everybody has an account of the machine, and the hub runs as root. `one`: all run
     as who starts the hub, and nothing keeps a notebook out of the files of others."""
-    hub_look_every_s: float = Field(default=15.0, gt=0)
+    hub_look_every_s: Seconds = Field(default=15.0, gt=0)
     """How often the service asks the hub who has left and who has lost a role, and for how long it
     believes what the hub has said of a token."""
     when_role_is_lost: Literal["keep", "stop"] = "keep"

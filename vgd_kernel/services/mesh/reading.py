@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
 import re
 from datetime import datetime, time, timedelta
 
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.times import parse_duration
 from vgd_kernel.services.mesh.picture import Connection, Machine, Picture
 
 Moment = str | float | datetime | timedelta
-
-UNITS_S = {"s": 1, "m": 60, "min": 60, "h": 3600}
 
 MACHINE_COLUMNS = ("machine", "role", "state", "load", "runs", "reason")
 LINK_COLUMNS = ("from", "to", "kind", "path", "latency", "loss", "rate")
@@ -33,8 +33,9 @@ def seconds_of(moment: Moment, now_s: float) -> float:
     if isinstance(moment, datetime):
         return moment.timestamp()
     text = str(moment).strip()
-    if ago := re.fullmatch(r"-?(\d+(?:\.\d+)?) *(s|m|min|h)(?: ago)?", text, re.IGNORECASE):
-        return now_s - float(ago[1]) * UNITS_S[ago[2].lower()]
+    with contextlib.suppress(ValueError):
+        ago = text.lower().removeprefix("-").removesuffix(" ago")
+        return now_s - parse_duration(ago, allow_bare=False)
     try:
         if re.fullmatch(r"\d{9,}(\.\d*)?", text) and math.isfinite(float(text)):
             return float(text)

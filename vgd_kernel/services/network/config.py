@@ -5,6 +5,7 @@ from __future__ import annotations
 from pydantic import BaseModel, ConfigDict, Field
 
 from vgd_kernel.model.network import NetworkTimes
+from vgd_kernel.model.times import OptionalSeconds, Seconds
 from vgd_kernel.services.network.cors import Cors
 
 
@@ -28,19 +29,19 @@ class NetworkSettings(BaseModel):
     http_node_cors: Cors | None = None
     """Which pages of other origins may use http in nodes: a table, or just the origins (``*`` for
     all); none when absent. Node-RED's ``httpNodeCors``."""
-    inbound_websocket_timeout_s: float = Field(default=5.0, ge=0)
+    inbound_websocket_timeout_s: Seconds = Field(default=5.0, ge=0)
     """How long a WebSocket on a path that no node serves may wait for one, then it is closed."""
     tcp_message_queue_size: int = Field(default=1000, gt=0)
     """Messages that wait for a connection of a tcp request node; then the oldest is dropped."""
-    socket_reconnect_s: float = Field(default=10.0, gt=0)
+    socket_reconnect_s: Seconds = Field(default=10.0, gt=0)
     """Seconds before a TCP client connects again."""
-    mqtt_reconnect_s: float = Field(default=5.0, gt=0)
+    mqtt_reconnect_s: Seconds = Field(default=5.0, gt=0)
     """Seconds before an MQTT client connects again."""
-    socket_timeout_s: float | None = Field(default=None, gt=0)
+    socket_timeout_s: OptionalSeconds = Field(default=None, gt=0)
     """Seconds without traffic after which a TCP connection is closed; never when absent."""
     http_user_agent: str = "VisualGridDev"
     """What http request nodes call themselves, where a message does not say it."""
-    http_request_timeout_s: float = Field(default=120.0, gt=0)
+    http_request_timeout_s: Seconds = Field(default=120.0, gt=0)
     """Longest HTTP request in seconds, unless its message says otherwise."""
 
     def times(self) -> NetworkTimes:

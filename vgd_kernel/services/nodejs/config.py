@@ -6,6 +6,8 @@ from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from vgd_kernel.model.times import Seconds
+
 
 class NodeJsSettings(BaseModel):
     """Which Node.js runs community nodes, and where their packages lie."""
@@ -20,7 +22,7 @@ class NodeJsSettings(BaseModel):
     node_red_dir: Path | None = None
     """Folder whose ``node_modules`` holds Node-RED's runtime, for machines that cannot reach npm;
     by default it is installed with the first community node."""
-    node_silence_s: float = Field(default=10.0, gt=0)
+    node_silence_s: Seconds = Field(default=10.0, gt=0)
     """Seconds that Node.js may leave its heartbeat unanswered before it is restarted."""
 
 

@@ -7,6 +7,7 @@ from typing import Annotated, Literal
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, SecretStr
 
+from vgd_kernel.model.times import Seconds
 from vgd_kernel.services.network.cors import Cors
 
 
@@ -77,7 +78,7 @@ class ServeSettings(BaseModel):
     """Who may log in with a password and so get a token."""
     admin_default: Permissions = ()
     """What is allowed without logging in, where logging in is asked for; nothing at first."""
-    session_expiry_s: float = Field(default=604_800.0, gt=0)
+    session_expiry_s: Seconds = Field(default=604_800.0, gt=0)
     """Seconds that a log-in lasts; a week, as in Node-RED."""
 
     state: Path | None = None

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pydantic import BaseModel, ConfigDict, Field, SecretStr
 
+from vgd_kernel.model.times import Seconds, WholeSeconds
+
 KERNEL_START_S = 300
 """Seconds that a kernel may take when nobody says; the usual 60 s are short for a shared disk."""
 
@@ -15,17 +17,17 @@ class ScheduleSettings(BaseModel):
 
     jobs_at_once: int = Field(default=2, ge=1, le=64)
     """Runs of jobs that go on at the same time; further ones wait as ``queued``."""
-    late_limit_s: float = Field(default=60.0, gt=0)
+    late_limit_s: Seconds = Field(default=60.0, gt=0)
     """A due time longer ago was missed (no server ran, the machine slept); then a job's
     ``catch_up`` says what becomes of it."""
     caught_up_runs: int = Field(default=100, ge=1, le=10_000)
     """Most missed due times that a job with ``catch_up = "all"`` makes up for."""
     waiting_runs: int = Field(default=100, ge=1, le=10_000)
     """Most runs of one job that wait; further ones are left out, and say so."""
-    file_look_s: float = Field(default=1.0, gt=0)
+    file_look_s: Seconds = Field(default=1.0, gt=0)
     """Wait between two looks at files that start jobs; a file counts when it has not changed for
     so long."""
-    kernel_start_s: int = Field(default=KERNEL_START_S, ge=1)
+    kernel_start_s: WholeSeconds = Field(default=KERNEL_START_S, ge=1)
     """Longest wait for the kernel of a job's notebook; it loads what its profile says first."""
     job_broker: SecretStr | None = None
     """MQTT broker whose messages start jobs: ``mqtt://USER:PASSWORD@HOST:1883``, ``mqtts://`` for

@@ -6,6 +6,8 @@ from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
+from vgd_kernel.model.times import Seconds
+
 
 class SecretSettings(BaseModel):
     """What a secret may refer to. Nothing is allowed by default: who sets a secret can use it."""
@@ -31,7 +33,7 @@ class SecretSettings(BaseModel):
     """Namespace of Vault, where it has several."""
     vault_ca_file: Path | None = None
     """Certificates by which Vault is trusted; those of the system when absent."""
-    vault_timeout_s: float = Field(default=10.0, gt=0, le=300)
+    vault_timeout_s: Seconds = Field(default=10.0, gt=0, le=300)
     """Time for an answer of Vault."""
 
     @field_validator("secret_variables", "secret_folders", "vault_paths", mode="before")

@@ -6,6 +6,8 @@ from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from vgd_kernel.model.times import Seconds
+
 
 class SpaceSettings(BaseModel):
     """Where the spaces of a JupyterHub's users are, and whose their processes are."""
@@ -24,7 +26,7 @@ class SpaceSettings(BaseModel):
     space_pod: Path | None = None
     """File with the template of a space's pod; the Helm chart sets it. Each space is then a pod in
     the service's namespace, not a process."""
-    space_rests_after_s: float = Field(default=900.0, gt=0)
+    space_rests_after_s: Seconds = Field(default=900.0, gt=0)
     """Seconds without a request after which a space without jobs and deployments is stopped."""
     hub_limits: Path | None = None
     """File with the limits of the hub (``vgd limit --hub``); the service names it to each space."""

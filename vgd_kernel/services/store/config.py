@@ -6,6 +6,8 @@ from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from vgd_kernel.model.times import Seconds
+
 
 class StoreSettings(BaseModel):
     """Where and how much is kept."""
@@ -21,7 +23,7 @@ class StoreSettings(BaseModel):
     server_port: int = Field(default=8800, ge=1, le=65532)
     """With several servers: the first of four ports in a row that this one opens on ``listen``
     (other servers, etcd's clients, etcd's members, Dask). Unused while there is one server."""
-    takeover_s: float = Field(default=2.5, ge=1, le=60)
+    takeover_s: Seconds = Field(default=2.5, ge=1, le=60)
     """With several servers: how long the leader may be silent before another one takes over."""
     etcd_program: str = "etcd"
     """With several servers: the etcd (3.4 or newer) that is started beside each of them."""

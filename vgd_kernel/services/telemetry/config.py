@@ -8,6 +8,8 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, SecretStr, field_validator
 
+from vgd_kernel.model.times import Seconds
+
 _RECEIVER = re.compile(r"(slack:)?https?://[\w.:@%\[\]-]+([/?]\S*)?|mailto:\S+@\S+|flow:[^/]+/.+")
 
 
@@ -16,7 +18,7 @@ class TelemetrySettings(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    metrics_interval_s: float = Field(default=5.0, ge=0.1, le=300)
+    metrics_interval_s: Seconds = Field(default=5.0, ge=0.1, le=300)
     """Time between two snapshots of all metrics; alerts and remedies are decided on each."""
     metrics_port: int | None = Field(default=None, ge=0, le=65_535)
     """Port on which ``vgd worker`` and ``vgd serve`` answer ``/metrics`` and nothing else; none
@@ -45,10 +47,10 @@ class TelemetrySettings(BaseModel):
     again when they change. A rule takes the place of a built-in one of the same name."""
     builtin_alerts: bool = True
     """Whether the rules that come with the package are evaluated."""
-    alert_wait_s: float = Field(default=30.0, ge=0, le=3600)
+    alert_wait_s: Seconds = Field(default=30.0, ge=0, le=3600)
     """News of alerts is gathered for so long into one message; further news of the same rule waits
     ten times as long."""
-    alert_repeat_s: float = Field(default=14_400.0, gt=0)
+    alert_repeat_s: Seconds = Field(default=14_400.0, gt=0)
     """People are reminded after so long of an alert that nobody has acknowledged."""
 
     @field_validator("trace_flows", "alert_to", "alert_rules", mode="before")

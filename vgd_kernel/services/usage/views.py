@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.model.times import format_duration
 from vgd_kernel.services.usage.limits import RESOURCES, amount_text
 
 if TYPE_CHECKING:
@@ -142,8 +143,8 @@ def _series(days: list[dict[str, Any]]) -> dict[str, dict[str, Counter[str]]]:
 
 
 def _duration(seconds: float) -> str:
-    size, unit = next(pair for pair in ((3600, "h"), (60, "min"), (0, "s")) if seconds >= pair[0])
-    return f"{seconds / (size or 1):,.1f} {unit}" if seconds > 0 else ""
+    text = format_duration(seconds, ("h", "min", "s"), at_least=1, decimals=1)
+    return text if seconds > 0 else ""
 
 
 __all__ = ("Report", "draw", "label_of", "numbers", "texts")

@@ -9,7 +9,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.telemetry.alerting.templates import render
-from vgd_kernel.services.telemetry.promql.parser import parse, parse_duration
+from vgd_kernel.services.telemetry.promql.parser import parse, strict_duration
 from vgd_kernel.services.telemetry.promql.syntax import Expression, PromqlError, kind_of
 
 MOST_BYTES = 1_000_000
@@ -108,8 +108,8 @@ def _rule(entry: Any, group: Mapping[str, Any], file: str) -> Rule:
         is_recording="record" in entry,
         text=entry["expr"],
         expression=expression,
-        for_s=parse_duration(_text(entry, "for") or "0"),
-        keep_firing_s=parse_duration(_text(entry, "keep_firing_for") or "0"),
+        for_s=strict_duration(_text(entry, "for") or "0"),
+        keep_firing_s=strict_duration(_text(entry, "keep_firing_for") or "0"),
         labels=_templates(group, "labels") | _templates(entry, "labels"),
         annotations=_templates(entry, "annotations"),
         file=file,

@@ -7,6 +7,7 @@ import warnings
 from dataclasses import replace
 from typing import Literal, NoReturn
 
+from vgd_kernel.model.times import parse_duration
 from vgd_kernel.services.telemetry.promql.functions import AGGREGATIONS, SIGNATURES
 from vgd_kernel.services.telemetry.promql.syntax import (
     COMPARISONS,
@@ -44,7 +45,6 @@ _DURATION = re.compile(
     "".join(rf"(?:(\d{{1,12}}){unit})?" for unit in ("y", "w", "d", "h", "m(?!s)", "s", "ms")),
     re.ASCII,
 )
-_UNITS_S = (365 * 86_400, 7 * 86_400, 86_400, 3600, 60, 1, 0.001)
 _ESCAPES = {"n": "\n", "t": "\t", "r": "\r", "\\": "\\", '"': '"', "'": "'"}
 _NOT_RE2 = re.compile(r"\(\?(?:<?[=!]|P=)|\\[1-9]|\[\[:")
 
@@ -70,16 +70,15 @@ def parse(text: str) -> Expression:
     return _Parser(text).whole()
 
 
-def parse_duration(text: str) -> float:
-    """Return the seconds of a duration such as ``1h30m``.
+def strict_duration(text: str) -> float:
+    """Return the seconds of a duration that Prometheus accepts too, such as ``1h30m``.
 
     Raises:
         PromqlError: It is none.
     """
-    match = _DURATION.fullmatch("0s" if text == "0" else text)
-    if not text or match is None:
+    if not text or not (text == "0" or _DURATION.fullmatch(text)):
         raise PromqlError(f"saw the duration {text!r}; expected one such as 30s, 5m or 1h30m.")
-    return sum(int(n or 0) * unit_s for n, unit_s in zip(match.groups(), _UNITS_S, strict=True))
+    return parse_duration(text)
 
 
 def _unsupported(what: str, instead: str = "") -> NoReturn:
@@ -270,7 +269,7 @@ class _Parser:
         selector = Selector(name, tuple(matchers), tuple(equal))
         if not self._accept("["):
             return selector
-        range_s = parse_duration(self._take("duration", "a duration such as 5m"))
+        range_s = strict_duration(self._take("duration", "a duration such as 5m"))
         if self._next == ":":
             _unsupported("a subquery")
         if not 0 < range_s <= LONGEST_RANGE_S:
@@ -298,4 +297,4 @@ def _pattern(text: str) -> re.Pattern[str]:
         raise PromqlError(f"saw {text!r}: {error}; expected a regular expression.") from None
 
 
-__all__ = ("LONGEST_RANGE_S", "MOST_CHARACTERS", "MOST_TERMS", "parse", "parse_duration")
+__all__ = ("LONGEST_RANGE_S", "MOST_CHARACTERS", "MOST_TERMS", "parse", "strict_duration")

@@ -6,17 +6,19 @@ from typing import Literal
 
 from pydantic import BaseModel, ConfigDict, Field, SecretStr, field_validator
 
+from vgd_kernel.model.times import Days
+
 
 class SeriesSettings(BaseModel):
     """How long metrics are kept, and which time series database gets them too."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
-    series_sample_days: float = Field(default=1, ge=0.05, le=3650)
+    series_sample_days: Days = Field(default=1, ge=0.05, le=3650)
     """Days for which every sample of the metrics is kept."""
-    series_minute_days: float = Field(default=30, ge=1, le=3650)
+    series_minute_days: Days = Field(default=30, ge=1, le=3650)
     """Days for which mean, least and greatest value of each minute are kept."""
-    series_days: float = Field(default=400, ge=1, le=36500)
+    series_days: Days = Field(default=400, ge=1, le=36500)
     """Days for which those of each quarter of an hour are kept."""
     series_size_mib: int = Field(default=1024, ge=1)
     """Size of the file of time series; above it the oldest go early, checked once an hour."""

@@ -1,0 +1,68 @@
+"""A duration is written the same way in commands, settings, Python arguments and REST fields."""
+
+from datetime import datetime, timedelta
+
+import pytest
+
+from vgd_kernel.cli.main import make_parser
+from vgd_kernel.model.errors import FlowError, PlatformError
+from vgd_kernel.model.job import JobPlan
+from vgd_kernel.model.periods import period
+from vgd_kernel.model.rollouts import RolloutPlan
+from vgd_kernel.model.times import parse_duration
+from vgd_kernel.notebook.job import trigger_of
+from vgd_kernel.services.mesh.reading import seconds_of
+from vgd_kernel.settings import read_settings
+
+NOW = datetime.fromisoformat("2026-03-10 12:00")
+
+
+def option(name, *words):
+    return getattr(make_parser(words[0]).parse_args(words), name)
+
+
+@pytest.mark.parametrize("text", ["1h30m", "1.5h", "90min", "90 minutes", "1H 30m", "5400000ms"])
+def test_every_surface_accepts_every_spelling(text, tmp_path):
+    plan = JobPlan(target="a", timeout_s=text, trigger={"kind": "interval", "every_s": text})
+    found = [
+        option("every", "job", "add", "a.ipynb", "--every", text),
+        option("duration", "alerts", "silence", "a=b", "--for", text),
+        option("timeout", "run", "a.json", "--timeout", text),
+        option("hours", "servers", "token", "--hours", text) * 3600,
+        read_settings(tmp_path, {"VGD_ALERT_REPEAT_S": text}).telemetry.alert_repeat_s,
+        read_settings(tmp_path, {"VGD_SERIES_SAMPLE_DAYS": text}).series.series_sample_days * 86400,
+        plan.timeout_s,
+        plan.trigger.every_s,
+        RolloutPlan(strategy="judged", duration_s=text).duration_s,
+        trigger_of(text, "")["every_s"],
+        10_000 - seconds_of(text, 10_000),
+    ]
+    assert found == [5400] * len(found)
+    assert period(text, NOW) == (NOW - timedelta(minutes=90), NOW)
+
+
+def test_a_bare_number_is_in_the_unit_of_its_option():
+    assert option("hours", "servers", "token", "--hours", "2") == 2
+    assert option("timeout", "run", "a.json", "--timeout", "1e3") == 1000
+
+
+@pytest.mark.parametrize("text", ["", "h", "1h30", "-1h", "1 month", "1mo", "1,5h", "1h soon"])
+def test_other_text_is_refused(text):
+    with pytest.raises(ValueError, match="is not a duration"):
+        parse_duration(text)
+
+
+def test_a_capital_m_is_a_minute_except_among_calendar_words():
+    assert parse_duration("3M") == 180
+    with pytest.raises(FlowError, match="expected words"):
+        period("3M", NOW)
+
+
+def test_limits_apply_to_the_parsed_value(tmp_path):
+    with pytest.raises(PlatformError, match="less than or equal to 3600"):
+        read_settings(tmp_path, {"VGD_ALERT_WAIT_S": "2h"})
+
+
+@pytest.mark.parametrize("text", ["0 6 * * mon", "@daily", "5"])
+def test_cron_text_is_not_taken_for_a_duration(text):
+    assert trigger_of(text, "UTC")["cron"] == text
