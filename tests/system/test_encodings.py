@@ -2,8 +2,8 @@
 
 import pytest
 
-from vgd_kernel.nodes.data._formats.encodings import decoded, encoding_of
-from vgd_kernel.services.documents.decoding import decode
+from vgd_kernel.features.documents.reading.decoding import decode
+from vgd_kernel.features.tables.nodes._formats.encodings import decoded, encoding_of
 
 
 @pytest.mark.parametrize(

@@ -17,10 +17,10 @@ from urllib.parse import quote
 
 import aiohttp
 
+from vgd_kernel.features.hub.spaces import SHARED
+from vgd_kernel.features.hub.spaces.entry import GROUP
 from vgd_kernel.model.rights import granted
 from vgd_kernel.services.rights import RightsSettings
-from vgd_kernel.services.spaces import SHARED
-from vgd_kernel.services.spaces.entry import GROUP
 from vgd_kernel.system.files import write_private
 
 SCOPES = ("list:users", "list:groups", "read:users", "read:roles:groups")

@@ -1,0 +1,49 @@
+"""The encoding of a table's file, with errors that point to the form's field."""
+
+from __future__ import annotations
+
+import codecs
+
+from vgd_kernel.features.tables.nodes._formats.terms import TableError
+from vgd_kernel.system.encodings import detect_encoding, marked_encoding
+
+
+def encoding_of(data: bytes, named: str, *, is_whole: bool) -> str:
+    """Return the name of the codec for a file, or for its beginning.
+
+    Raises:
+        TableError: The named one does not exist.
+    """
+    if marked := marked_encoding(data):
+        return marked
+    if named:
+        try:
+            "a".encode(named)
+        except (LookupError, ValueError):
+            raise TableError(
+                f'there is no encoding "{named}"; expected one such as utf-8 or cp1252.',
+                field="encoding",
+            ) from None
+        return codecs.lookup(named).name
+    return detect_encoding(data, is_whole=is_whole)
+
+
+def decoded(data: bytes, encoding: str, *, is_whole: bool = True) -> str:
+    """Return the text, without the marks that some programs put at its ends.
+
+    Raises:
+        TableError: It is not in this encoding.
+    """
+    try:
+        text = codecs.getincrementaldecoder(encoding)().decode(data, is_whole)
+    except UnicodeError as error:
+        line = data.count(b"\n", 0, getattr(error, "start", 0)) + 1
+        raise TableError(
+            f"line {line} is not in {encoding}; expected one encoding for the whole file. Set the "
+            "encoding, or save the file as UTF-8.",
+            field="encoding",
+        ) from None
+    return text.lstrip("\ufeff").rstrip("\0\x1a")
+
+
+__all__ = ("decoded", "encoding_of")
