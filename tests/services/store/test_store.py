@@ -9,9 +9,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from vgd_kernel.features.deployments.store.copies import PlacedCopy
+from vgd_kernel.features.deployments.store.journal import Cursor, Record
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.services.store import Cursor, PlacedCopy, Record, Store, StoreSettings
+from vgd_kernel.services.store import Store, StoreSettings
 from vgd_kernel.services.store.migrations import MIGRATIONS
 from vgd_kernel.system.sqlite import Database
 

@@ -11,7 +11,6 @@ import contextlib
 import itertools
 import json
 import logging
-import os
 import signal
 import time
 from collections.abc import Callable, Sequence
@@ -22,7 +21,6 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel.features.deployments.announcing import await_card
 from vgd_kernel.features.deployments.control.dashboard import Dashboard
-from vgd_kernel.features.deployments.ending import runs
 from vgd_kernel.features.deployments.settings import ClusterSettings
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.cluster.addresses import LOOPBACK, is_local
@@ -30,6 +28,7 @@ from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.system.files import write_whole
+from vgd_kernel.system.process import Process, runs, send_signal, start
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.trust import Trust
@@ -144,8 +143,7 @@ class EmbeddedCluster:
         for name in by_number[self._most :] if self._most else ():
             self._names.discard(name)
             if name in self._pids:
-                with contextlib.suppress(ProcessLookupError):
-                    os.kill(self._pids[name], signal.SIGTERM)
+                send_signal(self._pids[name], signal.SIGTERM)
 
     def grow(self) -> None:
         """Have one worker more, unless that is over the limit."""
@@ -157,8 +155,7 @@ class EmbeddedCluster:
     def end(self, card: WorkerCard) -> None:
         """Have one worker less: one that is empty."""
         self._names.discard(card.name)
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(card.pid, signal.SIGTERM)
+        send_signal(card.pid, signal.SIGTERM)
 
     def _begin(self, name: str, process: psutil.Process | None) -> None:
         self._names.add(name)
@@ -221,7 +218,7 @@ class EmbeddedCluster:
         if (
             self._closing.is_set() or name not in self._names
         ):  # that came while it was being started
-            child.terminate()
+            child.popen.terminate()
 
         async def greet() -> None:
             card = await await_card(self._scratch, name, child.pid)
@@ -241,7 +238,7 @@ class EmbeddedCluster:
         while runs(process):  # noqa: ASYNC110 - there is no event to wait for
             await asyncio.sleep(self._settings.look_every_s)
 
-    async def _spawn(self, name: str) -> asyncio.subprocess.Process:
+    async def _spawn(self, name: str) -> Process:
         arguments = [
             *self._command,
             "--scheduler", str(self._scheduler.address),
@@ -257,14 +254,7 @@ class EmbeddedCluster:
             identity = await asyncio.to_thread(self._trust.identity_for, name, folder)
             arguments += ["--identity", str(identity)]
         with self._open_log(name) as log:
-            return await asyncio.create_subprocess_exec(
-                *arguments,
-                stdin=asyncio.subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-                cwd=self._work_dir,
-                start_new_session=True,  # Ctrl+C in the server's terminal is not for workers
-            )
+            return await start(arguments, stdout=log, stderr=log, cwd=self._work_dir)
 
     def _open_log(self, name: str) -> IO[bytes]:
         path = self._folder / "logs" / f"{name}.log"
@@ -275,8 +265,7 @@ class EmbeddedCluster:
     def lost(self, card: WorkerCard) -> None:
         """End a worker that the server has lost but that may still be there, say frozen."""
         if card.pid in self._pids.values():
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(card.pid, signal.SIGKILL)
+            send_signal(card.pid, signal.SIGKILL)
 
     async def close(self) -> None:
         """Stop the workers and the scheduler."""
@@ -293,8 +282,7 @@ class EmbeddedCluster:
 
     def _signal(self, number: signal.Signals) -> None:
         for pid in self._pids.values():
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, number)
+            send_signal(pid, number)
 
     def _note(self, name: str, process: psutil.Process) -> None:
         self._pids[name] = process.pid
