@@ -5,6 +5,7 @@ import os
 from collections.abc import Iterator
 
 import httpx
+import patience
 import pytest
 from hypothesis import HealthCheck, settings
 
@@ -33,6 +34,19 @@ vars(httpx._config.DEFAULT_TIMEOUT_CONFIG).update(connect=60, read=60, write=60,
 
 def pytest_collection_finish() -> None:
     gc.freeze()  # else each full collection looks through all modules and tests again
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    patience.is_raised = item.get_closest_marker("defaults") is None
+
+
+@pytest.fixture(autouse=True)
+def _raised_limits(request: pytest.FixtureRequest) -> Iterator[None]:
+    with pytest.MonkeyPatch.context() as patch:
+        if patience.is_raised:
+            patience.raise_limits(patch, request.node.nodeid.split("/"))
+        yield
 
 
 @pytest.fixture(autouse=True, scope="module")

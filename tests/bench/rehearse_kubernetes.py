@@ -22,10 +22,13 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+sys.path.append(str(Path(__file__).parents[1] / "tools"))
+
 import yaml
-from kube.control_plane import CHART, missing_programs, wait_for
-from kube.flows import FLOWS, ask, events, greeter, holder, ready, resource, server, wait_until
+from kube.control_plane import CHART, missing_programs
+from kube.flows import FLOWS, ask, events, greeter, holder, ready, resource, server, status_when
 from kube.kubelet import Kubelet, cluster
+from waiting import wait_until
 
 DEBUG = {"type": "debug"}
 FILE = {"configMapKeyRef": {"name": "files", "key": "flow.json"}}
@@ -79,7 +82,7 @@ class Rehearsal:
 
     def apply(self) -> str:
         self.plane.apply(resource("hello", **greeter("'hello'")))
-        wait_until(self.plane, "hello", "Running", readyReplicas=1, revision=1)
+        status_when(self.plane, "hello", "Running", readyReplicas=1, revision=1)
         assert self.ask(0) == ["hello", 1]
         table = self.plane.run("kubectl", "get", "vgdflows")
         assert re.search(r"READY +REASON .*\nhello +True +Running +1 +1 +\d+ +1 ", table), table
@@ -87,7 +90,7 @@ class Rehearsal:
 
     def scale_up(self) -> str:
         self.plane.run("kubectl", "scale", "vgdflow/hello", "--replicas=2")
-        status = wait_until(self.plane, "hello", "Running", readyReplicas=2)
+        status = status_when(self.plane, "hello", "Running", readyReplicas=2)
         assert (self.ask(0), self.ask(1)) == (["hello", 2], ["hello", 1])
         return str(status["message"])
 
@@ -95,19 +98,19 @@ class Rehearsal:
         before, operator = self.everything(), self.kubelet.named("vgd-operator")
         operator.may_start.clear()
         operator.kill()
-        wait_for(lambda: operator.process is None, "the operator's end")
+        wait_until(lambda: operator.process is None, "the operator's end")
         assert (self.ask(0), self.ask(1)) == (["hello", 3], ["hello", 2])
         # what its successor has to restore shows when that has looked at everything
         self.plane.patch(FLOWS, "hello/status", {"status": {"conditions": []}}).raise_for_status()
         operator.may_start.set()
-        wait_until(self.plane, "hello", "Running", readyReplicas=2)
+        status_when(self.plane, "hello", "Running", readyReplicas=2)
         assert self.everything() == before
         assert (self.ask(0), self.ask(1)) == (["hello", 4], ["hello", 3])
         return "The same pods, processes, certificates and revision; the counts went on."
 
     def scale_down(self) -> str:
         self.plane.run("kubectl", "scale", "vgdflow/hello", "--replicas=1")
-        status = wait_until(self.plane, "hello", "Running", readyReplicas=1, replicas=1)
+        status = status_when(self.plane, "hello", "Running", readyReplicas=1, replicas=1)
         assert self.ask(0) == ["hello", 5]
         return str(status["message"])
 
@@ -122,9 +125,9 @@ class Rehearsal:
             states = [c["status"] for pod in pods for c in pod["status"].get("conditions", ())]
             return all(image.endswith(f":{tag}") for image in images) and states == ["True"] * 3
 
-        wait_for(are_new, "the pods of the new version")
+        wait_until(are_new, "the pods of the new version")
         assert self.ask(0)[0] == "hello"
-        status = wait_until(self.plane, "hello", "Running", readyReplicas=1, revision=1)
+        status = status_when(self.plane, "hello", "Running", readyReplicas=1, revision=1)
         assert self.plane.get("secrets", "vgd-server")["data"] == token
         # the variant beside a hub, checked by the API server and not installed
         beside_hub = self.plane.run("helm", "template", "vgd", str(CHART), "--set=hub.enabled=true")
@@ -138,7 +141,7 @@ class Rehearsal:
         """The fields of these resources came with the upgrade of the definition."""
         flows = self.plane.path(FLOWS)
         both = resource("both", nodes=[DEBUG], flowFrom=FILE)
-        wait_for(
+        wait_until(
             lambda: (
                 "either nodes or flowFrom"
                 in self.plane.http.post(flows, params={"dryRun": "All"}, json=both).text
@@ -147,7 +150,7 @@ class Rehearsal:
         )
         self.plane.apply(*(resource(name, **spec) for name, (spec, _, _) in BAD.items()))
         for name, (_, reason, cause) in BAD.items():
-            message = wait_until(self.plane, name, reason, status="False")["message"]
+            message = status_when(self.plane, name, reason, status="False")["message"]
             assert cause in message
             assert ("Warning", reason, message) in events(self.plane, name)
             assert self.plane.get("statefulsets", f"flow-{name}") is None
@@ -160,15 +163,15 @@ class Rehearsal:
             entries = api.get("deployments/hello/revisions/1").json()["flow"][:-1]
         text = json.dumps(entries).replace("'hello'", "$env('WORD')")
         self.plane.apply(resource("hello", flowFrom=FILE, secrets=SECRET))
-        wait_until(self.plane, "hello", "SecretNotFound")
-        wait_for(lambda: "1 goes on" in ready(self.plane, "hello")["message"], "the old revision")
+        status_when(self.plane, "hello", "SecretNotFound")
+        wait_until(lambda: "1 goes on" in ready(self.plane, "hello")["message"], "the old revision")
         assert self.ask(0)[0] == "hello"
         self.plane.apply(
             holder("Secret", "words", {"word": "salut"}),
             holder("ConfigMap", "files", {"flow.json": text}),
         )
-        wait_for(lambda: self.ask(0)[0] == "salut", "the secret in the flow")
-        return str(wait_until(self.plane, "hello", "Running", revision=2)["message"])
+        wait_until(lambda: self.ask(0)[0] == "salut", "the secret in the flow")
+        return str(status_when(self.plane, "hello", "Running", revision=2)["message"])
 
     def delete(self) -> str:
         self.plane.run("kubectl", "delete", "vgdflow/hello")
@@ -182,7 +185,7 @@ class Rehearsal:
             pod = self.kubelet.pods.get(f"flow-hello-{ordinal}")
             return pod and ask(pod.address)
 
-        return list(wait_for(answer, f"the flow on pod {ordinal}"))
+        return list(wait_until(answer, f"the flow on pod {ordinal}"))
 
     def everything(self) -> dict[str, Any]:
         """Return what shows that nothing was made anew or written again."""

@@ -16,6 +16,9 @@ import tempfile
 from itertools import chain
 from pathlib import Path
 
+# the helpers that the tests use too
+sys.path.extend(str(Path(__file__).parents[1] / folder) for folder in ("tools", "e2e"))
+
 import ai.command
 import backup.command
 import canvas.command
@@ -42,7 +45,6 @@ from goals import measure_parts
 from nodered.command import Wanted, compare
 
 HERE = Path(__file__).parent
-sys.path.append(str(HERE.parent / "e2e"))  # lab_driver, which the browser tests use too
 ROWS = {
     "engine.json": engine.command.PARTS,
     "wires.json": wires.command.PARTS,

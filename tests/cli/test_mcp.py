@@ -7,8 +7,9 @@ import json
 import sys
 
 import pytest
-from counterparts import calling, error_of, result_of, until
+from counterparts import calling, error_of, result_of
 from mcp import Client as McpClient
+from waiting import wait_until
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.services.agents.assistants import PlatformServer
@@ -59,7 +60,7 @@ def test_an_assistant_writes_checks_runs_deploys_and_reads(home):
             assert (ran["state"], ran["results"]) == ("succeeded", {"doubled": 8})
             assert use("deploy_flow", name="a", path="a.flow.json")["state"] == "running"
             use("send_message", name="a", node="f", payload=5)
-            assert until(lambda: use("read_messages", name="a"))[0]["value"] == 10
+            assert wait_until(lambda: use("read_messages", name="a"))[0]["value"] == 10
             assert "seen" in [line["text"] for line in use("read_logs", name="a")]
             assert use("deployment_status", name="a")["nodes"]
             use("stop_deployment", name="a")

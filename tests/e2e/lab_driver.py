@@ -18,10 +18,12 @@ from pathlib import Path
 from typing import Any
 
 import nbformat
-import processes
 import psutil
 from page_scripts import GO_ON, RESTART, SETTLE, STAND_STILL, THEME, TIDY, WATCH_PROMPT
+from patience import server_variables
 from playwright.sync_api import Locator, Page, expect
+from ports import KERNEL_PORTS, free_port
+from waiting import wait_until
 
 ARTIFACTS = Path(__file__).parents[1] / "artifacts"
 NOTEBOOKS = Path(__file__).parents[2] / "notebooks"
@@ -46,7 +48,6 @@ UNUSED = (
 )  # fmt: skip
 """Parts of JupyterLab that the tests have no use for, and that each page would load."""
 
-free_port = processes.a_free_port
 
 STOP_LIMIT_S = 20
 """Our own workers are killed after 8 s at most; JupyterLab's kernels after 5 s."""
@@ -93,7 +94,7 @@ class Lab:
                 stderr=log,
                 start_new_session=True,
             )
-        wait_for(lambda: answers(f"{self.url}/api?token={self.token}"), 120, "JupyterLab to answer")
+        wait_until(lambda: answers(f"{self.url}/api?token={self.token}"), "JupyterLab to answer")
 
     def stop(self, number: int = signal.SIGTERM) -> None:
         """Stop the server and what it started.
@@ -140,14 +141,6 @@ def answers(url: str) -> bool:
         return False
 
 
-def wait_for(condition, timeout_s: float, what: str) -> None:
-    """Wait until a condition of another process holds."""
-    deadline = time.monotonic() + timeout_s
-    while not condition():
-        assert time.monotonic() < deadline, f"waited {timeout_s} s for {what}"
-        time.sleep(0.1)
-
-
 def write_json(file: Path, data: object) -> None:
     """Write a JSON file and the folders above it."""
     file.parent.mkdir(parents=True, exist_ok=True)
@@ -156,15 +149,8 @@ def write_json(file: Path, data: object) -> None:
 
 def read_whole(file: Path) -> Any:
     """Return the JSON of a file that JupyterLab's server may just write: it does so in place."""
-    found = []
-
-    def is_whole() -> bool:
-        with contextlib.suppress(ValueError):
-            found.append(json.loads(file.read_text("utf-8")))
-        return bool(found)
-
-    wait_for(is_whole, 60, f"all of {file.name}")
-    return found[0]
+    what = f"all of {file.name}"
+    return wait_until(lambda: [json.loads(file.read_text("utf-8"))], what, despite=ValueError)[0]
 
 
 def make_lab(folder: Path, *, collaborative: bool, whole: bool = False) -> Lab:
@@ -183,7 +169,8 @@ def make_lab(folder: Path, *, collaborative: bool, whole: bool = False) -> Lab:
         "JUPYTERLAB_SETTINGS_DIR": str(folder / "settings"),
         "IPYTHONDIR": str(folder / "ipython"),
         "VGD_STATE_DIR": str(folder / "vgd"),
-        "VGD_SILENT_AFTER_S": "60",  # a worker that the machine holds up is not lost
+        **server_variables(),
+        "VGD_HEALING": "on",
     }
     write_json(
         folder / "settings/@jupyterlab/apputils-extension/notification.jupyterlab-settings",
@@ -203,7 +190,7 @@ def make_lab(folder: Path, *, collaborative: bool, whole: bool = False) -> Lab:
             "disabledExtensions": {f"{name}-extension": True for name in names},
         },
     )
-    (folder / "config/jupyter_server_config.py").write_text(processes.KERNEL_PORTS, "utf-8")
+    (folder / "config/jupyter_server_config.py").write_text(KERNEL_PORTS, "utf-8")
     port = free_port()
     return Lab(
         url=f"http://127.0.0.1:{port}",

@@ -14,12 +14,12 @@ from lab_driver import (
     open_panel,
     stand_still,
     tidy,
-    wait_for,
     write_json,
     write_notebook,
 )
 from playwright.sync_api import Locator, Page, expect
 from test_document import open_flow, saved, write_flow
+from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared]
 
@@ -221,4 +221,4 @@ def test_all_parts_are_reached_by_keys_and_nodes_say_their_names(lab: Lab, page:
     page.keyboard.press("Enter")
     expect(node).to_have_class(re.compile("selected"))
     page.keyboard.press("ArrowDown")
-    wait_for(lambda: saved(lab, "keys.flow.json")["start"]["y"] == 90, 60, "the node to move")
+    wait_until(lambda: saved(lab, "keys.flow.json")["start"]["y"] == 90, "the node to move")

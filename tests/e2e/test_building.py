@@ -6,9 +6,10 @@ import json
 import re
 
 import pytest
-from lab_driver import Lab, picture, wait_for
+from lab_driver import Lab, picture
 from playwright.sync_api import Page, expect
 from test_editing import Editor
+from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared]
 
@@ -33,7 +34,7 @@ def test_nodes_come_from_the_palette_the_void_and_the_clipboard(lab: Lab, page: 
     b, d = editor.place(editor.node("b")), editor.place(editor.node("d"))
     at = {"x": (b[0] + d[0]) / 2 - corner["x"], "y": b[1] - corner["y"]}
     area.get_by_test_id("palette-range").drag_to(stage, target_position=at)  # type: ignore[arg-type]
-    wait_for(lambda: editor.of_type("range"), 60, "the node")
+    wait_until(lambda: editor.of_type("range"), "the node")
     [scale] = editor.of_type("range")
     assert editor.entries()["b"]["wires"] == [[scale["id"]]]
     assert scale["wires"] == [["d"]]
@@ -42,7 +43,7 @@ def test_nodes_come_from_the_palette_the_void_and_the_clipboard(lab: Lab, page: 
     area.get_by_test_id("palette-search").fill("")
     area.get_by_test_id("star-delay").click()
     area.get_by_test_id("palette-favourites-delay").dblclick()
-    wait_for(lambda: editor.of_type("delay"), 60, "the second node")
+    wait_until(lambda: editor.of_type("delay"), "the second node")
     expect(area.get_by_test_id("palette-recently used-range")).to_be_visible()
 
     # 3. A wire in the void offers what can take it: no number goes into csv.
@@ -55,15 +56,15 @@ def test_nodes_come_from_the_palette_the_void_and_the_clipboard(lab: Lab, page: 
     expect(area.get_by_role("option").first).to_be_visible()  # others that name it
     search.fill("template")
     page.keyboard.press("Enter")
-    wait_for(lambda: editor.of_type("template"), 60, "the third node")
+    wait_until(lambda: editor.of_type("template"), "the third node")
     [template] = editor.of_type("template")
-    wait_for(lambda: template["id"] in editor.entries()[scale["id"]]["wires"][0], 60, "its wire")
+    wait_until(lambda: template["id"] in editor.entries()[scale["id"]]["wires"][0], "its wire")
 
     # 4. A note, in Markdown, where the mouse was clicked twice.
     stage.dblclick(position={"x": 300, "y": 560})
     search.fill("comment")
     page.keyboard.press("Enter")
-    wait_for(lambda: editor.of_type("comment"), 60, "the note")
+    wait_until(lambda: editor.of_type("comment"), "the note")
     [note] = editor.of_type("comment")
     editor.node(note["id"]).dblclick()
     area.get_by_test_id(f"note-text-{note['id']}").fill("Mind the **units**")
@@ -78,7 +79,7 @@ def test_nodes_come_from_the_palette_the_void_and_the_clipboard(lab: Lab, page: 
     expect(area.get_by_text("pasted")).to_be_visible()
     expect(area.locator(".vgd-selected")).to_have_text([re.compile("pasted"), re.compile("end")])
     page.keyboard.press("Control+c")
-    wait_for(lambda: clipboard() != PASTED, 60, "the copies in the clipboard")
+    wait_until(lambda: clipboard() != PASTED, "the copies in the clipboard")
     copied = clipboard()
     assert [entry["type"] for entry in copied] == ["inject", "debug"]
     assert copied[0]["wires"] == [[copied[1]["id"]]]
@@ -93,7 +94,7 @@ def test_forms_have_rules_that_move_configs_made_in_place_and_reasons(lab: Lab, 
         page.keyboard.press("Shift+A")
         area.get_by_test_id("chooser-search").fill(kind)
         page.keyboard.press("Enter")
-        wait_for(lambda: editor.of_type(kind), 60, kind)
+        wait_until(lambda: editor.of_type(kind), kind)
         return str(editor.of_type(kind)[0]["id"])
 
     # 1. Rules of a switch: each is an output; one is dragged before the other.
@@ -109,7 +110,7 @@ def test_forms_have_rules_that_move_configs_made_in_place_and_reasons(lab: Lab, 
     expect(form.get_by_test_id("field-rules.0.v")).to_have_value("two")
     picture(page, "building-rules")
     form.get_by_test_id("form-done").click()
-    wait_for(lambda: len(editor.entries()[switch]["rules"]) == 2, 60, "the rules")
+    wait_until(lambda: len(editor.entries()[switch]["rules"]) == 2, "the rules")
     saved = editor.entries()[switch]
     assert [rule["v"] for rule in saved["rules"]] == ["two", "one"]
     assert len(saved["wires"]) == 2
@@ -133,7 +134,7 @@ def test_forms_have_rules_that_move_configs_made_in_place_and_reasons(lab: Lab, 
     form.get_by_test_id("form-done").click()
     form.get_by_test_id("field-topic").fill("house/#")
     form.get_by_test_id("form-done").click()
-    wait_for(lambda: editor.entries()[mqtt].get("topic") == "house/#", 60, "both forms")
+    wait_until(lambda: editor.entries()[mqtt].get("topic") == "house/#", "both forms")
     [broker] = editor.of_type("mqtt-broker")
     assert editor.entries()[mqtt]["broker"] == broker["id"]
     assert broker["broker"] == "box.local"

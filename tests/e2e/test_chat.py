@@ -6,16 +6,10 @@ import threading
 
 import axe
 import pytest
-from lab_driver import (
-    Lab,
-    free_port,
-    open_canvas,
-    output_text,
-    run_cell,
-    write_notebook,
-)
+from lab_driver import Lab, open_canvas, output_text, run_cell, write_notebook
 from model_server import Call, ModelServer, Refuse, Say
 from playwright.sync_api import Locator, Page, Route, expect
+from ports import free_port
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(300)]
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 import re
 
 import pytest
-from lab_driver import Lab, choose_command, stand_still, wait_for
+from lab_driver import Lab, choose_command, stand_still
 from playwright.sync_api import Page, expect
 from test_editing import Editor
+from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared]
 
@@ -27,7 +28,7 @@ class Person(Editor):
         self.has(*ids)
 
     def has(self, *ids: str) -> None:
-        wait_for(lambda: self.selected() == set(ids), 60, f"{ids} to be selected")
+        wait_until(lambda: self.selected() == set(ids), f"{ids} to be selected")
 
     def zoom(self) -> float:
         stand_still(self.page)
@@ -57,33 +58,33 @@ def test_nodes_are_selected_arranged_and_detached(lab: Lab, page: Page) -> None:
 
     # 2. What is seen of it.
     editor.command("Zoom to the selection")
-    wait_for(lambda: editor.zoom() > 1, 60, "the view of one node")
+    wait_until(lambda: editor.zoom() > 1, "the view of one node")
     editor.command("Show all")
-    wait_for(lambda: editor.zoom() <= 1, 60, "the view of all")
+    wait_until(lambda: editor.zoom() <= 1, "the view of all")
     before = editor.zoom()
     editor.command("Zoom out")
-    wait_for(lambda: editor.zoom() < before, 60, "a smaller picture")
+    wait_until(lambda: editor.zoom() < before, "a smaller picture")
     editor.command("Zoom in")
-    wait_for(lambda: editor.zoom() >= before - 0.01, 60, "the larger one")
+    wait_until(lambda: editor.zoom() >= before - 0.01, "the larger one")
 
     # 3. Where it stands.
     editor.select("b", "c", "s")
     editor.command("Align left")
-    wait_for(lambda: len({editor.entries()[id]["x"] for id in "bcs"}) == 1, 60, "one line")
+    wait_until(lambda: len({editor.entries()[id]["x"] for id in "bcs"}) == 1, "one line")
     editor.command("Distribute vertically")
-    wait_for(lambda: editor.entries()["c"]["y"] == 210, 60, "equal gaps")
+    wait_until(lambda: editor.entries()["c"]["y"] == 210, "equal gaps")
 
     # 4. Whether it takes part.
     editor.command("Disable")
-    wait_for(lambda: all(editor.entries()[id].get("d") for id in "bcs"), 60, "nodes left out")
+    wait_until(lambda: all(editor.entries()[id].get("d") for id in "bcs"), "nodes left out")
     editor.command("Enable")
-    wait_for(lambda: not any(editor.entries()[id].get("d") for id in "bcs"), 60, "nodes back")
+    wait_until(lambda: not any(editor.entries()[id].get("d") for id in "bcs"), "nodes back")
     editor.select("b")
     editor.command("Detach from the wires")
-    wait_for(lambda: editor.entries()["b"]["wires"] == [[]], 60, "the node to stand alone")
+    wait_until(lambda: editor.entries()["b"]["wires"] == [[]], "the node to stand alone")
     assert sorted(editor.entries()["a"]["wires"][0]) == ["c", "d"]
     editor.command("Delete and reconnect the wires")
-    wait_for(lambda: "b" not in editor.entries(), 60, "the node to go")
+    wait_until(lambda: "b" not in editor.entries(), "the node to go")
 
     # 5. JupyterLab's palette has the same commands; what one opens has the focus.
     choose_command(page, "Flow: Add a node here")
@@ -100,13 +101,13 @@ def test_groups_tabs_and_subflows_are_changed_by_commands(lab: Lab, page: Page) 
     for pair in (("a", "b"), ("l", "s")):
         editor.select(*pair)
         editor.command("Group")
-    wait_for(lambda: members() == [["a", "b"], ["l", "s"]], 60, "two groups")
+    wait_until(lambda: members() == [["a", "b"], ["l", "s"]], "two groups")
     editor.select("b")
     editor.command("Remove from the group")
-    wait_for(lambda: members() == [["a"], ["l", "s"]], 60, "a smaller group")
+    wait_until(lambda: members() == [["a"], ["l", "s"]], "a smaller group")
     editor.command("Select all")
     editor.command("Merge into one group")
-    wait_for(lambda: len(members()) == 1, 60, "one group")
+    wait_until(lambda: len(members()) == 1, "one group")
     assert members()[0] == ["a", "b", "c", "d", "l", "m", "s"]
 
     # 2. Tabs.
@@ -130,6 +131,6 @@ def test_groups_tabs_and_subflows_are_changed_by_commands(lab: Lab, page: Page) 
         found = [[*s["in"], *s["out"], s.get("status")] for s in editor.of_type("subflow")]
         return [len([port for port in subflow if port]) for subflow in found]
 
-    wait_for(lambda: ports() == [3], 60, "three ports")
+    wait_until(lambda: ports() == [3], "three ports")
     editor.command("Leave the subflow")
     expect(tabs.nth(1)).to_have_attribute("aria-selected", "true")

@@ -9,17 +9,10 @@ from typing import Any
 
 import pytest
 from community.mocks import home_assistant
-from lab_driver import (
-    Lab,
-    answers,
-    free_port,
-    make_lab,
-    open_lab,
-    read_whole,
-    stand_still,
-    wait_for,
-)
+from lab_driver import Lab, answers, make_lab, open_lab, read_whole, stand_still
 from playwright.sync_api import Locator, Page, expect
+from ports import free_port
+from waiting import wait_until
 
 from vgd_kernel.services.nodejs.executable import find_nodejs
 
@@ -107,7 +100,7 @@ def click_both_dashboards(server: Lab, editor: Locator, calls: list[dict[str, An
     """Open them, press the button of each and see the answer; then close them."""
     page, port = editor.page, server.environment["VGD_HTTP_PORT"]
     addresses = [f"http://127.0.0.1:{port}/{path}/" for path in ("dashboard", "ui")]
-    wait_for(lambda: all(map(answers, addresses)), 120, "Node.js to serve both dashboards")
+    wait_until(lambda: all(map(answers, addresses)), "Node.js to serve both dashboards")
     frames = page.locator(".vgd-page iframe")
     calls.clear()
     editor.get_by_test_id("tool-open-dashboard").click()
@@ -161,7 +154,7 @@ def test_an_imported_flow_runs_after_one_click_with_its_dashboards_and_original_
         expect(editor.get_by_test_id("node-day")).to_contain_text("weekday")
         editor.press("Control+s")
         file = server.root / "home.flow.json"
-        wait_for(lambda: "weekday" in json.dumps(read_whole(file)), 60, "the file")
+        wait_until(lambda: "weekday" in json.dumps(read_whole(file)), "the file")
 
         # 4. both dashboards of a deployment
         editor.get_by_test_id("tool-deploy").click()

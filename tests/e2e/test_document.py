@@ -5,8 +5,9 @@ from __future__ import annotations
 import json
 
 import pytest
-from lab_driver import Lab, listed, open_lab, picture, read_whole, stand_still, wait_for
+from lab_driver import Lab, listed, open_lab, picture, read_whole, stand_still
 from playwright.sync_api import Locator, Page, expect
+from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared]
 
@@ -79,7 +80,7 @@ def edit_a_file_of_node_red(page: Page, lab: Lab) -> None:
     if not lab.collaborative:  # else the server saves, and JupyterLab may take that for a conflict
         page.keyboard.press("Control+s")
     expected = text.replace('"name":"out"', '"name":"renamed"').encode()
-    wait_for(lambda: flows.read_bytes() == expected, 60, "the file")
+    wait_until(lambda: flows.read_bytes() == expected, "the file")
 
 
 def test_a_file_of_node_red_opens_on_the_canvas_and_keeps_its_style(lab: Lab, page: Page) -> None:
@@ -131,7 +132,7 @@ def test_two_people_edit_one_flow_live(lab: Lab, page: Page, other_page: Page) -
     picture(page, "document-together")
 
     # 4. The server saves by itself.
-    wait_for(lambda: saved(lab, name)["start"].get("name") == "theirs", 60, "the file")
+    wait_until(lambda: saved(lab, name)["start"].get("name") == "theirs", "the file")
     assert saved(lab, name)["al"] == FLOW[3]
 
 
@@ -167,7 +168,7 @@ def test_a_document_runs_in_a_kernel_to_be_tried_and_is_debugged(lab: Lab, page:
 
     # 2. The document gets another name; a page that opens that finds the run as it was.
     page.evaluate(RENAME, [name, "renamed.flow.json"])
-    wait_for(lambda: "renamed.flow.json-run" in str(lab.fetch("api/sessions")), 60, "the session")
+    wait_until(lambda: "renamed.flow.json-run" in str(lab.fetch("api/sessions")), "the session")
     open_lab(page, lab, "renamed.flow.json")
     editor = page.get_by_test_id("flow-editor")
     expect(editor.get_by_test_id("paused-banner")).to_contain_text("1 message is held")
@@ -195,7 +196,7 @@ def test_deploy_from_the_document_runs_on_the_cluster_and_shows_live(lab: Lab, p
     page.evaluate(RENAME, [name, "moved on.flow.json"])  # the canvas keeps its deployment
     expect(page.locator(".lm-DockPanel-tabBar")).to_contain_text("moved on.flow.json")
     editor.get_by_test_id("tool-stop").click()
-    wait_for(lambda: lab.fetch("vgd/api/deployments/deployed")["state"] == "stopped", 60, "stop")
+    wait_until(lambda: lab.fetch("vgd/api/deployments/deployed")["state"] == "stopped", "stop")
 
 
 def test_new_flow_is_in_the_launcher(lab: Lab, page: Page) -> None:

@@ -16,10 +16,10 @@ from lab_driver import (
     read_whole,
     run_cell,
     stand_still,
-    wait_for,
     write_notebook,
 )
 from playwright.sync_api import Locator, Page, expect
+from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared]
 
@@ -106,7 +106,7 @@ def test_groups_are_made_moved_and_filled_with_the_mouse(lab: Lab, page: Page) -
     page.keyboard.press("Control+Shift+G")
     group = editor.area.locator(".vgd-group")
     expect(group).to_have_count(1)
-    wait_for(lambda: editor.of_type("group"), 60, "the group in the file")
+    wait_until(lambda: editor.of_type("group"), "the group in the file")
     assert editor.of_type("group")[0]["nodes"] == ["b", "c"]
 
     # 2. The frame takes what is in it along.
@@ -115,14 +115,14 @@ def test_groups_are_made_moved_and_filled_with_the_mouse(lab: Lab, page: Page) -
     assert box is not None
     grip = (box["x"] + box["width"] - 8, box["y"] + box["height"] / 2)
     editor.stroke(grip, (grip[0] + 30, grip[1] + 60))
-    wait_for(lambda: editor.entries()["b"]["y"] != before["b"]["y"], 60, "the move")
+    wait_until(lambda: editor.entries()["b"]["y"] != before["b"]["y"], "the move")
     moved = {id: editor.entries()[id]["y"] - before[id]["y"] for id in ("a", "b", "c")}
     assert moved["a"] == 0
     assert moved["b"] == moved["c"] > 0
 
     # 3. A node dropped on it joins; colour and name are given in place.
     editor.stroke(editor.place(editor.node("s")), editor.place(editor.node("c")))
-    wait_for(lambda: editor.entries()["s"].get("g"), 60, "the third member")
+    wait_until(lambda: editor.entries()["s"].get("g"), "the third member")
     box = group.bounding_box()
     assert box is not None
     page.mouse.click(box["x"] + 8, box["y"] + box["height"] - 8)
@@ -133,7 +133,7 @@ def test_groups_are_made_moved_and_filled_with_the_mouse(lab: Lab, page: Page) -
     page.keyboard.type("Clean")
     page.keyboard.press("Enter")
     picture(page, "editing-group")
-    wait_for(lambda: editor.of_type("group")[0].get("name") == "Clean", 60, "the name")
+    wait_until(lambda: editor.of_type("group")[0].get("name") == "Clean", "the name")
     assert editor.of_type("group")[0]["style"]["stroke"] == "#57ab5a"
 
     # 4. Ungroup, then undo.
@@ -152,7 +152,7 @@ def test_wires_are_cut_healed_and_led_through_junctions(lab: Lab, page: Page) ->
     a = editor.place(editor.node("a"))
     near = a[0] + 80
     editor.stroke((near, a[1] - 50), (near, a[1] + 50), keys="Alt Shift")
-    wait_for(lambda: editor.of_type("junction"), 60, "the junction")
+    wait_until(lambda: editor.of_type("junction"), "the junction")
     [junction] = editor.of_type("junction")
     assert junction["wires"] == [["b", "c"]]
     assert editor.entries()["a"]["wires"] == [[junction["id"]]]
@@ -160,13 +160,13 @@ def test_wires_are_cut_healed_and_led_through_junctions(lab: Lab, page: Page) ->
     # 2. Ctrl+Delete takes it away and joins what it joined.
     editor.node(junction["id"]).click()
     page.keyboard.press("Control+Delete")
-    wait_for(lambda: editor.entries()["a"]["wires"] == [["b", "c"]], 60, "the wires of before")
+    wait_until(lambda: editor.entries()["a"]["wires"] == [["b", "c"]], "the wires of before")
 
     # 3. A node without wires goes into the wire that it is dropped on.
     b, d = editor.place(editor.node("b")), editor.place(editor.node("d"))
     middle = ((b[0] + d[0]) / 2, d[1])
     editor.stroke(editor.place(editor.node("s")), middle)
-    wait_for(lambda: editor.entries()["s"]["wires"] == [["d"]], 60, "the splice")
+    wait_until(lambda: editor.entries()["s"]["wires"] == [["d"]], "the splice")
     assert editor.entries()["b"]["wires"] == [["s"]]
 
     # 4. A wire let go on the body of a node leads there; one picked up at its end goes in the void.
@@ -182,19 +182,19 @@ def test_wires_are_cut_healed_and_led_through_junctions(lab: Lab, page: Page) ->
     page.mouse.up()
     expect(wires).to_have_count(4)
     editor.stroke(port("c", "right"), editor.place(editor.node("d")))
-    wait_for(lambda: editor.entries()["c"]["wires"] == [["d"]], 60, "the wire to the body")
+    wait_until(lambda: editor.entries()["c"]["wires"] == [["d"]], "the wire to the body")
     end = port("c", "left")
     editor.stroke((end[0] - 12, end[1]), (end[0] - 30, end[1] + 90))
-    wait_for(lambda: editor.entries()["a"]["wires"] == [["b"]], 60, "the wire to go")
+    wait_until(lambda: editor.entries()["a"]["wires"] == [["b"]], "the wire to go")
     expect(editor.area.get_by_test_id("chooser")).to_have_count(0)
     page.keyboard.press("Control+z")
-    wait_for(lambda: editor.entries()["a"]["wires"] == [["b", "c"]], 60, "the undo")
+    wait_until(lambda: editor.entries()["a"]["wires"] == [["b", "c"]], "the undo")
 
     # 5. Alt cuts; a link node shows its link.
     s = editor.place(editor.node("s"))
     between = (s[0] + d[0]) / 2
     editor.stroke((between, d[1] - 30), (between, d[1] + 30), keys="Alt")
-    wait_for(lambda: editor.entries()["s"]["wires"] == [[]], 60, "the cut")
+    wait_until(lambda: editor.entries()["s"]["wires"] == [[]], "the cut")
     editor.node("l").click()
     expect(editor.area.get_by_test_id("link-wire")).to_have_count(1)
     picture(page, "editing-wires")
@@ -251,10 +251,10 @@ def test_tabs_and_nodes_are_moved_copied_and_locked(lab: Lab, page: Page) -> Non
     editor.node("b").click(button="right")
     editor.area.get_by_test_id("menu-for-look").click()
     editor.area.get_by_test_id("menu-align-left").click()
-    wait_for(lambda: editor.entries()["d"]["x"] < 300, 60, "the alignment")
+    wait_until(lambda: editor.entries()["d"]["x"] < 300, "the alignment")
     assert {entry["x"] for entry in editor.entries().values() if "x" in entry} == {140}
     page.keyboard.press("Control+z")
-    wait_for(lambda: editor.entries()["d"]["x"] == 700, 60, "the undo")
+    wait_until(lambda: editor.entries()["d"]["x"] == 700, "the undo")
 
     # 2. Cut here, paste on the other tab, at the mouse.
     editor.node("b").click()
@@ -266,13 +266,13 @@ def test_tabs_and_nodes_are_moved_copied_and_locked(lab: Lab, page: Page) -> Non
     editor.area.focus()
     page.keyboard.press("Control+v")
     expect(editor.area.locator(".react-flow__node")).to_have_count(1)
-    wait_for(lambda: any(e.get("z") == "u" for e in editor.entries().values()), 60, "the paste")
+    wait_until(lambda: any(e.get("z") == "u" for e in editor.entries().values()), "the paste")
 
     # 3. The tab goes before the other one by drag, and is deleted with a way back.
     editor.area.get_by_test_id("tab-u").drag_to(
         editor.area.get_by_test_id("tab-t"), target_position={"x": 3, "y": 10}
     )
-    wait_for(lambda: list(editor.entries())[:2] == ["u", "t"], 60, "the order of the tabs")
+    wait_until(lambda: list(editor.entries())[:2] == ["u", "t"], "the order of the tabs")
     editor.area.get_by_test_id("tab-close-u").click()
     expect(editor.area.get_by_test_id("notice")).to_contain_text("“Other” with 1 node")
     editor.area.get_by_test_id("notice-offer").click()
@@ -286,5 +286,5 @@ def test_tabs_and_nodes_are_moved_copied_and_locked(lab: Lab, page: Page) -> Non
     page.keyboard.press("Delete")
     expect(editor.node("a")).to_be_visible()
     picture(page, "editing-locked")
-    wait_for(lambda: editor.entries()["t"].get("locked") is True, 60, "the lock in the file")
+    wait_until(lambda: editor.entries()["t"].get("locked") is True, "the lock in the file")
     assert editor.entries()["a"]["x"] == 140

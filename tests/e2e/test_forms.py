@@ -17,11 +17,11 @@ from lab_driver import (
     picture,
     run_cell,
     stand_still,
-    wait_for,
     write_json,
     write_notebook,
 )
 from playwright.sync_api import Locator, Page, WebSocket, expect
+from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared]
 
@@ -104,7 +104,7 @@ def test_code_is_edited_with_completion_of_what_was_seen(lab: Lab, page: Page) -
         page.wait_for_timeout(300)
         return False
 
-    wait_for(is_offered, 60, "a field of the message")
+    wait_until(is_offered, "a field of the message")
     picture(page, "forms-completion")
     page.keyboard.type("net += 1;\n")
 
@@ -174,7 +174,7 @@ print([each["vgd"] for each in requests(flow.entries())], "hunter" in str(flow.e
     expect(output(page, 1)).to_have_text(f"[{mark}, {mark}] False {digest} {digest}")
 
     # 4. No file of the server and nothing that came over a socket holds it.
-    wait_for(lambda: digest.encode() in (lab.root / "secret.ipynb").read_bytes(), 60, "saving")
+    wait_until(lambda: digest.encode() in (lab.root / "secret.ipynb").read_bytes(), "saving")
     assert files_with_the_secret(lab) == []
     assert [frame for frame in frames if digest in frame]
     assert not [frame for frame in frames if SECRET in frame]
@@ -244,6 +244,6 @@ def test_the_document_has_code_editors_and_secrets(lab: Lab, page: Page) -> None
     form.get_by_test_id("secret-password").fill(SECRET)
     form.get_by_test_id("form-done").click()
     expect(editor.get_by_test_id("node-form")).to_have_count(0)
-    wait_for(lambda: b'"password"' in file.read_bytes(), 60, "the file")
+    wait_until(lambda: b'"password"' in file.read_bytes(), "the file")
     assert files_with_the_secret(lab) == []
     picture(page, "forms-document")

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import pytest
-from lab_driver import Lab, picture, wait_for
+from lab_driver import Lab, picture
 from playwright.sync_api import Page, expect
 from test_editing import Editor, node
+from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared]
 
@@ -38,7 +39,7 @@ def test_a_large_tab_is_seen_moved_and_edited_everywhere(lab: Lab, page: Page) -
     page.mouse.up(button="middle")
     place = editor.place(editor.node("n147"))
     editor.stroke(place, (place[0] + 60, place[1] + 30))
-    wait_for(lambda: editor.entries()["n147"]["x"] != 100 + 7 * 200, 60, "the node elsewhere")
+    wait_until(lambda: editor.entries()["n147"]["x"] != 100 + 7 * 200, "the node elsewhere")
 
     # 2. The map leads to the other end.
     editor.area.get_by_test_id("tool-minimap").click()
@@ -65,5 +66,5 @@ def test_a_large_tab_is_seen_moved_and_edited_everywhere(lab: Lab, page: Page) -
     before = editor.entries()
     place = editor.place(editor.node("n210"))
     editor.stroke(place, (place[0] + 50, place[1] + 50))
-    wait_for(lambda: editor.entries()["z"]["x"] != before["z"]["x"], 60, "the last one moved, too")
+    wait_until(lambda: editor.entries()["z"]["x"] != before["z"]["x"], "the last one moved, too")
     assert editor.entries()["a"]["x"] != before["a"]["x"]

@@ -6,9 +6,10 @@ import json
 
 import pytest
 from axe import prepare, violations
-from lab_driver import Lab, open_lab, picture, set_theme, stand_still, wait_for
+from lab_driver import Lab, open_lab, picture, set_theme, stand_still
 from playwright.sync_api import Locator, Page, expect
 from test_document import saved
+from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared]
 
@@ -65,19 +66,19 @@ def test_the_canvas_is_readable_and_complete_at_any_width(lab: Lab, page: Page) 
     expect(editor.get_by_test_id("node-start")).to_be_visible()
 
     # 1. What has no room begins at the upper left, as large as names need; all is shown on demand.
-    wait_for(lambda: scale_of(editor) == 0.75 and is_in_sight(editor, "start"), 60, "the view")
+    wait_until(lambda: scale_of(editor) == 0.75 and is_in_sight(editor, "start"), "the view")
     editor.get_by_test_id("tool-fit").click()
-    wait_for(lambda: scale_of(editor) < 0.7, 60, "all to be shown")
+    wait_until(lambda: scale_of(editor) < 0.7, "all to be shown")
     editor.get_by_test_id("node-step").click()
     page.emulate_media(reduced_motion="no-preference")  # here the view glides
     page.keyboard.press("z")
-    wait_for(lambda: scale_of(editor) == 1.5, 60, "the selection to be shown")
+    wait_until(lambda: scale_of(editor) == 1.5, "the selection to be shown")
     page.emulate_media(reduced_motion="reduce")
 
     # 2. A form and a narrow window move the view and keep its scale; the node stays in sight.
     editor.get_by_test_id("node-step").dblclick()
     expect(editor.get_by_test_id("node-form")).to_be_visible()
-    wait_for(lambda: is_in_sight(editor, "step"), 60, "the edited node")
+    wait_until(lambda: is_in_sight(editor, "step"), "the edited node")
     assert scale_of(editor) == 1.5
 
     # 3. Code that is scrolled sideways goes under the line numbers.
@@ -137,14 +138,14 @@ def test_the_canvas_is_readable_and_complete_at_any_width(lab: Lab, page: Page) 
     expect(chart.get_by_test_id("chart")).to_be_visible()
     page.emulate_media(reduced_motion="no-preference")  # here the nodes glide
     editor.get_by_test_id("tool-layout").click()
-    wait_for(lambda: saved(lab, "look.flow.json")["end"]["x"] != 2200, 60, "other places")
-    wait_for(lambda: is_in_sight(editor, "end"), 60, "the nodes to be arranged")
+    wait_until(lambda: saved(lab, "look.flow.json")["end"]["x"] != 2200, "other places")
+    wait_until(lambda: is_in_sight(editor, "end"), "the nodes to be arranged")
     covered = """x => { const a = x.getBoundingClientRect();
       return [...document.querySelectorAll('.vgd-node')].filter(node => {
         const b = node.getBoundingClientRect();
         return a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
       }).length; }"""
-    wait_for(lambda: chart.evaluate(covered) == 0, 60, "the chart to cover no node")
+    wait_until(lambda: chart.evaluate(covered) == 0, "the chart to cover no node")
     page.emulate_media(reduced_motion="reduce")
     picture(page, "look-chart")
     editor.get_by_test_id("tool-stop").click()

@@ -16,13 +16,13 @@ from lab_driver import (
     read_whole,
     run_cell,
     tidy,
-    wait_for,
     write_json,
     write_notebook,
 )
 from line import Line
 from playwright.sync_api import Locator, Page, expect
 from test_document import open_flow, rename, saved, write_flow
+from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(400)]
 
@@ -46,7 +46,7 @@ def named(lab: Lab, name: str, node: str, expected: str) -> bool:
 def save(editor: Locator, has_arrived: Callable[[], bool]) -> None:
     """Save a flow, until the page knows of it: JupyterLab ignores the key during a save."""
     editor.press("Control+s")
-    wait_for(has_arrived, 60, "the file")
+    wait_until(has_arrived, "the file")
     expect(editor.page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0)
 
 
@@ -119,7 +119,7 @@ def while_the_server_is_gone(editor: Locator, lab: Lab, name: str) -> None:
     rename(editor, "out", "kept")
     lab.start()
     expect(editor.get_by_test_id("banner")).to_have_count(0)
-    wait_for(lambda: named(lab, name, "out", "kept"), 60, "the file")
+    wait_until(lambda: named(lab, name, "out", "kept"), "the file")
 
 
 def test_edits_of_two_people_outlive_a_restart_of_the_server(
@@ -133,7 +133,7 @@ def test_edits_of_two_people_outlive_a_restart_of_the_server(
     theirs = open_flow(other_page, lab, name)
     rename(mine, "third", "before")  # a killed server may lack the history of its last edit
     expect(theirs.get_by_test_id("node-third")).to_contain_text("before")
-    wait_for(lambda: named(lab, name, "third", "before"), 60, "the file")
+    wait_until(lambda: named(lab, name, "third", "before"), "the file")
 
     # 1. While it is gone both are told, and go on.
     lab.stop(signal.SIGKILL)
@@ -148,6 +148,6 @@ def test_edits_of_two_people_outlive_a_restart_of_the_server(
         expect(editor.get_by_test_id("banner")).to_have_count(0)
         expect(editor.get_by_test_id("node-start")).to_contain_text("mine")
         expect(editor.get_by_test_id("node-out")).to_contain_text("theirs")
-    wait_for(lambda: named(lab, name, "out", "theirs"), 60, "their edit in the file")
-    wait_for(lambda: named(lab, name, "start", "mine"), 60, "my edit in the file")
+    wait_until(lambda: named(lab, name, "out", "theirs"), "their edit in the file")
+    wait_until(lambda: named(lab, name, "start", "mine"), "my edit in the file")
     assert named(lab, name, "third", "before")

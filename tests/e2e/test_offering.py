@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import httpx
 import pytest
-from lab_driver import Lab, free_port, open_canvas, picture, write_notebook
+from lab_driver import Lab, open_canvas, picture, write_notebook
 from playwright.sync_api import Page, expect
+from ports import free_port
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared]
 

@@ -14,11 +14,11 @@ from lab_driver import (
     run_cell,
     stand_still,
     tidy,
-    wait_for,
     write_notebook,
 )
 from playwright.sync_api import expect
 from test_table_report import Builder
+from waiting import wait_until
 
 from vgd_kernel.services.client import Client
 
@@ -73,7 +73,7 @@ def save(page, file, text):
         page.evaluate(f"{CONTEXT}.save()")
         return text in json.dumps(read_whole(file)["metadata"])
 
-    wait_for(is_saved, 60, f"{text} in {file.name}")
+    wait_until(is_saved, f"{text} in {file.name}")
 
 
 def expect_run(page, editor, revenue):
@@ -149,6 +149,6 @@ def test_run_job_and_deployment_agree_after_copies_renames_and_a_restart(default
     def deployment():
         return lab.fetch("vgd/api/deployments/revenue")
 
-    wait_for(lambda: deployment()["condition"]["state"] == "running", 120, "the deployment")
+    wait_until(lambda: deployment()["condition"]["state"] == "running", "the deployment")
     assert deployment()["source"] == "sales/final.ipynb"
     assert httpx.get(deployment()["urls"][0]["url"], trust_env=False).json() == MARCH

@@ -9,8 +9,9 @@ from typing import Any
 
 import pytest
 from axe import prepare, violations
-from lab_driver import Lab, make_lab, open_lab, wait_for
+from lab_driver import Lab, make_lab, open_lab
 from playwright.sync_api import Page, expect
+from waiting import wait_until
 
 from vgd_kernel.services.client import Client
 
@@ -57,7 +58,7 @@ def test_the_person_sees_what_happened_why_and_what_was_done(watchful_lab: Lab, 
             series = client.series("vgd_flow_inputs_per_second", flow="shop", span_s=120)
             return sum(value > 10 for it in series for value in it["values"]) >= 10
 
-        wait_for(has_record, 120, "ten rounds with messages")
+        wait_until(has_record, "ten rounds with messages")
         expect(row).to_contain_text("healthy, revision 1")
         client.deploy("shop", shop(BAD))
 

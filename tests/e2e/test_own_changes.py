@@ -16,13 +16,13 @@ from lab_driver import (
     read_whole,
     restart_kernel,
     run_cell,
-    wait_for,
     wait_for_kernel,
     write_json,
     write_notebook,
 )
 from playwright.sync_api import Page, expect
 from test_kept import FLOW, rename
+from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(400)]
 
@@ -62,9 +62,8 @@ def test_changes_outlive_a_reload_a_rename_and_cleared_outputs_but_not_a_checkou
     (plain_lab.root / name).write_bytes(committed)
     expect_name(page, "drawn")
     rename(editor, "out", "again")
-    wait_for(
+    wait_until(
         lambda: page.evaluate(f"{CONTEXT}.save()") or "again" in stored(plain_lab.root / "b.ipynb"),
-        60,
         "the notebook",
     )
     page.evaluate("window.jupyterapp.commands.execute('notebook:clear-all-cell-outputs')")
@@ -94,7 +93,7 @@ def test_notebooks_of_0_2_0_take_their_changes_in_and_unclear_ones_are_asked_abo
     open_canvas(page, lab, "released/final.ipynb", "big")
     run_cell(page, 1)
     expect(output(page, 1)).to_contain_text("LIMIT 10")
-    wait_for(lambda: '"10"' in stored(folder / "final.ipynb"), 60, "the notebook")
+    wait_until(lambda: '"10"' in stored(folder / "final.ipynb"), "the notebook")
 
     # 2. Without outputs and under another name, only the user knows.
     editor = open_canvas(page, lab, "released/cleared.ipynb", "big")
@@ -104,4 +103,4 @@ def test_notebooks_of_0_2_0_take_their_changes_in_and_unclear_ones_are_asked_abo
     expect(editor.get_by_test_id("kept-text")).to_have_text("1 edit of the canvas is kept")
     run_cell(page, 1)
     expect(output(page, 1)).to_contain_text("LIMIT 4")
-    wait_for(lambda: '"4"' in stored(folder / "cleared.ipynb"), 60, "the notebook")
+    wait_until(lambda: '"4"' in stored(folder / "cleared.ipynb"), "the notebook")

@@ -19,7 +19,6 @@ from lab_driver import (
     run_cell,
     stand_still,
     tidy,
-    wait_for,
     wait_for_kernel,
     write_json,
     write_notebook,
@@ -27,6 +26,7 @@ from lab_driver import (
 from nbconvert import HTMLExporter
 from playwright.sync_api import Page, expect
 from test_document import rename
+from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(400)]
 
@@ -89,7 +89,7 @@ def test_a_flow_is_there_without_its_kernel_and_one_button_brings_it_to_life(
 
     # 1. What is edited stands in the notebook, without another run of the cell.
     rename(page.get_by_test_id("flow-editor"), "out", "the end")
-    wait_for(lambda: "the end" in saved_names(lab, name), 60, "the notebook")
+    wait_until(lambda: "the end" in saved_names(lab, name), "the notebook")
 
     # 2. The next day it is drawn as it was, and can be looked into.
     tidy(page, lab)
@@ -153,7 +153,7 @@ def test_all_views_show_one_flow_and_an_edit_is_asked_about_and_exported(
     expect(page.get_by_test_id("node-out").filter(has_text="the end")).to_have_count(4)
 
     # 2. Who closes the notebook is asked, also when it was saved before that edit.
-    wait_for(lambda: "the end" in saved_names(plain_lab, name) or save(page), 60, "the notebook")
+    wait_until(lambda: "the end" in saved_names(plain_lab, name) or save(page), "the notebook")
     save(page)  # it waits for those under way, which would take the next edit along
     rename(editor, "out", "at last")
     page.evaluate(CLOSE)

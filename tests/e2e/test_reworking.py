@@ -5,9 +5,10 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from lab_driver import Lab, picture, wait_for
+from lab_driver import Lab, picture
 from playwright.sync_api import Page, expect
 from test_editing import Editor, node
+from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared]
 
@@ -24,12 +25,12 @@ def test_wires_are_led_elsewhere_by_mouse_and_by_keys(lab: Lab, page: Page) -> N
 
     # 1. A wire is picked up beside its port: at its end, then at its start, then thrown away.
     editor.stroke(port("b", "left", -11), port("s", "left"))
-    wait_for(lambda: wires("a") == ["c", "s"], 60, "another end")
+    wait_until(lambda: wires("a") == ["c", "s"], "another end")
     editor.stroke(port("b", "right", 11), port("c", "right"))
-    wait_for(lambda: wires("c") == ["d"], 60, "another start")
+    wait_until(lambda: wires("c") == ["d"], "another start")
     assert wires("b") == []
     editor.stroke(port("d", "left", -11), (port("d", "left")[0] - 80, port("d", "left")[1] + 100))
-    wait_for(lambda: wires("c") == [], 60, "no wire")
+    wait_until(lambda: wires("c") == [], "no wire")
 
     # 2. By keys: a node is wired to another by its name, the wire is led elsewhere.
     editor.node("s").click()
@@ -37,14 +38,14 @@ def test_wires_are_led_elsewhere_by_mouse_and_by_keys(lab: Lab, page: Page) -> N
     search = editor.area.get_by_test_id("chooser-search")
     search.fill("d")
     page.keyboard.press("Enter")
-    wait_for(lambda: wires("s") == ["d"], 60, "the wire")
+    wait_until(lambda: wires("s") == ["d"], "the wire")
     editor.area.locator('.react-flow__edge[data-id="s/0/d"]').focus()
     page.keyboard.press("Enter")
     page.keyboard.press("w")
     search.fill("c")
     expect(editor.area.get_by_role("option").first).to_contain_text("as its end")
     page.keyboard.press("Enter")
-    wait_for(lambda: wires("s") == ["c"], 60, "the same wire elsewhere")
+    wait_until(lambda: wires("s") == ["c"], "the same wire elsewhere")
 
 
 def test_nodes_go_to_another_file_in_another_window_and_names_change_on_all_tabs(
@@ -61,14 +62,14 @@ def test_nodes_go_to_another_file_in_another_window_and_names_change_on_all_tabs
     before = set(other.entries())
     other.area.focus()
     other.page.keyboard.press("Control+v")
-    wait_for(lambda: len(other.entries()) == len(before) + 2, 60, "the copies")
+    wait_until(lambda: len(other.entries()) == len(before) + 2, "the copies")
     copies = {entry["name"]: entry for id, entry in other.entries().items() if id not in before}
     assert copies["a"]["wires"] == [[copies["b"]["id"]]]
 
     # 2. They stand on another tab, too: one replacement names all, one undo takes it back.
     other.area.get_by_role("tab", name="Other").click()
     other.page.keyboard.press("Control+v")
-    wait_for(lambda: len(other.entries()) == len(before) + 4, 60, "the second copies")
+    wait_until(lambda: len(other.entries()) == len(before) + 4, "the second copies")
     other.page.keyboard.press("Control+Shift+f")
     other.area.get_by_test_id("find-text").fill("b")
     other.area.get_by_test_id("find-wholeWord").click()
@@ -79,10 +80,10 @@ def test_nodes_go_to_another_file_in_another_window_and_names_change_on_all_tabs
     def named(name: str) -> int:
         return sum(entry.get("name") == name for entry in other.entries().values())
 
-    wait_for(lambda: named("bill") == 3, 60, "the new names")
+    wait_until(lambda: named("bill") == 3, "the new names")
     other.area.focus()
     other.page.keyboard.press("Control+z")
-    wait_for(lambda: named("b") == 3, 60, "the old names")
+    wait_until(lambda: named("b") == 3, "the old names")
 
 
 def test_a_node_of_a_subflow_gives_the_values_that_the_subflow_asks_for(

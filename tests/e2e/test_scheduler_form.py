@@ -7,8 +7,9 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
-from lab_driver import Lab, listed, make_lab, open_lab, wait_for
+from lab_driver import Lab, listed, make_lab, open_lab
 from playwright.sync_api import Page, expect
+from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
 
@@ -59,6 +60,6 @@ def test_the_form_of_jupyter_scheduler_runs_a_flow(scheduler_lab: Lab, page: Pag
         [job] = scheduler_lab.fetch("scheduler/jobs")["jobs"]
         return job["status"] in ("COMPLETED", "FAILED")
 
-    wait_for(is_over, 120, "the end of the job")
+    wait_until(is_over, "the end of the job")
     page.get_by_role("button", name="Reload").click()  # the list is as new as its last loading
     expect(row).to_contain_text("Completed")

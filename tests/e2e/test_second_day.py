@@ -17,12 +17,12 @@ from lab_driver import (
     read_whole,
     run_cell,
     stand_still,
-    wait_for,
     wait_for_kernel,
     write_json,
     write_notebook,
 )
 from playwright.sync_api import Locator, Page, expect
+from waiting import wait_until
 
 from vgd_kernel.services.client import Client
 
@@ -82,7 +82,7 @@ def draw_limit(editor: Locator) -> None:
 
 def leave_when_saved(page: Page, file: Path, text: str) -> None:
     """Leave the page when the saved cells of its notebook have a text."""
-    wait_for(lambda: text in json.dumps(read_whole(file)["cells"]), 60, "the notebook")
+    wait_until(lambda: text in json.dumps(read_whole(file)["cells"]), "the notebook")
     page.goto("about:blank")
 
 

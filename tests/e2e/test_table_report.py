@@ -9,8 +9,9 @@ from pathlib import Path
 
 import pytest
 from axe import prepare, violations
-from lab_driver import Lab, open_lab, read_whole, stand_still, wait_for
+from lab_driver import Lab, open_lab, read_whole, stand_still
 from playwright.sync_api import Locator, Page, expect
+from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(400)]
 
@@ -156,7 +157,7 @@ def test_a_csv_becomes_a_scheduled_report_without_code(lab: Lab, page: Page) -> 
     def is_saved() -> bool:
         return sum(len(port) for each in read_whole(file) for port in each.get("wires", ())) == 6
 
-    wait_for(is_saved, 60, "the last wire in the file")
+    wait_until(is_saved, "the last wire in the file")
 
     # 5. It is scheduled. One run is yesterday's; today the file has another shop.
     flow.area.get_by_test_id("tool-schedule").click()

@@ -5,10 +5,11 @@ from __future__ import annotations
 import hashlib
 
 import pytest
-from lab_driver import Lab, open_canvas, open_lab, run_cell, wait_for, write_notebook
+from lab_driver import Lab, open_canvas, open_lab, run_cell, write_notebook
 from playwright.sync_api import Page, expect
 from test_document import open_flow, rename, saved, write_flow
 from test_lost import change_file, named
+from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(400)]
 
@@ -84,11 +85,11 @@ def test_a_file_that_changes_under_live_co_editing_is_followed(lab: Lab, page: P
     name = write_flow(lab, "followed.flow.json")
     editor = open_flow(page, lab, name)
     rename(editor, "start", "edited")
-    wait_for(lambda: named(lab, name, "start", "edited"), 60, "the file")
+    wait_until(lambda: named(lab, name, "start", "edited"), "the file")
     digest = hashlib.sha256((lab.root / name).read_bytes()).hexdigest()
     page.wait_for_function(IS_SAVED_AS, arg=digest)
     change_file(lab, name, out="from outside")
     expect(editor.get_by_test_id("node-out")).to_contain_text("from outside")
     rename(editor, "start", "still edited")
-    wait_for(lambda: named(lab, name, "start", "still edited"), 60, "the file")
+    wait_until(lambda: named(lab, name, "start", "still edited"), "the file")
     assert saved(lab, name)["out"]["name"] == "from outside"

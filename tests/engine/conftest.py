@@ -5,7 +5,6 @@ from contextlib import asynccontextmanager
 from typing import Any, ClassVar
 
 import pytest
-from patience import patient_limits  # noqa: F401 - a fixture
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import Context, FlowDocument, Message, Node, NodeSpec, Receive, Registry

@@ -3,12 +3,12 @@
 import asyncio
 
 import pytest
+from ports import free_port
 
 from vgd_kernel.app import start_run
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.testing.clock import VirtualClock
-from vgd_kernel.testing.nodered.fixtures import free_port
 
 pytestmark = pytest.mark.asyncio
 

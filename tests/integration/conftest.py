@@ -3,16 +3,16 @@
 import contextlib
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
-from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import psutil
 import pytest
-from processes import Processes, a_free_port, until
-from steady import PATIENCE_S, STEADY, steady_settings, wait_until
+from ports import free_port
+from processes import Processes
+from servers import run_platform, settings_of
+from waiting import wait_until
 
-from vgd_kernel.app import Platform
 from vgd_kernel.services.cluster.deployments import Deployments
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.settings import identity_folder, security_folder
@@ -49,10 +49,9 @@ class Secured(NamedTuple):
 
 
 @pytest.fixture(autouse=True)
-def steady_servers(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Set the variables of servers that run in processes of their own."""
-    for name, value in {**STEADY, "VGD_WORKERS": "1"}.items():
-        monkeypatch.setenv(name, value)
+def one_worker(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep the servers small that run in processes of their own."""
+    monkeypatch.setenv("VGD_WORKERS", "1")
 
 
 @pytest.fixture
@@ -91,30 +90,22 @@ def secured(tmp_path: Path) -> Callable[..., AbstractAsyncContextManager[Secured
 
     @asynccontextmanager
     async def run(**cluster: Any) -> AsyncIterator[Secured]:
-        settings = steady_settings(tmp_path, cluster, mesh={"mdns": False, "mesh_port": 0})
+        settings, mesh = settings_of(tmp_path), {"mdns": False, "mesh_port": 0}
         folder = security_folder(settings) / "authority"
         if folder.exists():
             authority = Authority(folder)
         else:
             authority = Authority.create(folder)
             authority.issue("hub", "server", identity_folder(settings))
-        platform = await Platform(settings, tmp_path).start()
-        try:
+        async with run_platform(tmp_path, cluster=cluster, mesh=mesh) as platform:
             yield Secured(platform.deployments, authority)
-        finally:
-            await platform.stop()
 
     return run
 
 
 @pytest.fixture
-def free_port() -> int:
-    return a_free_port()
-
-
-@pytest.fixture
-def eventually() -> Callable[..., object]:
-    return partial(until, within_s=PATIENCE_S)
+def port() -> int:
+    return free_port()
 
 
 @pytest.fixture

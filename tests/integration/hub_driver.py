@@ -8,8 +8,10 @@ from pathlib import Path
 from typing import Any
 
 import httpx
-from processes import Processes, a_free_port
-from steady import STEADY, wait_until
+from patience import server_variables
+from ports import free_port
+from processes import Processes
+from waiting import wait_until
 
 from vgd_kernel.services.client import Client
 
@@ -125,7 +127,7 @@ class Hub:
     def __init__(self, folder: Path, processes: Processes, example: Path = EXAMPLE) -> None:
         """Start it with a configuration and wait until it answers."""
         self.folder = folder
-        ports = [a_free_port() for _ in range(5)]
+        ports = [free_port() for _ in range(5)]
         proxy = str(ROOT / "node_modules/.bin/configurable-http-proxy")
         text = CONFIG.format(
             example=str(example),
@@ -133,7 +135,7 @@ class Hub:
             proxy=proxy,
             python=sys.executable,
             keeper=KEEPER_TOKEN,
-            steady=STEADY,
+            steady=server_variables(),
             server=QUICK.format("jupyterhub.singleuser"),
         )
         (folder / "jupyterhub_config.py").write_text(text)

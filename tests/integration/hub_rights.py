@@ -12,7 +12,7 @@ import pytest
 import vgd_server
 import yaml
 from hub_driver import Person
-from steady import wait_until
+from waiting import wait_until
 from websockets.sync.client import connect
 
 from vgd_kernel.model.errors import ServerError

@@ -1,20 +1,16 @@
 """An A2A task and a dead letter in a deployment whose worker is killed."""
 
-import asyncio
-
 import pytest
 from a2a_agent import Agent
-from counterparts import LIMIT_S, calling, serving
-from steady import signal_host, steady_settings
-
-from vgd_kernel.app import Platform
+from counterparts import calling, serving
+from servers import signal_host, start_platform
+from waiting import until
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 
 
-async def test_a_task_and_a_dead_letter_follow_a_deployment_to_another_worker(tmp_path, eventually):
-    settings = steady_settings(tmp_path, {"workers": 2})
-    running, agent = await Platform(settings, tmp_path).start(), Agent()
+async def test_a_task_and_a_dead_letter_follow_a_deployment_to_another_worker(tmp_path):
+    running, agent = await start_platform(tmp_path, cluster={"workers": 2}), Agent()
     service = running.deployments
 
     def worker():
@@ -27,16 +23,13 @@ async def test_a_task_and_a_dead_letter_follow_a_deployment_to_another_worker(tm
         ]
 
     async def listed(question, **args):
-        async with asyncio.timeout(LIMIT_S):
-            while not (rows := await service.ask("crier", question, args)):
-                await asyncio.sleep(0.05)
-        return rows
+        return await until(lambda: service.ask("crier", question, args))
 
     try:
         with serving(agent.app) as url:
             flow = calling("a2a send", ("agent", "a2a agent", {"url": url, "look_every": 0.05}))
             await service.put("crier", flow.entries())
-            await eventually(lambda: worker() and len(service.workers()["workers"]) == 2)
+            await until(lambda: worker() and len(service.workers()["workers"]) == 2)
             agent.status = 401
             await service.send("crier", "node", {"payload": "again"})
             (letter,) = await listed("calls.letters")
@@ -46,10 +39,10 @@ async def test_a_task_and_a_dead_letter_follow_a_deployment_to_another_worker(tm
 
             before = worker()
             signal_host(service, "crier")
-            await eventually(lambda: worker() not in (before, None))
+            await until(lambda: worker() not in (before, None))
             agent.may_end.set()
             assert await listed("calls.again") == [letter["id"]]
-            await eventually(lambda: len(answers()) == 2, within_s=LIMIT_S)
+            await until(lambda: len(answers()) == 2)
             assert sorted(answers()) == ["AGAIN", "WAIT"]
     finally:
         await running.stop()

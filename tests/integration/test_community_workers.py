@@ -2,16 +2,14 @@
 
 import json
 import os
-import signal
-import subprocess
-import sys
 import urllib.request
 
 import pytest
 from npm_registry import FORM, NODE, NpmRegistry
-from steady import steady_settings
+from patience import PATIENCE_S
+from servers import Served, settings_of, start_platform
+from waiting import until
 
-from vgd_kernel.app import Platform
 from vgd_kernel.community import community_types
 from vgd_kernel.model import registry
 from vgd_kernel.model.placement import Placement
@@ -49,25 +47,23 @@ def npm_registry(tmp_path, monkeypatch):
 @pytest.mark.asyncio
 @pytest.mark.usefixtures("npm_registry")
 async def test_a_package_that_a_worker_lacks_is_named_or_brought_along(
-    tmp_path, monkeypatch, processes, free_port, eventually
+    tmp_path, monkeypatch, processes, port
 ):
-    settings = steady_settings(
-        tmp_path,
-        {"scheduler": f"tcp://127.0.0.1:{free_port}"},
-        nodejs={"palette_dir": tmp_path / "server"},
-    )
     for name in ("shout", "unpublished"):
         write_package(tmp_path / "server", name)
-    guests = community_types(settings)
+    nodejs = {"palette_dir": tmp_path / "server"}
+    guests = community_types(settings_of(tmp_path, nodejs=nodejs))
     monkeypatch.setattr(registry.installed(), "_guests", lambda: guests)
     monkeypatch.setenv("VGD_PALETTE_DIR", str(tmp_path / "worker"))
-    processes.scheduler(free_port)
-    processes.worker(free_port, "edge-1")
-    platform = await Platform(settings, tmp_path).start()
+    processes.scheduler(port)
+    processes.worker(port, "edge-1")
+    platform = await start_platform(
+        tmp_path, cluster={"scheduler": f"tcp://127.0.0.1:{port}"}, nodejs=nodejs
+    )
     service, bring = platform.deployments, Placement(bring_packages=True)
 
     async def shows(name, key, text):
-        await eventually(lambda: text in service.describe(name)[key])
+        await until(lambda: text in service.describe(name)[key])
 
     try:
         await service.put("waits", flow_of("shout"))
@@ -97,18 +93,13 @@ def test_a_served_flows_file_uses_the_packages_of_its_folder(tmp_path):
     ]
     file = tmp_path / "flows.json"
     file.write_text(json.dumps([flow[0], *({"z": "t", "x": 1, "y": 1} | e for e in flow[1:])]))
-    command = (sys.executable, "-P", "-m", "vgd_kernel.cli.main", "serve", "--port", "0", file)
     variables = {**os.environ, "VGD_PALETTE_DIR": str(tmp_path / "palette")}
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=variables) as server:
-        try:
-            url = next(line for line in server.stdout if "running at" in line).split()[-1]
-            assert any("Started flows" in line for line in server.stdout)  # the port opens before
-            with urllib.request.urlopen(f"{url}ann", timeout=120) as response:
-                assert response.read() == b"ANN"
-            nodes = urllib.request.Request(f"{url}nodes", headers={"Accept": "application/json"})
-            with urllib.request.urlopen(nodes, timeout=120) as response:
-                last = json.load(response)[-1]
-            assert (last["id"], last["version"]) == ("shout/shout", "1.0.0")
-        finally:
-            server.send_signal(signal.SIGTERM)
-            server.communicate(timeout=60)
+    with Served(tmp_path, file, environment=variables) as server:
+        server.next_line("Started flows")  # the port opens before
+        with urllib.request.urlopen(f"{server.url}/ann", timeout=PATIENCE_S) as response:
+            assert response.read() == b"ANN"
+        headers = {"Accept": "application/json"}
+        nodes = urllib.request.Request(f"{server.url}/nodes", headers=headers)
+        with urllib.request.urlopen(nodes, timeout=PATIENCE_S) as response:
+            last = json.load(response)[-1]
+        assert (last["id"], last["version"]) == ("shout/shout", "1.0.0")

@@ -1,9 +1,8 @@
 """A stored deployment keeps its rights until the platform's setting confines it."""
 
 import pytest
-from steady import steady_settings
-
-from vgd_kernel.app import Platform
+from servers import start_platform
+from waiting import until
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 
@@ -16,20 +15,21 @@ FLOW = [
 ]  # fmt: skip
 
 
-async def test_a_deployment_is_confined_when_the_setting_is_raised(tmp_path, eventually):
+async def test_a_deployment_is_confined_when_the_setting_is_raised(tmp_path):
     (tmp_path / "plan.txt").write_text("the plan")
 
     async def answer_with(confine: str, word: str) -> None:
-        settings = steady_settings(tmp_path, {"workers": 1}, sandbox={"confine": confine})
-        platform = await Platform(settings, tmp_path).start()
+        platform = await start_platform(
+            tmp_path, cluster={"workers": 1}, sandbox={"confine": confine}
+        )
         service = platform.deployments
         try:
             if not confine:
                 await service.put("reader", FLOW)
-            await eventually(lambda: service.describe("reader")["state"] == "running")
+            await until(lambda: service.describe("reader")["state"] == "running")
             await service.send("reader", "read", {"payload": str(tmp_path / "plan.txt")})
             journal = service.journal("reader")
-            await eventually(lambda: any(word in str(r.body) for r in journal.read("debug")))
+            await until(lambda: any(word in str(r.body) for r in journal.read("debug")))
         finally:
             await platform.stop()
 

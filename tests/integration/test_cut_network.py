@@ -2,8 +2,8 @@
 
 import pytest
 from faults.islands import Islands, may_be_made
-from processes import VGD
-from steady import whole_lines
+from processes import VGD, whole_lines
+from waiting import until
 
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.cluster.lease import LEASE_CHECK_S, LEASE_S
@@ -51,9 +51,7 @@ def rows(path):
     return [(int(n), int(pid), float(time_s)) for n, pid, time_s in map(str.split, lines)]
 
 
-async def test_a_cut_network_loses_nothing_and_starts_nothing_twice(
-    tmp_path, processes, eventually, secured
-):
+async def test_a_cut_network_loses_nothing_and_starts_nothing_twice(tmp_path, processes, secured):
     """1. one flow on island a, one from a to b; 2. a is cut off; 3. it is there again, and a tenth
     of its packets is lost; 4. the server ends, b is cut off, and the server starts again.
     """
@@ -63,7 +61,7 @@ async def test_a_cut_network_loses_nothing_and_starts_nothing_twice(
     with islands.raised("a", "b"):
         async with secured(**options) as server:
             service = server.service
-            await eventually(lambda: bool(service.workers()["scheduler"]))
+            await until(lambda: bool(service.workers()["scheduler"]))
             for name in "ab":
                 identity = server.authority.issue(f"edge-{name}", "worker", tmp_path / name)
                 processes.start(
@@ -71,24 +69,24 @@ async def test_a_cut_network_loses_nothing_and_starts_nothing_twice(
                     "--identity", str(identity.folder),
                     "--scheduler", service.workers()["scheduler"],
                 )  # fmt: skip
-            await eventually(lambda: server.names() == both)
+            await until(lambda: server.names() == both)
             await service.put("once", counting(once))
             await service.put(
                 "across", counting(across, sink="b"), placement=Placement(labels={"site": "a"})
             )
-            await eventually(lambda: len(rows(once)) > 20 and len(rows(across)) > 20)
+            await until(lambda: len(rows(once)) > 20 and len(rows(across)) > 20)
             first = rows(once)[0][1]
             assert service.describe("once")["worker"] == "edge-a"
 
             islands.pull("a")
-            await eventually(lambda: rows(once)[-1][1] != first)
+            await until(lambda: rows(once)[-1][1] != first)
             began_s = min(time_s for _, pid, time_s in rows(once) if pid != first)
             before = rows(across)[-1][0]
 
             islands.plug("a")
-            await eventually(lambda: server.names() == both)
+            await until(lambda: server.names() == both)
             with islands.losing("a", percent=10):
-                await eventually(lambda: rows(across)[-1][0] > before + (LEASE_S - 2) / 0.02)
+                await until(lambda: rows(across)[-1][0] > before + (LEASE_S - 2) / 0.02)
             numbers = list(dict.fromkeys(number for number, _, _ in rows(across)))
             assert numbers == list(range(1, len(numbers) + 1)), "all arrive, in order"
             late = [time_s for _, pid, time_s in rows(once) if pid == first and time_s > began_s]
@@ -98,13 +96,13 @@ async def test_a_cut_network_loses_nothing_and_starts_nothing_twice(
         second = rows(once)[-1][1]
         islands.pull("b")
         async with secured(**options) as server:
-            await eventually(lambda: server.names() == ["edge-a"])
+            await until(lambda: server.names() == ["edge-a"])
             why = "edge-b cannot be reached and may still"
-            await eventually(lambda: why in server.service.describe("once")["reason"])
+            await until(lambda: why in server.service.describe("once")["reason"])
             assert server.service.describe("once")["state"] == "waiting"
             islands.plug("b")
-            await eventually(lambda: server.names() == both)
-            await eventually(lambda: server.service.describe("once")["state"] == "running")
+            await until(lambda: server.names() == both)
+            await until(lambda: server.service.describe("once")["state"] == "running")
             assert {pid for _, pid, _ in rows(once)} == {first, second}, (
                 "it has run there all the time"
             )

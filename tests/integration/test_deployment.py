@@ -5,7 +5,9 @@ import itertools
 import signal
 
 import pytest
-from steady import PATIENCE_S, host_pid, platform, signal_host
+from patience import PATIENCE_S
+from servers import host_pid, run_platform, signal_host
+from waiting import until
 
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.placement import Placement
@@ -61,16 +63,16 @@ def saved_values(running, name):
     return running.store.state._database.read(query, (name,))[0][0]
 
 
-async def test_the_own_cluster_runs_a_flow_that_hears_and_tells(tmp_path, ticks, eventually):
-    async with platform(tmp_path, workers=1) as running:
+async def test_the_own_cluster_runs_a_flow_that_hears_and_tells(tmp_path, ticks):
+    async with run_platform(tmp_path, cluster={"workers": 1}) as running:
         service = running.deployments
         deployed = await service.put("plant", ticks, owner="ada")
         assert (deployed["revision"], deployed["owner"]) == (1, "ada")
-        await eventually(is_running(service, "plant"))
+        await until(is_running(service, "plant"))
 
         assert await service.send("plant", "echo", {"payload": "hello"}) == "echo"
         journal = service.journal("plant")
-        await eventually(lambda: any(r.body["msg"].get("heard") for r in journal.read("debug")))
+        await until(lambda: any(r.body["msg"].get("heard") for r in journal.read("debug")))
         status = await service.status("plant")
         assert status["nodes"]["echo"]["received"] == 1
         with pytest.raises(UnknownNodeError, match="no node"):
@@ -82,25 +84,27 @@ async def test_the_own_cluster_runs_a_flow_that_hears_and_tells(tmp_path, ticks,
 
 
 async def test_a_killed_worker_is_noticed_at_once_and_what_it_has_counted_moves_along(
-    tmp_path, ticks, eventually
+    tmp_path, ticks
 ):
     """Its silence would be noticed only after this test has given up; `tests/bench` has times."""
-    async with platform(tmp_path, workers=2, state_interval_s=0.1) as running:
+    async with run_platform(
+        tmp_path, cluster={"workers": 2}, context={"state_interval_s": 0.1}
+    ) as running:
         service, state = running.deployments, running.store.state
         await service.put("plant", counting(ticks))
-        await eventually(is_running(service, "plant"))
-        await eventually(lambda: len(service.workers()["workers"]) == 2)
+        await until(is_running(service, "plant"))
+        await until(lambda: len(service.workers()["workers"]) == 2)
         await more_ticks(service, "plant")
         counted = counts(service, "plant")[-1][0]
         epoch = service.controller.machine.copy("plant").epoch
         version = await service.controller._states.version("plant", epoch)
         # the next one may have been under way
-        await eventually(lambda: state.version("plant", epoch) >= version + 2)
+        await until(lambda: state.version("plant", epoch) >= version + 2)
         before = service.describe("plant")["worker"]
         pids = {worker["pid"] for worker in service.workers()["workers"]}
 
         killed = signal_host(service, "plant")
-        await eventually(lambda: host_pid(service, "plant") not in (killed, None))
+        await until(lambda: host_pid(service, "plant") not in (killed, None))
         await more_ticks(service, "plant")
 
         assert host_pid(service, "plant") in pids
@@ -110,39 +114,39 @@ async def test_a_killed_worker_is_noticed_at_once_and_what_it_has_counted_moves_
         assert all(number > counted for number in repeated), "what was written is there"
         lines = [record.body["text"] for record in service.journal("plant").read("log")]
         assert any(f"the worker {before} is lost" in line for line in lines)
-        await eventually(lambda: len(service.workers()["workers"]) == 2)  # it is made whole again
+        await until(lambda: len(service.workers()["workers"]) == 2)  # it is made whole again
 
 
-async def test_a_frozen_worker_is_replaced(tmp_path, ticks, eventually):
-    async with platform(tmp_path, workers=1, silent_after_s=2.0) as running:
+async def test_a_frozen_worker_is_replaced(tmp_path, ticks):
+    async with run_platform(tmp_path, cluster={"workers": 1, "silent_after_s": 2.0}) as running:
         service = running.deployments
         await service.put("plant", ticks)
-        await eventually(lambda: host_pid(service, "plant"))
+        await until(lambda: host_pid(service, "plant"))
 
         frozen = signal_host(service, "plant", signal.SIGSTOP)
-        await eventually(lambda: host_pid(service, "plant") not in (frozen, None))
+        await until(lambda: host_pid(service, "plant") not in (frozen, None))
 
         lines = [record.body["text"] for record in service.journal("plant").read("log")]
         assert any("local-1 is lost" in line and "pulse" in line for line in lines)
 
 
 async def test_flows_go_on_when_the_scheduler_dies_and_workers_join_the_next_one(
-    tmp_path, ticks, processes, free_port, eventually
+    tmp_path, ticks, processes, port
 ):
-    scheduler = processes.scheduler(free_port)
-    processes.worker(free_port, "edge-1")
-    address = f"tcp://127.0.0.1:{free_port}"
-    async with platform(tmp_path, scheduler=address) as running:
+    scheduler = processes.scheduler(port)
+    processes.worker(port, "edge-1")
+    address = f"tcp://127.0.0.1:{port}"
+    async with run_platform(tmp_path, cluster={"scheduler": address}) as running:
         service = running.deployments
         await service.put("plant", counting(ticks))
-        await eventually(is_running(service, "plant"))
+        await until(is_running(service, "plant"))
         await more_ticks(service, "plant")
         epoch = service.controller.machine.copy("plant").epoch
 
         scheduler.kill()
         scheduler.wait()
         await more_ticks(service, "plant")
-        await asyncio.to_thread(processes.scheduler, free_port)
+        await asyncio.to_thread(processes.scheduler, port)
         distributed = import_distributed()
         async with distributed.core.rpc(address) as asked:
             names = []
@@ -155,21 +159,19 @@ async def test_flows_go_on_when_the_scheduler_dies_and_workers_join_the_next_one
         assert service.controller.machine.copy("plant").epoch == epoch, "it never started anew"
 
 
-async def test_the_own_cluster_grows_when_its_worker_answers_late(
-    tmp_path, ticks, eventually, monkeypatch
-):
+async def test_the_own_cluster_grows_when_its_worker_answers_late(tmp_path, ticks, monkeypatch):
     monkeypatch.setattr(scaling, "PAUSE_S", 1.0)
     busy = {"type": "function", "func": "import time; time.sleep(0.4)", "language": "python"}
     flow = [{**e, **busy} if e["type"] == "debug" else e for e in ticks]
-    async with platform(tmp_path, workers=1, most_workers=2) as running:
+    async with run_platform(tmp_path, cluster={"workers": 1, "most_workers": 2}) as running:
         service = running.deployments
         await service.put("busy", flow)
         await service.put("plant", ticks)
-        await eventually(lambda: len(service.workers()["workers"]) == 2)
-        await eventually(
+        await until(lambda: len(service.workers()["workers"]) == 2)
+        await until(
             lambda: len({service.describe(name)["worker"] for name in ("busy", "plant")}) == 2
         )
-        await eventually(is_running(service, "plant"))
+        await until(is_running(service, "plant"))
         await more_ticks(service, "plant")
 
 
@@ -180,38 +182,38 @@ def places(service, name):
 
 
 async def test_a_partition_waits_with_its_reason_and_only_that_of_a_killed_worker_moves(
-    tmp_path, ticks, processes, free_port, eventually
+    tmp_path, ticks, processes, port
 ):
     """1. a site lacks its worker; 2. it comes; 3. it dies, the other goes on; 4. all run."""
-    processes.scheduler(free_port)
-    processes.worker(free_port, "office", "--label", "site=office")
+    processes.scheduler(port)
+    processes.worker(port, "office", "--label", "site=office")
     plant = {"id": "p", "type": "tab", "vgd": {"placement": {"labels": {"site": "plant"}}}}
     more = [{**e, "id": f"{e['id']}2", "z": "p"} for e in ticks if e["type"] == "debug"]
-    async with platform(tmp_path, scheduler=f"tcp://127.0.0.1:{free_port}") as running:
+    async with run_platform(tmp_path, cluster={"scheduler": f"tcp://127.0.0.1:{port}"}) as running:
         service = running.deployments
         office = Placement(labels={"site": "office"})
         await service.put("plant", [*counting(ticks), plant, *more], placement=office)
         why = "no worker has site=plant; workers: office (site=office)"
-        await eventually(lambda: why in service.describe("plant")["reason"])
+        await until(lambda: why in service.describe("plant")["reason"])
         assert "waiting" in [part["state"] for part in service.describe("plant")["partitions"]]
 
-        doomed = processes.worker(free_port, "edge-1", "--label", "site=plant")
+        doomed = processes.worker(port, "edge-1", "--label", "site=plant")
         both = {("main", 0): "office", ("site=plant", 0): "edge-1"}
-        await eventually(lambda: places(service, "plant") == both)
+        await until(lambda: places(service, "plant") == both)
         epoch = service.controller.machine.copy("plant").epoch
 
         doomed.kill()
-        await eventually(lambda: "no worker has site=plant" in service.describe("plant")["reason"])
+        await until(lambda: "no worker has site=plant" in service.describe("plant")["reason"])
         assert places(service, "plant") == {("main", 0): "office"}
         await more_ticks(service, "plant")
-        processes.worker(free_port, "edge-2", "--label", "site=plant")
-        await eventually(lambda: places(service, "plant") == {**both, ("site=plant", 0): "edge-2"})
+        processes.worker(port, "edge-2", "--label", "site=plant")
+        await until(lambda: places(service, "plant") == {**both, ("site=plant", 0): "edge-2"})
         assert has_missed_none(service, "plant")
         assert service.controller.machine.copy("plant").epoch == epoch, "it never started anew"
 
 
 async def test_nothing_counted_is_lost_by_a_new_revision_or_a_restart_of_the_server(
-    tmp_path, ticks, eventually
+    tmp_path, ticks
 ):
     """1. run; 2. change a node beside; 3. a wrong one; 4. the wrong one strictly; 5. mend it;
     6. stop it, and start it under the next server.
@@ -222,22 +224,22 @@ async def test_nothing_counted_is_lost_by_a_new_revision_or_a_restart_of_the_ser
     def with_more(func):
         return [*flow, more | {"func": func}]
 
-    async with platform(tmp_path, workers=1) as running:
+    async with run_platform(tmp_path, cluster={"workers": 1}) as running:
         service = running.deployments
         await service.put("plant", flow)
-        await eventually(is_running(service, "plant"))
+        await until(is_running(service, "plant"))
         await more_ticks(service, "plant")
 
         await service.put("plant", with_more("return msg"))
-        await eventually(lambda: service.describe("plant")["running"] == 2)
+        await until(lambda: service.describe("plant")["running"] == 2)
         await more_ticks(service, "plant")
 
         await service.put("plant", with_more("raise ValueError"), strict=True)
-        await eventually(lambda: service.describe("plant")["running"] == 3)
+        await until(lambda: service.describe("plant")["running"] == 3)
 
         broken = [*with_more("return msg"), {"id": "x", "type": "no such type", "z": "tab"}]
         await service.put("plant", broken, strict=True)
-        await eventually(lambda: "cannot be taken" in service.describe("plant")["reason"])
+        await until(lambda: "cannot be taken" in service.describe("plant")["reason"])
         found = service.describe("plant")
         assert (found["state"], found["revision"], found["running"]) == ("running", 4, 3)
         assert "no such type" in found["reason"]
@@ -245,7 +247,7 @@ async def test_nothing_counted_is_lost_by_a_new_revision_or_a_restart_of_the_ser
         await more_ticks(service, "plant")
 
         await service.put("plant", with_more("return None"), kind="flows")
-        await eventually(lambda: service.describe("plant")["running"] == 5)
+        await until(lambda: service.describe("plant")["running"] == 5)
         assert service.describe("plant")["reason"] == ""
         await more_ticks(service, "plant")
 
@@ -253,7 +255,7 @@ async def test_nothing_counted_is_lost_by_a_new_revision_or_a_restart_of_the_ser
         await service.set_desired("plant", running=False)
         await service.controller.settled("plant")
 
-    async with platform(tmp_path, workers=1) as running:
+    async with run_platform(tmp_path, cluster={"workers": 1}) as running:
         service = running.deployments
         journal, last = service.journal("plant"), counts(service, "plant")[-1][0]
         after = journal.cursor.seq
@@ -274,27 +276,27 @@ LARGE = [
 """Keeps more in its context than a link takes at once, and a value that is too long for it."""
 
 
-async def test_a_flow_that_keeps_much_disturbs_no_neighbour_and_takes_it_along(
-    tmp_path, ticks, eventually
-):
-    async with platform(tmp_path, workers=1, state_interval_s=0.1) as running:
+async def test_a_flow_that_keeps_much_disturbs_no_neighbour_and_takes_it_along(tmp_path, ticks):
+    async with run_platform(
+        tmp_path, cluster={"workers": 1}, context={"state_interval_s": 0.1}
+    ) as running:
         service = running.deployments
         for name, flow in (("plant", ticks), ("large", LARGE)):
             await service.put(name, flow, owner="ada")
-            await eventually(is_running(service, name))
+            await until(is_running(service, name))
         (link,) = service.controller.links.values()
         await service.send("large", "fill", {})
         journal = service.journal("large")
-        await eventually(lambda: saved_values(running, "large") == 18)
+        await until(lambda: saved_values(running, "large") == 18)
 
         def names_the_value():
             texts = [record.body["text"] for record in journal.read("log")]
             return any("'whole' in the context" in text and "400 MB" in text for text in texts)
 
-        await eventually(names_the_value)
+        await until(names_the_value)
         assert [*service.controller.links.values()] == [link], "the worker was never lost"
 
         killed = signal_host(service, "large")
-        await eventually(lambda: host_pid(service, "large") not in (killed, None))
+        await until(lambda: host_pid(service, "large") not in (killed, None))
         await service.send("large", "count", {})
-        await eventually(lambda: any(r.body["value"] == 72_000_000 for r in journal.read("debug")))
+        await until(lambda: any(r.body["value"] == 72_000_000 for r in journal.read("debug")))

@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 import pytest
-from steady import PATIENCE_S
+from patience import PATIENCE_S
 
 from vgd_kernel.app import FLOW_COMMAND
 from vgd_kernel.services.schedule.running.parameters import TargetError

@@ -1,15 +1,14 @@
 """A flow in a subfolder uses the same files however it is started."""
 
-import asyncio
 import json
 import subprocess
 import sys
 from functools import partial
 
 import pytest
-from processes import until
-from served_folder import always_up
-from steady import PATIENCE_S
+from patience import PATIENCE_S
+from servers import TOKEN, always_up
+from waiting import wait_until
 
 from vgd_kernel import Flow
 from vgd_kernel.engine.folder import ANY_ACCESS
@@ -71,7 +70,7 @@ def test_runs_from_another_folder_use_the_files_of_the_flow(project, monkeypatch
 
 
 def test_deployments_on_one_worker_keep_their_folders_through_moves_and_restarts(project):
-    with always_up(project) as (_, api), Client(api.removesuffix("vgd/api"), "t") as client:
+    with always_up(project) as server, Client(server.api.removesuffix("vgd/api"), TOKEN) as client:
         ask = partial(answer, client)
         vgd(project / "sales", "deploy", "sales.flow.json", "--wait", str(PATIENCE_S))
         client.deploy("stock", FLOW, source="stock/stock.flow.json")
@@ -106,11 +105,11 @@ def test_deployments_on_one_worker_keep_their_folders_through_moves_and_restarts
         for _ in range(2):  # the second abort restores a revision that is a rollback itself
             client.deploy("stock", FLOW, rollout={"strategy": "canary"})
             client.end_rollout("stock", keep=False)
-            asyncio.run(until(lambda: client.deployment("stock")["rollout"] is None))
+            wait_until(lambda: client.deployment("stock")["rollout"] is None)
             assert ask("stock") == ["stock"] * 3
             assert client.deployment("stock")["problems"] == []
     moved = project.rename(project.with_name("moved"))
-    with always_up(moved) as (_, api), Client(api.removesuffix("vgd/api"), "t") as client:
+    with always_up(moved) as server, Client(server.api.removesuffix("vgd/api"), TOKEN) as client:
         assert answer(client, "sales") == ["sales", "sales", "changed"]
 
 

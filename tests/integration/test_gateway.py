@@ -10,8 +10,8 @@ import dask.config
 import httpx
 import pytest
 from hub_driver import EXAMPLE, ROOT, Hub, Person
-from processes import a_free_port
-from steady import wait_until
+from ports import free_port
+from waiting import wait_until
 
 from vgd_kernel.app import make_services
 from vgd_kernel.engine import RunOptions
@@ -43,7 +43,7 @@ def known_as(name):
 
 @pytest.mark.asyncio
 async def test_a_node_computes_on_the_persons_own_cluster(processes, tmp_path):
-    own, public = a_free_port(), a_free_port()
+    own, public = free_port(), free_port()
     (tmp_path / "gateway.py").write_text(CONFIG.format(own=own, public=public))
     processes.start(f"{BIN}/dask-gateway-server", "-f", str(tmp_path / "gateway.py"))
     address = f"http://127.0.0.1:{public}"
@@ -82,7 +82,7 @@ FLOW = [
 
 def test_the_spaces_of_a_hub_compute_on_clusters_of_their_owners(processes, tmp_path):
     """A configuration of release 0.1.0, with what it says of dask-gateway taken in."""
-    public, own = a_free_port(), a_free_port()
+    public, own = free_port(), free_port()
     text = re.sub(r"# (gateway=|command = |c\.JupyterHub\.services\.)", r"\1", EXAMPLE.read_text())
     text = text.replace("environment={", 'environment={"VGD_WORKERS": "1",')
     text = text.replace("8815", str(public)).replace('["dask-', f'["{BIN}/dask-')

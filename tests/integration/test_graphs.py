@@ -3,10 +3,10 @@
 import asyncio
 
 import pytest
-from steady import host_pid, signal_host, steady_settings
+from servers import host_pid, signal_host, start_platform
+from waiting import until
 
 from vgd_kernel import Flow
-from vgd_kernel.app import Platform
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 
@@ -31,10 +31,9 @@ def letter() -> Flow:
     return flow
 
 
-async def test_a_thread_goes_on_at_the_very_node_on_other_workers(tmp_path, eventually):
+async def test_a_thread_goes_on_at_the_very_node_on_other_workers(tmp_path):
     context = {"state_interval_s": 3600}  # only what is written at once counts
-    settings = steady_settings(tmp_path, {"workers": 2}, context=context)
-    platform = await Platform(settings, tmp_path).start()
+    platform = await start_platform(tmp_path, cluster={"workers": 2}, context=context)
     service, steps = platform.deployments, tmp_path / "steps.txt"
     steps.touch()
 
@@ -43,7 +42,7 @@ async def test_a_thread_goes_on_at_the_very_node_on_other_workers(tmp_path, even
 
     async def kill() -> None:
         victim = signal_host(service, "letter")
-        await eventually(lambda: pid() not in (None, victim))
+        await until(lambda: pid() not in (None, victim))
 
     async def questions(count: int) -> list[dict]:
         async with asyncio.timeout(120):
@@ -53,10 +52,10 @@ async def test_a_thread_goes_on_at_the_very_node_on_other_workers(tmp_path, even
 
     try:
         await service.put("letter", letter().entries())
-        await eventually(pid)
+        await until(pid)
         await service.send("letter", "plain", {"payload": "outside"})
         await service.send("letter", "graph", {"payload": "inside"})
-        await eventually(lambda: "slow" in steps.read_text())
+        await until(lambda: "slow" in steps.read_text())
         await questions(1)
         (tmp_path / "killed").touch()
         await kill()
@@ -66,7 +65,7 @@ async def test_a_thread_goes_on_at_the_very_node_on_other_workers(tmp_path, even
         for question in before:
             await service.ask("letter", "person.answer", {"id": question["id"], "answer": "yes"})
         journal = service.journal("letter")
-        await eventually(lambda: len(journal.read("debug")) == 2)
+        await until(lambda: len(journal.read("debug")) == 2)
         messages = [record.body["msg"] for record in journal.read("debug")]
     finally:
         await platform.stop()

@@ -11,7 +11,8 @@ from pathlib import Path
 import pandas as pd
 import psutil
 import pytest
-from steady import PATIENCE_S
+from patience import PATIENCE_S
+from waiting import until
 
 from vgd_kernel.app import make_services
 from vgd_kernel.engine import RunOptions
@@ -75,7 +76,7 @@ async def test_a_function_of_a_package_is_imported_there_once(tmp_path, monkeypa
     assert os.getpid() not in {process for process, _ in found}
 
 
-async def test_a_process_that_ends_is_an_error_and_a_stop_ends_one_that_works(tmp_path, eventually):
+async def test_a_process_that_ends_is_an_error_and_a_stop_ends_one_that_works(tmp_path):
     ctx = FakeContext()
     heavy = make_services(Settings())[HeavyWork]
 
@@ -103,7 +104,7 @@ async def test_a_process_that_ends_is_an_error_and_a_stop_ends_one_that_works(tm
     await receive({"payload": "well"})
     assert len(working()) == 1
     hanging = asyncio.ensure_future(receive({"payload": str(tmp_path / "at-work")}))
-    await eventually((tmp_path / "at-work").exists)
+    await until((tmp_path / "at-work").exists)
     hanging.cancel()
     await asyncio.wait([hanging])
     await ctx.close()
@@ -111,15 +112,15 @@ async def test_a_process_that_ends_is_an_error_and_a_stop_ends_one_that_works(tm
 
 
 async def test_the_cluster_of_a_client_that_is_there_computes_what_is_lazy(
-    processes, free_port, eventually, monkeypatch, tmp_path
+    processes, port, monkeypatch, tmp_path
 ):
     """1. lazy values are computed there; 2. a table goes there and back, though only we have
     pyarrow; 3. large values do not pass the scheduler; 4. a task that no worker can take says so.
     """
-    scheduler = processes.scheduler(free_port)
+    scheduler = processes.scheduler(port)
     without = tmp_path / "without_pyarrow.py"
     without.write_text("import sys\nsys.modules['pyarrow'] = None\n")
-    address = f"tcp://127.0.0.1:{free_port}"
+    address = f"tcp://127.0.0.1:{port}"
     worker = processes.start(
         sys.executable, "-m", "dask", "worker", address, "--no-nanny", "--no-dashboard",
         "--dashboard-address", "127.0.0.1:0", "--nthreads", "1",
@@ -164,7 +165,7 @@ async def test_the_cluster_of_a_client_that_is_there_computes_what_is_lazy(
             ctx, "dask", str, take=lambda m: m["payload"], send=lambda *_: None
         )
         waiting = asyncio.ensure_future(receive({"payload": 1}))
-        await eventually(lambda: bool(ctx.events))
+        await until(lambda: bool(ctx.events))
         assert "none of the 1 workers of the Dask cluster has GPU=1" in ctx.events[0].text
         waiting.cancel()
         await asyncio.wait([waiting])

@@ -9,7 +9,7 @@ from queue import SimpleQueue
 from typing import Any
 
 import pytest
-from steady import PATIENCE_S
+from patience import PATIENCE_S
 
 from vgd_kernel.notebook import server
 from vgd_kernel.notebook.flow import Flow

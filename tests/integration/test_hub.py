@@ -26,8 +26,9 @@ from hub_rights import (
     spaces_are_apart,
 )
 from nbformat.v4 import new_code_cell, new_notebook
-from processes import a_free_port
-from steady import wait_until
+from patience import server_variables
+from ports import free_port
+from waiting import wait_until
 from websockets.sync.client import connect
 
 from vgd_kernel.model.errors import ServerError
@@ -56,9 +57,9 @@ class Month:
     """The hub, who runs it, and who has logged in."""
 
     def __init__(self, home: Path, until_the_end: ExitStack) -> None:
-        port = a_free_port()
+        port = free_port()
         self.url = f"http://127.0.0.1:{port}"
-        own = {":8000": f":{port}", "10.0.0.5": "127.0.0.1", "8790": str(a_free_port())}
+        own = {":8000": f":{port}", "10.0.0.5": "127.0.0.1", "8790": str(free_port())}
         self.reader = until_the_end.enter_context(closing(Reader(home, own)))
         self.password = ""
         self._until_the_end = until_the_end
@@ -116,9 +117,9 @@ def the_hub_is_made(month: Month) -> None:
     file = month.folder / "vgd.toml"
     text = file.read_text().replace("[hub]\n", "[hub]\nhub_look_every_s = 2\n")
     for name in ("proxy", "api", "service"):
-        text = re.sub(rf"(hub_{name}_port = )\d+", rf"\g<1>{a_free_port()}", text)
+        text = re.sub(rf"(hub_{name}_port = )\d+", rf"\g<1>{free_port()}", text)
     text += 'VGD_MDNS = "false"\nVGD_MESH_PORT = "0"\nVGD_MESH = "on"\n'
-    text += 'VGD_SILENT_AFTER_S = "60"\nVGD_HEALING = "off"\n'
+    text += "".join(f'{name} = "{value}"\n' for name, value in server_variables().items())
     for name in ("ada", "sam", "@lab", "@shared"):
         text += f'[hub.space_variables."{name}"]\nVGD_WORKERS = "0"\n'
     file.write_text(text)

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 from llama import CONTEXT_TOKENS, llama_server, llama_url
-from model_flows import PATIENCE_S, ModelFlow
+from model_flows import ModelFlow
+from patience import PATIENCE_S
 
 pytestmark = pytest.mark.integration
 

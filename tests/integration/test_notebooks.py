@@ -17,8 +17,8 @@ import nbformat
 import pytest
 from nbclient import NotebookClient
 from nbconvert import HTMLExporter
-from processes import a_free_port
-from steady import STEADY
+from patience import server_variables
+from ports import free_port
 from traitlets.config import Config
 
 from vgd_kernel.app import FLOW_COMMAND
@@ -74,7 +74,7 @@ class Guide:
         self._work = work
         self.folder = work / "notebooks"
         shutil.copytree(NOTEBOOKS, self.folder, ignore=ignore_patterns("runs"))
-        variables = whole_environment() | STEADY | {"VGD_WORKERS": "2"}
+        variables = whole_environment() | server_variables() | {"VGD_WORKERS": "2"}
         self._server = HeadlessServer(Order(str(self.folder.resolve())), variables)
         until_the_end.callback(self._server.close)
         self._lanes = {is_served: ThreadPoolExecutor(1) for is_served in (True, False)}
@@ -96,9 +96,9 @@ class Guide:
         own = {"VGD_STATE_DIR": str(work / "state"), "JUPYTER_RUNTIME_DIR": str(work / "ran")}
         if name in SERVED:
             own |= {"VGD_SERVER_URL": server.url, "VGD_SERVER_TOKEN": server.token}
-        port = {"port": a_free_port()} if name == "03_from_node_red" else {}
+        port = {"port": free_port()} if name == "03_from_node_red" else {}
         async with asyncio.timeout(LIMIT_S):
-            return await Runner(FLOW_COMMAND, whole_environment() | STEADY | own).run(
+            return await Runner(FLOW_COMMAND, whole_environment() | server_variables() | own).run(
                 self.folder / f"{name}.ipynb", PARAMETERS[name] | port, run="r",
                 folder=work / "run", progress=lambda _: None,
             )  # fmt: skip

@@ -9,7 +9,7 @@ import pytest
 from mcp import Client as McpClient
 from mcp import types
 from mcp.client.streamable_http import streamable_http_client
-from steady import wait_until
+from waiting import wait_until
 
 from vgd_kernel import Flow
 from vgd_kernel.services.client import Client

@@ -4,9 +4,10 @@ import json
 import sys
 
 import pytest
-from processes import VGD
+from processes import VGD, whole_lines
 from releases import PREVIOUS, unpack
-from steady import platform, whole_lines
+from servers import run_platform
+from waiting import until
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 
@@ -34,11 +35,11 @@ def step(id, site, target, code):
 
 
 async def test_store_and_worker_of_the_previous_release_work_and_an_older_worker_logs_its_refusal(
-    tmp_path, processes, free_port, eventually
+    tmp_path, processes, port
 ):
-    scheduler, written = f"tcp://127.0.0.1:{free_port}", tmp_path / "written"
-    processes.scheduler(free_port)
-    processes.worker(free_port, "new", "--label", "site=new")
+    scheduler, written = f"tcp://127.0.0.1:{port}", tmp_path / "written"
+    processes.scheduler(port)
+    processes.worker(port, "new", "--label", "site=new")
     for name, release in (("ancient", "0.1.0"), ("old", PREVIOUS)):
         (tmp_path / name).mkdir()
         path = f"PYTHONPATH={unpack(release, tmp_path / name)}"
@@ -57,18 +58,18 @@ async def test_store_and_worker_of_the_previous_release_work_and_an_older_worker
     ]
     assert processes.start("env", path, sys.executable, "-c", STORE, json.dumps(flow)).wait() == 0
 
-    async with platform(tmp_path, scheduler=scheduler) as server:
+    async with run_platform(tmp_path, cluster={"scheduler": scheduler}) as server:
         service = server.deployments
-        await eventually(lambda: service.describe("mixed")["state"] == "running")
+        await until(lambda: service.describe("mixed")["state"] == "running")
         for number in range(3):
             await service.send("mixed", "add", {"payload": number})
-        await eventually(lambda: len(whole_lines(written)) == 3)
+        await until(lambda: len(whole_lines(written)) == 3)
         assert whole_lines(written) == ["2", "4", "6"]
         versions = {each["name"]: each["version"] for each in service.workers()["workers"]}
         assert versions["old"] == PREVIOUS
 
         refusal = "The server refuses this worker: the worker ancient runs VisualGridDev 0.1.0"
         logs = sorted(tmp_path.glob("process-*.log"))
-        await eventually(lambda: refusal in logs[2].read_text())
+        await until(lambda: refusal in logs[2].read_text())
         assert [log.read_text().count("refuses") for log in logs[1:4]] == [0, 1, 0]
         assert [each["name"] for each in service.workers()["refused"]] == ["ancient"]

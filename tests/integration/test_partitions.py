@@ -4,9 +4,10 @@ import os
 import signal
 
 import pytest
-from steady import steady_settings, whole_lines
+from processes import whole_lines
+from servers import start_platform
+from waiting import until
 
-from vgd_kernel.app import Platform
 from vgd_kernel.services.cluster import controller, link
 from vgd_kernel.services.cluster.lease import LEASE_CHECK_S, LEASE_S
 
@@ -20,8 +21,7 @@ return msg
 
 
 async def start(folder, port, **cluster):
-    settings = steady_settings(folder, {"scheduler": f"tcp://127.0.0.1:{port}", **cluster})
-    return await Platform(settings, folder).start()
+    return await start_platform(folder, cluster={"scheduler": f"tcp://127.0.0.1:{port}", **cluster})
 
 
 def placed(id, *targets, site, type="junction", **fields):
@@ -45,19 +45,19 @@ def states(service):
 
 
 async def test_parts_go_on_without_a_server_and_the_next_one_adopts_them(
-    tmp_path, ticks, processes, free_port, eventually, monkeypatch
+    tmp_path, ticks, processes, port, monkeypatch
 ):
     monkeypatch.setattr(link, "CONNECT_LIMIT_S", 0)  # as if the workers were slow to answer
     path = tmp_path / "written"
     write = {"type": "function", "language": "python", "func": WRITE.format(path=str(path))}
     flow = [*(e for e in ticks if e["type"] in ("tab", "inject")), placed("out", site="x", **write)]
-    processes.scheduler(free_port)
-    processes.worker(free_port, "office")
-    processes.worker(free_port, "plant", "--label", "site=x")
+    processes.scheduler(port)
+    processes.worker(port, "office")
+    processes.worker(port, "plant", "--label", "site=x")
     both = {"main": "running", "site=x": "running"}
-    platform = await start(tmp_path, free_port)
+    platform = await start(tmp_path, port)
     await platform.deployments.put("plant", flow)
-    await eventually(lambda: states(platform.deployments) == both and written(path))
+    await until(lambda: states(platform.deployments) == both and written(path))
     epochs = {
         id: c.epoch
         for id, c in platform.deployments.controller.machine.items["plant"].copies.items()
@@ -65,12 +65,12 @@ async def test_parts_go_on_without_a_server_and_the_next_one_adopts_them(
     await platform.stop()
 
     seen = len(written(path))
-    await eventually(lambda: len(written(path)) > seen + 20)
-    platform = await start(tmp_path, free_port)
+    await until(lambda: len(written(path)) > seen + 20)
+    platform = await start(tmp_path, port)
     try:
-        await eventually(lambda: states(platform.deployments) == both)
+        await until(lambda: states(platform.deployments) == both)
         seen = len(written(path))
-        await eventually(lambda: len(written(path)) > seen + 20)
+        await until(lambda: len(written(path)) > seen + 20)
         copies = platform.deployments.controller.machine.items["plant"].copies
         assert {id: copy.epoch for id, copy in copies.items()} == epochs
         numbers, lines = written(path), whole_lines(path)  # once each: the file grows meanwhile
@@ -88,7 +88,7 @@ with open({path!r}, "a") as file:
 
 
 async def test_what_must_run_once_never_runs_twice_though_nobody_knows_whether_it_ended(
-    tmp_path, processes, free_port, eventually, monkeypatch
+    tmp_path, processes, port, monkeypatch
 ):
     """1. it ticks; 2. its worker freezes; 3. it ticks elsewhere; 4. the first one is thawed."""
 
@@ -109,26 +109,26 @@ async def test_what_must_run_once_never_runs_twice_though_nobody_knows_whether_i
         lines = whole_lines(path)
         return [(float(time_s), int(pid)) for time_s, pid in map(str.split, lines)]
 
-    processes.scheduler(free_port)
+    processes.scheduler(port)
     for name in ("edge-1", "edge-2"):
-        processes.worker(free_port, name)
-    platform = await start(tmp_path, free_port, silent_after_s=LEASE_S - 1)
+        processes.worker(port, name)
+    platform = await start(tmp_path, port, silent_after_s=LEASE_S - 1)
     service = platform.deployments
     try:
         await service.put("plant", flow)
-        await eventually(lambda: len(service.workers()["workers"]) == 2 and len(ticks()) > 10)
+        await until(lambda: len(service.workers()["workers"]) == 2 and len(ticks()) > 10)
         first = ticks()[-1][1]
         os.kill(first, signal.SIGSTOP)
         controlled = service.controller
         (address,) = (at for at, each in controlled.links.items() if each.card.pid == first)
         heard_s = controlled.vitals[address].heard_s
-        await eventually(lambda: ticks()[-1][1] != first)
+        await until(lambda: ticks()[-1][1] != first)
         began_s = min(time_s for time_s, pid in ticks() if pid != first)
         assert began_s - heard_s > LEASE_S, "not before the lease has run out"
         os.kill(first, signal.SIGCONT)
-        await eventually(lambda: len(service.workers()["workers"]) == 2)
+        await until(lambda: len(service.workers()["workers"]) == 2)
         seen = len(ticks())
-        await eventually(lambda: len(ticks()) > seen + 20)
+        await until(lambda: len(ticks()) > seen + 20)
         assert [pid for _, pid in ticks()[-20:]].count(first) == 0
         late = [time_s for time_s, pid in ticks() if pid == first and time_s > began_s]
         assert len(late) * 0.02 <= LEASE_CHECK_S, "it looks at its lease as soon as it is thawed"

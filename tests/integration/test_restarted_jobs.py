@@ -4,8 +4,10 @@ import json
 import signal
 
 import pytest
-from served_folder import always_up
-from steady import PATIENCE_S, is_alive, whole_lines
+from patience import PATIENCE_S
+from processes import is_alive, whole_lines
+from servers import TOKEN, always_up
+from waiting import until
 
 from vgd_kernel.services.client import Client
 
@@ -28,7 +30,7 @@ def begun(folder):
 
 @pytest.mark.asyncio
 async def test_a_report_outlives_that_its_server_is_killed_and_that_it_is_stopped(
-    tmp_path, eventually, monkeypatch
+    tmp_path, monkeypatch
 ):
     monkeypatch.setenv("VGD_WORKERS", "0")
     cell = {"cell_type": "code", "id": "a", "metadata": {}, "source": REPORT,
@@ -41,18 +43,18 @@ async def test_a_report_outlives_that_its_server_is_killed_and_that_it_is_stoppe
 
     job = None
     for number, ending in enumerate((signal.SIGKILL, signal.SIGTERM), 1):
-        with always_up(tmp_path) as (process, url), Client(url, "t") as client:
+        with always_up(tmp_path) as served, Client(served.api, TOKEN) as client:
             if job is None:
                 job = client.create_job(str(tmp_path / "report.ipynb"))["id"]
                 client.run_job(job)
-            await eventually(lambda number=number: len(begun(tmp_path)) == number)
-            process.send_signal(ending)
-            process.wait(PATIENCE_S)
+            await until(lambda number=number: len(begun(tmp_path)) == number)
+            served.process.send_signal(ending)
+            served.process.wait(PATIENCE_S)
         # its kernel does not go on beside the one that comes
-        await eventually(lambda: not is_alive(begun(tmp_path)[-1]))
+        await until(lambda: not is_alive(begun(tmp_path)[-1]))
 
-    with always_up(tmp_path) as (_, url), Client(url, "t") as client:
-        await eventually(lambda: len(begun(tmp_path)) == 3)
+    with always_up(tmp_path) as served, Client(served.api, TOKEN) as client:
+        await until(lambda: len(begun(tmp_path)) == 3)
         (tmp_path / "go").touch()
         (run,) = client.runs(job)
         ended = client.wait_run(job, run["id"], timeout_s=PATIENCE_S)

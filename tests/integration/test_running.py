@@ -11,7 +11,8 @@ from typing import Any
 
 import nbformat
 import pytest
-from steady import is_alive, wait_until
+from processes import is_alive
+from waiting import wait_until
 
 from vgd_kernel.app import FLOW_COMMAND
 from vgd_kernel.services.schedule.running import JobRunner, Outcome

@@ -5,13 +5,13 @@ from __future__ import annotations
 import asyncio
 import json
 import os
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import pytest
-from processes import Processes
-from steady import PATIENCE_S, is_alive
+from patience import PATIENCE_S
+from processes import Processes, is_alive
+from waiting import until
 
 from vgd_kernel.app import FLOW_COMMAND, deliver_here
 from vgd_kernel.model.errors import PlatformError
@@ -49,18 +49,17 @@ FLOW: list[dict[str, Any]] = [
 
 async def test_a_run_goes_to_a_worker_with_its_labels(
     processes: Processes,
-    free_port: int,
+    port: int,
     tmp_path: Path,
-    eventually: Callable[..., Any],
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """1. it runs there; 2. what it left comes back from afar; 3. it is watched and cancelled."""
     monkeypatch.setattr(cluster_tasks, "PATIENCE_S", PATIENCE_S)  # until the worker has started
-    processes.scheduler(free_port)
-    worker = processes.worker(free_port, "lab-1", "--label", "site=lab")
+    processes.scheduler(port)
+    worker = processes.worker(port, "lab-1", "--label", "site=lab")
 
     async def scheduler() -> str:
-        return f"tcp://127.0.0.1:{free_port}"
+        return f"tcp://127.0.0.1:{port}"
 
     server = {"VGD_SERVER_URL": "http://127.0.0.1:8888/"}
     cluster = ClusterRuns(scheduler, tmp_path / "identity", deliver_here, server)
@@ -96,12 +95,12 @@ async def test_a_run_goes_to_a_worker_with_its_labels(
     told.clear()
     running = asyncio.ensure_future(run("r3", lab, wait=600))
     pid = tmp_path / "r3" / "pid"
-    await eventually(lambda: pid.exists() and bool(pid.read_text()))
-    await eventually(lambda: "work: at work" in [each.text for each in told])
+    await until(lambda: pid.exists() and bool(pid.read_text()))
+    await until(lambda: "work: at work" in [each.text for each in told])
     running.cancel()
     await asyncio.wait([running])
     assert (tmp_path / "r3" / "cleaned").read_text() == "2026-03-29T06:00:00+02:00"
-    await eventually(lambda: not is_alive(int(pid.read_text())))
+    await until(lambda: not is_alive(int(pid.read_text())))
 
     monkeypatch.setattr(cluster_tasks, "PATIENCE_S", 0.1)
     with pytest.raises(PlatformError, match="none of the 1 workers has site=moon"):

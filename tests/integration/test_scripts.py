@@ -7,8 +7,8 @@ import sys
 from pathlib import Path
 
 import pytest
-from served_folder import always_up
-from steady import PATIENCE_S, STEADY
+from patience import PATIENCE_S
+from servers import TOKEN, always_up
 
 from vgd_kernel.services.client import Client
 
@@ -76,8 +76,8 @@ def test_a_script_finds_the_server_of_its_folder_and_gets_a_private_one_where_th
     assert alone.stderr.count("without a time zone use America/New_York") == 1
 
     # 2. what it deploys and schedules is there when it has ended, and when it runs again
-    of_server = {**environment, **STEADY, "VGD_WORKERS": "1"}
-    with always_up(folder, of_server) as (_, url), Client(url, "t") as standing:
+    of_server = {**environment, "VGD_WORKERS": "1"}
+    with always_up(folder, of_server) as served, Client(served.api, TOKEN) as standing:
         for before in ("[]", "['nightly']"):
             script = run()
             assert script.stdout.splitlines() == [before, "running", "nightly.flow.json"], script

@@ -7,7 +7,8 @@ from pathlib import Path
 from urllib.parse import quote
 
 import pytest
-from steady import PATIENCE_S, wait_until
+from patience import PATIENCE_S
+from waiting import wait_until
 
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.headless import HeadlessServer, Order

@@ -4,7 +4,8 @@ import asyncio
 import sys
 
 import pytest
-from steady import PATIENCE_S
+from patience import PATIENCE_S
+from waiting import until
 
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.security.authority import Authority
@@ -13,9 +14,9 @@ pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtu
 
 
 async def test_a_machine_joins_hosts_a_flow_is_revoked_and_joins_again(
-    tmp_path, ticks, processes, free_port, eventually, secured
+    tmp_path, ticks, processes, port, secured
 ):
-    async with secured(listen="0.0.0.0", join_port=free_port, workers=1) as server:
+    async with secured(listen="0.0.0.0", join_port=port, workers=1) as server:
         service, authority = server.service, server.authority
 
         async def join(folder):
@@ -23,41 +24,41 @@ async def test_a_machine_joins_hosts_a_flow_is_revoked_and_joins_again(
             process = processes.vgd(
                 "worker", "--join", invitation, "--identity", str(folder), "--label", "site=edge"
             )
-            await eventually(lambda: "edge-1" in server.names())
+            await until(lambda: "edge-1" in server.names())
             return process
 
         # 1. the own worker has an identity of its own, and so has the one that joins
-        await eventually(lambda: server.names() == ["local-1"] and bool(authority.address))
+        await until(lambda: server.names() == ["local-1"] and bool(authority.address))
         process = await join(tmp_path / "edge")
         await service.put("plant", ticks, placement=Placement(labels={"site": "edge"}))
-        await eventually(lambda: service.describe("plant")["state"] == "running")
+        await until(lambda: service.describe("plant")["state"] == "running")
 
         # 2. revoked, it ends and says why; the deployment waits
         authority.revoke("edge-1")
         assert await asyncio.to_thread(process.wait, PATIENCE_S) == 2
         log = (tmp_path / "process-0.log").read_text()
         assert "vgd: the certificate of the worker edge-1 was revoked" in log
-        await eventually(lambda: server.names() == ["local-1"])
+        await until(lambda: server.names() == ["local-1"])
         assert service.describe("plant")["state"] == "waiting"
         lines = [record.body["text"] for record in service.journal("plant").read("log")]
         assert "the worker edge-1 is lost: its certificate was revoked" in lines
 
         # 3. with a new token it is believed again, and the flow goes on
         await join(tmp_path / "edge-again")
-        await eventually(lambda: service.describe("plant")["state"] == "running")
+        await until(lambda: service.describe("plant")["state"] == "running")
 
 
 async def test_a_plain_scheduler_with_our_certificates_is_joined_and_others_are_not(
-    tmp_path, processes, free_port, eventually
+    tmp_path, processes, port
 ):
     authority = Authority.create(tmp_path / "authority")
     server = authority.issue("hub", "server", tmp_path / "hub")
     worker = authority.issue("edge-1", "worker", tmp_path / "edge-1")
     stranger = Authority.create(tmp_path / "other").issue("edge-2", "worker", tmp_path / "edge-2")
-    address = f"tls://127.0.0.1:{free_port}"
+    address = f"tls://127.0.0.1:{port}"
     processes.start(
         sys.executable, "-m", "dask", "scheduler", "--protocol", "tls", "--host", "127.0.0.1",
-        "--port", str(free_port), "--no-dashboard", "--dashboard-address", "127.0.0.1:0",
+        "--port", str(port), "--no-dashboard", "--dashboard-address", "127.0.0.1:0",
         "--tls-ca-file", str(server.folder / "authority.pem"),
         "--tls-cert", str(server.folder / "certificate.pem"),
         "--tls-key", str(server.folder / "key.pem"),
@@ -69,6 +70,6 @@ async def test_a_plain_scheduler_with_our_certificates_is_joined_and_others_are_
         return (tmp_path / f"process-{number}.log").read_text()
 
     joined, refused = f"joined the scheduler {address}", "its certificate is from another authority"
-    await eventually(lambda: joined in log(1))
-    await eventually(lambda: refused in log(2))
+    await until(lambda: joined in log(1))
+    await until(lambda: refused in log(2))
     assert joined not in log(2)

@@ -12,7 +12,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from steady import PATIENCE_S
+from patience import PATIENCE_S
+from servers import Served
 
 pytestmark = pytest.mark.integration
 
@@ -30,31 +31,13 @@ FLOW = [
 ]  # fmt: skip
 
 
-class Server:
-    """A process, its lines and its address."""
+class Server(Served):
+    """The server of the flows file of a folder."""
 
     def __init__(self, folder: Path, *arguments: str, **variables: str) -> None:
-        self.folder = folder
-        self.process = subprocess.Popen(
-            (sys.executable, "-P", "-m", "vgd_kernel.cli.main", "serve", "--port", "0",
-             str(folder / "flows.json"), *arguments),
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-            env={**os.environ, **variables},
-        )  # fmt: skip
-        self.lines: list[str] = []
-
-    def until(self, text: str) -> str:
-        """Return the first new line with a text."""
-        assert self.process.stdout is not None
-        for line in self.process.stdout:
-            self.lines.append(line.rstrip("\n"))
-            if text in line:
-                return self.lines[-1]
-        raise AssertionError(f"no line with {text!r} in: {self.lines}")
-
-    @property
-    def url(self) -> str:
-        return next(line for line in self.lines if "running at" in line).split()[-1].rstrip("/")
+        folder.mkdir(exist_ok=True)
+        environment = {**os.environ, **variables}
+        super().__init__(folder, folder / "flows.json", *arguments, environment=environment)
 
     def ask(self, method: str, path: str, body: Any = None, **headers: str) -> tuple[int, str]:
         data = None if body is None else json.dumps(body).encode()
@@ -69,18 +52,11 @@ class Server:
             with error:
                 return error.code, error.read().decode()
 
-    def end(self, number: signal.Signals = signal.SIGTERM) -> int:
-        if self.process.poll() is None:
-            self.process.send_signal(number)
-        output, _ = self.process.communicate(timeout=PATIENCE_S)
-        self.lines += output.splitlines()
-        return self.process.returncode
-
 
 def serving(folder: Path) -> Server:
     (folder / "flows.json").write_text(json.dumps(FLOW))
     started = Server(folder)
-    started.until("Started flows")
+    started.next_line("Started flows")
     return started
 
 
@@ -95,13 +71,13 @@ def test_http_nodes_and_the_api_answer_on_one_port(server):
     assert server.ask("GET", "/hello/ali")[0] == 200
     assert json.loads(server.ask("GET", "/flows")[1]) == FLOW
     assert server.ask("POST", "/inject/warn") == (200, "OK")
-    assert server.until("careful").endswith(" - [warn] [function:teller] careful")
+    assert server.next_line("careful").endswith(" - [warn] [function:teller] careful")
 
 
 def test_a_deployment_is_logged_as_node_red_logs_it(server):
     for kind, line in (("nodes", "modified nodes"), ("flows", "modified flows"), ("full", "flows")):
         assert server.ask("POST", "/flows", FLOW, Node_RED_Deployment_Type=kind)[0] == 204
-        assert server.until("Started ").endswith(f" - [info] Started {line}")
+        assert server.next_line("Started ").endswith(f" - [info] Started {line}")
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
@@ -113,7 +89,7 @@ def test_a_signal_stops_the_flows_and_ends(tmp_path, number):
 
 def test_an_empty_folder_is_begun(tmp_path):
     started = Server(tmp_path / "new", "--json")
-    assert json.loads(started.until("Started flows"))["level"] == "info"
+    assert json.loads(started.next_line("Started flows"))["level"] == "info"
     assert started.end() == 0
     assert json.loads((tmp_path / "new" / "flows.json").read_text()) == []
 

@@ -7,8 +7,8 @@ import signal
 from urllib.parse import urlsplit
 
 import pytest
-from served_folder import always_up
-from steady import PATIENCE_S
+from patience import PATIENCE_S
+from servers import TOKEN, always_up
 from websockets.sync.client import connect
 
 from vgd_kernel.cli.main import main
@@ -41,7 +41,7 @@ def folder(tmp_path_factory):
 def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_always_up(
     folder, monkeypatch, capsys
 ):
-    with always_up(folder) as (process, url), Client(url, "t") as standing:
+    with always_up(folder) as served, Client(served.api, TOKEN) as standing:
         # 1. a server with the folder, say JupyterLab's, starts later and asks that process
         lab = HeadlessServer(Order(str(folder), state=""))
         with Client(lab.place.url, lab.place.token) as client:
@@ -62,7 +62,7 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
                 assert next(event["value"] for event in events if "value" in event) == "pressed"
 
             # 3. files, secrets and the audit log are there on the command line, too
-            monkeypatch.setenv("VGD_SERVER_URL", url)
+            monkeypatch.setenv("VGD_SERVER_URL", served.api)
             monkeypatch.setenv("VGD_SERVER_TOKEN", "t")
             monkeypatch.setattr("sys.stdin", io.StringIO("Bl\u00e5haj#2026\n"))
             assert main(["secret", "set", "n1", "password"]) == 0
@@ -77,11 +77,11 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
             assert f'"who": "{getpass.getuser()}"' in printed
 
             # 4. users with a password have the roles of the settings
-            with Client(url.replace("://", "://eve:tulip@")) as eve:
+            with Client(served.api.replace("://", "://eve:tulip@")) as eve:
                 assert "deployments:read" in eve.me()["permissions"]
                 with pytest.raises(ServerError, match="deployments:change"):
                     eve.remove("plant")
-            with Client(url.replace("://", "://eve:rose@")) as stranger:
+            with Client(served.api.replace("://", "://eve:rose@")) as stranger:
                 assert not stranger.answers()
 
             # 5. its log tells how jobs ended
@@ -92,7 +92,7 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
                 client.wait_run(job, client.run_job(job)["id"], timeout_s=PATIENCE_S)
             printed = ""
             while "[info] The job echo succeeds again; " not in printed:
-                printed += next(process.stdout)
+                printed += next(served.process.stdout)
             assert "[error] The job echo failed; " in printed
 
             with pytest.raises(ServerError, match="cannot be read"):
@@ -114,9 +114,9 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
 
             # 7. when the process ends, the other server takes over what it kept
             client.stop("plant")
-            process.send_signal(signal.SIGTERM)
-            printed += process.stdout.read()
-            process.wait(PATIENCE_S)
+            served.process.send_signal(signal.SIGTERM)
+            printed += served.process.stdout.read()
+            served.process.wait(PATIENCE_S)
             assert "POST" not in printed, "who asked was told"
             assert [found["name"] for found in client.deployments()] == ["plant"]
         lab.close()

@@ -14,8 +14,10 @@ import httpx
 import nbformat
 import pytest
 from hub_driver import QUICK
-from processes import a_free_port
-from steady import PATIENCE_S, is_alive, wait_until
+from patience import PATIENCE_S
+from ports import free_port
+from processes import is_alive
+from waiting import wait_until
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.model.errors import FlowError
@@ -185,10 +187,8 @@ class JupyterServer:
         self.log.close()
 
 
-def test_a_server_killed_with_9_loses_nothing_and_finds_its_flow_running(
-    tmp_path, ticks, free_port
-):
-    first = JupyterServer(tmp_path, free_port)
+def test_a_server_killed_with_9_loses_nothing_and_finds_its_flow_running(tmp_path, ticks, port):
+    first = JupyterServer(tmp_path, port)
     first.client.deploy("plant", ticks)
     assert first.client.settle("plant", timeout_s=PATIENCE_S)["state"] == "running"
     first.client.messages("plant", wait_s=PATIENCE_S)
@@ -196,7 +196,7 @@ def test_a_server_killed_with_9_loses_nothing_and_finds_its_flow_running(
     first.end(signal.SIGKILL)
     killed_s = time.time()
 
-    second = JupyterServer(tmp_path, free_port)
+    second = JupyterServer(tmp_path, port)
     back_s = time.time()
     try:
         found = second.client.settle("plant", timeout_s=PATIENCE_S)
@@ -226,7 +226,7 @@ def test_the_server_of_this_process_is_found_by_its_process_id(tmp_path, monkeyp
     assert find_server({"JPY_PARENT_PID": str(os.getppid())}, 1 << 22) == place
 
 
-def test_a_job_follows_a_rename_on_a_server_that_forwards(tmp_path, free_port, capsys, monkeypatch):
+def test_a_job_follows_a_rename_on_a_server_that_forwards(tmp_path, port, capsys, monkeypatch):
     flow = [
         {"id": "t", "type": "tab"},
         {"id": "in", "type": "inject", "z": "t", "wires": [["out"]]},
@@ -234,10 +234,10 @@ def test_a_job_follows_a_rename_on_a_server_that_forwards(tmp_path, free_port, c
     ]
     (tmp_path / "untitled.flow.json").write_text(json.dumps(flow))
     with ExitStack() as servers:
-        holder = JupyterServer(tmp_path, free_port)
+        holder = JupyterServer(tmp_path, port)
         servers.callback(holder.end, signal.SIGTERM)
         job = holder.client.create_job("untitled.flow.json", name="daily")
-        other = JupyterServer(tmp_path, a_free_port())
+        other = JupyterServer(tmp_path, free_port())
         servers.callback(other.end, signal.SIGTERM)
 
         def vgd(*arguments):

@@ -6,7 +6,7 @@ import os
 
 import nbformat
 import pytest
-from steady import wait_until
+from waiting import wait_until
 
 from vgd_kernel.app import FLOW_COMMAND
 from vgd_kernel.services.schedule.running.folder import LOG

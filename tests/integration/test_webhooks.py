@@ -5,8 +5,9 @@ import signal
 
 import httpx
 import pytest
-from served_folder import always_up
-from steady import PATIENCE_S, wait_until
+from patience import PATIENCE_S
+from servers import TOKEN, always_up
+from waiting import wait_until
 from websockets.sync.client import connect
 
 from vgd_kernel import Flow
@@ -35,8 +36,8 @@ def test_webhooks_answer_beside_the_admin_api_through_a_crash_and_a_canary(tmp_p
     environment = {**os.environ, "VGD_WORKERS": "2", "VGD_STATE_DIR": str(tmp_path / "state")}
     environment["VGD_HTTP_PORT"] = "0"  # the same as --port, as both are by default
     with (
-        always_up(tmp_path, environment) as (_, api),
-        Client(api, "t") as server,
+        always_up(tmp_path, environment) as served,
+        Client(served.api, TOKEN) as server,
         httpx.Client(trust_env=False, timeout=PATIENCE_S) as http,
     ):
 

@@ -7,7 +7,6 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from patience import patient_limits  # noqa: F401 - a fixture
 
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.model import Node, installed

@@ -9,6 +9,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ports import free_port
+from waiting import until
 
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument
@@ -18,7 +20,6 @@ from vgd_kernel.model.services import JavaScriptFactory
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.sandbox import MiniRacerFactory
-from vgd_kernel.testing.nodered.fixtures import free_port
 
 VALUES: tuple[Any, ...] = (
     None, True, 0, 1.5, -1, 2.0**70, math.nan, math.inf, "", "text", "{bad", "\ud800", "a\0b",
@@ -106,8 +107,7 @@ async def test_a_node_with_any_message_goes_on(type_name: str, tmp_path: Path) -
                 run.send("odd", {k: v for k, v in msg.items() if v is not UNDEFINED})
             await asyncio.sleep(0)
         run.send("beside", {"payload": 1})
-        while not run.counters()["end"].received:
-            await asyncio.sleep(0.01)
+        await until(lambda: run.counters()["end"].received)
         await run.idle(2)
         assert run.counters()["end"].received == 1
     finally:

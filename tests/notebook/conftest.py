@@ -2,7 +2,6 @@
 
 import pytest
 from drawing import Kernel
-from patience import patient_limits  # noqa: F401 - a fixture
 
 
 @pytest.fixture

@@ -5,8 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from jupyter_client.manager import KernelManager
-
-from vgd_kernel.testing.nodered.fixtures import free_port
+from ports import free_port
 
 
 def kernel_manager(name: str, kind: Any = KernelManager, **options: Any) -> Any:

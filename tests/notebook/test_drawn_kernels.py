@@ -10,7 +10,7 @@ from pathlib import Path
 import nbformat
 import pytest
 from jupyter_client.manager import start_new_kernel
-from processes import KERNEL_PORTS
+from ports import KERNEL_PORTS
 from pycrdt import Doc
 
 from vgd_kernel.notebook.output import FLOW_MIME

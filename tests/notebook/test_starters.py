@@ -9,13 +9,12 @@ import urllib.request
 
 import pytest
 from model_server import Call, ModelServer
+from patience import PATIENCE_S
 
 from vgd_kernel import Flow, equipment
 from vgd_kernel.model import installed
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.starters import starters
-
-PATIENCE_S = 120
 
 
 @pytest.fixture

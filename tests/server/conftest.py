@@ -11,18 +11,13 @@ import vgd_server
 import yaml
 from jsonschema import Draft202012Validator
 from jupyter_server.auth import IdentityProvider, User
-from patience import patient_limits  # noqa: F401 - a fixture
+from ports import closed_port
 from pytest_jupyter.jupyter_server import *  # noqa: F403 - fixtures and hooks of this folder only
+from servers import start_platform
 from tornado.httpclient import HTTPClientError
 
-from vgd_kernel.app import Platform
 from vgd_kernel.model import installed
-from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.cluster.worker import WorkerOptions, serve
-from vgd_kernel.services.network.config import NetworkSettings
-from vgd_kernel.services.store import StoreSettings
-from vgd_kernel.settings import Settings
-from vgd_kernel.testing.nodered.fixtures import free_port
 
 SPEC = yaml.safe_load(Path(vgd_server.__file__).with_name("openapi.yaml").read_text())
 SPEC_URI = "urn:vgd:openapi"
@@ -69,7 +64,7 @@ class OneWorker:
     problem = ""
 
     def __init__(self, services=None):
-        self.scheduler = f"tcp://127.0.0.1:{free_port()}"  # nobody is there
+        self.scheduler = f"tcp://127.0.0.1:{closed_port()}"
         self.services = services or {}
         self.stop = asyncio.Event()
         self.worker = None
@@ -107,13 +102,13 @@ class Keeper:
 
     async def get(self):
         if self.platform is None:
-            settings = Settings(
-                store=StoreSettings(state_dir=self.folder),
-                cluster=ClusterSettings(silent_after_s=60),  # worker and server share this loop
-                network=NetworkSettings(http_port=0),
+            self.platform = await start_platform(
+                self.root,
+                OneWorker(self.services),
+                store={"state_dir": self.folder},
+                network={"http_port": 0},
+                healing={"healing": "on"},
             )
-            cluster = OneWorker(self.services)
-            self.platform = await Platform(settings, self.root, cluster=cluster).start()
         return self.platform
 
     def has_work(self):

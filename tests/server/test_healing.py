@@ -4,7 +4,7 @@ import asyncio
 import json
 
 import pytest
-from processes import until
+from waiting import until
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.cli.remote import talking_to

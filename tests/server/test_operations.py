@@ -1,6 +1,6 @@
 """The routes of the Operations panel."""
 
-from processes import until
+from waiting import until
 
 NAME = "vgd_flow_queued"
 

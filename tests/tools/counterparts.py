@@ -6,26 +6,14 @@ import asyncio
 import contextlib
 import socket
 import threading
-import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
 import uvicorn
+from waiting import wait_until
 
 from vgd_kernel import Flow
 from vgd_kernel.model.events import StatusChanged
-from vgd_kernel.testing.nodered.fixtures import free_port as free_port
-
-LIMIT_S = 60.0
-
-
-def until(look: Callable[[], Any]) -> Any:
-    """Return what a function gives as soon as that is anything."""
-    deadline = time.monotonic() + LIMIT_S
-    while not (value := look()):
-        assert time.monotonic() < deadline, "it did not come"
-        time.sleep(0.01)
-    return value
 
 
 @contextlib.contextmanager
@@ -45,7 +33,7 @@ def serving(make_app: Callable[[str], Any], port: int = 0) -> Iterator[str]:
         thread = threading.Thread(target=lambda: asyncio.run(server.serve([listener])))
         thread.start()
         try:
-            until(lambda: server.started)
+            wait_until(lambda: server.started)
             yield url
         finally:
             server.should_exit = True
@@ -92,7 +80,7 @@ def result_of(run: Any, payload: Any = None, **properties: Any) -> dict[str, Any
         ]
         return [msg for msg in new if msg.get("piece", {}).get("kind", "end") == "end"]
 
-    return until(arrived)[0]
+    return wait_until(arrived)[0]
 
 
 def status_of(run: Any, node: str) -> str:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import queue
 
+from patience import PATIENCE_S
+
 from vgd_kernel import Flow
 from vgd_kernel.model.events import StatusChanged
 from vgd_kernel.notebook.loop import engine_loop
 
-PATIENCE_S = 120
 """The first question of a process waits for LangChain's import, on a machine that may be busy."""
 
 

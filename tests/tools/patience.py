@@ -1,33 +1,103 @@
-"""Limits of the product are for what hangs; in tests, a busy machine must not reach them.
+"""The one place where time limits are raised.
 
-A test of a limit sets it itself. A ``conftest.py`` imports the fixture for its folder.
+The product's limits are for what hangs; in tests, a busy machine must not reach them. A test of a
+limit sets it itself. Nothing is raised for a test marked ``defaults``, or for a benchmark.
 """
 
 from __future__ import annotations
 
-import pytest
+import pkgutil
+from collections.abc import Collection
+from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.engine import closing
-from vgd_kernel.nodes.network import _mqtt_broker
-from vgd_kernel.notebook.answering import Answering
-from vgd_kernel.notebook.calling import Calling
-from vgd_kernel.notebook.live_run import LiveRun
-from vgd_kernel.notebook.messages import Messages
-from vgd_kernel.services.network import mqtt_client
+if TYPE_CHECKING:
+    import pytest
+
+PATIENCE_S = 120
+"""Nothing is expected by a time; this only ends a wait that hangs."""
+
+SERVER_SETTINGS = {"cluster": {"silent_after_s": 2 * PATIENCE_S}, "healing": {"healing": "off"}}
+"""A server neither gives up a slow worker nor treats its flows. No test waits so long: a worker
+that is found lost was not found by its silence."""
 
 END_S = 20.0
+END_LIMITS = (
+    "vgd_kernel.engine.closing.STOP_LIMIT_S",
+    "vgd_kernel.nodes.network._mqtt_broker.CLOSE_MESSAGE_LIMIT_S",
+    "vgd_kernel.services.network.mqtt_client.CLOSE_LIMIT_S",
+)
 """For what stops or closes in good order."""
 
-ANSWER_S = 120.0
-"""For a message; the first of its kind may wait for a library's import."""
+ANSWERS = (
+    "vgd_kernel.notebook.calling.Calling.call",
+    "vgd_kernel.notebook.calling.Calling.acall",
+    "vgd_kernel.notebook.calling.Calling.map",
+    "vgd_kernel.notebook.calling.Calling.amap",
+    "vgd_kernel.notebook.answering.Answering.questions",
+    "vgd_kernel.notebook.live_run.LiveRun.wait",
+    "vgd_kernel.notebook.messages.Messages.follow",
+)
+"""Methods that wait for a message; the first of its kind may wait for a library's import."""
+
+SERVICE_S = 60
+SERVICE_LIMITS = (
+    "vgd_kernel.services.cluster.endpoint.HELLO_LIMIT_S",
+    "vgd_kernel.services.cluster.endpoint.STALL_LIMIT_S",
+    "vgd_kernel.services.cluster.joining.LIMIT_S",
+    "vgd_kernel.services.cluster.link.CONNECT_LIMIT_S",
+    "vgd_kernel.services.cluster.pulse.CONNECT_LIMIT_S",
+    "vgd_kernel.services.cluster.trust.TELL_LIMIT_S",
+    "vgd_kernel.services.edge_tables.statements.LIMIT_S",
+    "vgd_kernel.services.healing.monitor.ANSWER_LIMIT_S",
+    "vgd_kernel.services.healing.remedies.WAIT_S",
+    "vgd_kernel.services.heavy.cluster_tasks.CONNECT_LIMIT_S",
+    "vgd_kernel.services.heavy.cluster_tasks.REACH_LIMIT_S",
+    "vgd_kernel.services.mesh.listener.HANDSHAKE_LIMIT_S",
+    "vgd_kernel.services.mesh.node.DIAL_LIMIT_S",
+    "vgd_kernel.services.mesh.paths.DIAL_LIMIT_S",
+    "vgd_kernel.services.mesh.scout.DIAL_LIMIT_S",
+    "vgd_kernel.services.network.http_server.KEEP_ALIVE_S",
+    "vgd_kernel.services.nodejs.companion.CLOSE_S",
+    "vgd_kernel.services.nodejs.process.TRACE_S",
+    "vgd_kernel.services.rollouts.readings.ANSWER_LIMIT_S",
+    "vgd_kernel.services.servers.gate.CONNECT_LIMIT_S",
+    "vgd_kernel.services.servers.joining.PATIENCE_S",
+    "vgd_kernel.services.servers.leaving.PATIENCE_S",
+    "vgd_kernel.services.store.database.WAIT_S",
+    "vgd_kernel.services.telemetry.cluster_samples.ANSWER_LIMIT_S",
+    "vgd_kernel.services.telemetry.collector.SOURCE_LIMIT_S",
+    "vgd_kernel.services.telemetry.snapshot._LATE_S",
+    "vgd_kernel.services.telemetry.tracing.TIMEOUT_S",
+)
+
+is_raised = False
+"""Whether the current test has raised limits; ``conftest.py`` sets it before any fixture runs."""
 
 
-@pytest.fixture(autouse=True)
-def patient_limits(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(closing, "STOP_LIMIT_S", END_S)
-    monkeypatch.setattr(_mqtt_broker, "CLOSE_MESSAGE_LIMIT_S", END_S)
-    monkeypatch.setattr(mqtt_client, "CLOSE_LIMIT_S", END_S)
-    for method in (Calling.call, Calling.acall, Calling.map, Calling.amap, Answering.questions):
-        monkeypatch.setitem(method.__kwdefaults__, "timeout_s", ANSWER_S)
-    for method in (LiveRun.wait, Messages.follow):
-        monkeypatch.setattr(method, "__defaults__", (ANSWER_S,))
+def server_settings() -> dict[str, dict[str, Any]]:
+    """Return the tables of settings that a server gets now."""
+    return SERVER_SETTINGS if is_raised else {}
+
+
+def server_variables() -> dict[str, str]:
+    """Return `server_settings` as the environment of a server in another process."""
+    tables = server_settings().values()
+    return {f"VGD_{key.upper()}": str(value) for table in tables for key, value in table.items()}
+
+
+def raise_limits(patch: pytest.MonkeyPatch, folders: Collection[str]) -> None:
+    """Raise the limits for a test in some folders; it pays only for importing what it uses."""
+    if {"nodes", "notebook", "server"}.intersection(folders):
+        for name in END_LIMITS:
+            patch.setattr(name, END_S)
+        for method in map(pkgutil.resolve_name, ANSWERS):
+            if "timeout_s" in (method.__kwdefaults__ or {}):
+                patch.setitem(method.__kwdefaults__, "timeout_s", PATIENCE_S)
+            else:
+                patch.setattr(method, "__defaults__", (PATIENCE_S,))
+    elif {"services", "features"}.intersection(folders):
+        for name in SERVICE_LIMITS:
+            patch.setattr(name, SERVICE_S)
+    elif "integration" in folders:  # for servers that the product starts itself
+        for name, value in server_variables().items():
+            patch.setenv(name, value)

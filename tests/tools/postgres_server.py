@@ -11,7 +11,7 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from vgd_kernel.testing.nodered.fixtures import free_port
+from ports import free_port
 
 PASSWORD = "p4ss-of-the-test"
 

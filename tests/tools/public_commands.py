@@ -5,9 +5,10 @@ import io
 import json
 import os
 import shlex
-import subprocess
-import sys
+from pathlib import Path
 from unittest import mock
+
+from servers import Served
 
 CODE = """
 if msg["payload"] == "fail":
@@ -85,21 +86,10 @@ def command_results(folder):
     with (
         mock.patch.dict(os.environ, variables, clear=True),
         contextlib.chdir(folder),
-        _server(),
+        Served(Path(folder)) as server,
     ):
+        assert server.api
         return {f"vgd {line}": _result(line) for line in COMMANDS.strip().splitlines()}
-
-
-@contextlib.contextmanager
-def _server():
-    command = (sys.executable, "-P", "-m", "vgd_kernel.cli.main", "serve", "--port", "0")
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
-        try:
-            assert any("Jobs and deployments" in line for line in process.stdout)
-            yield
-        finally:
-            process.terminate()
-            process.communicate()
 
 
 def _result(line):

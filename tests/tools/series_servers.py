@@ -10,7 +10,8 @@ from pathlib import Path
 from typing import Any
 
 import httpx
-from counterparts import free_port, until
+from ports import free_port
+from waiting import wait_until
 
 _HTTP = {"trust_env": False, "verify": False, "timeout": 30}  # plain HTTP: no certificates to load
 
@@ -28,7 +29,7 @@ def _running(command: list[str], ready: str, environment: dict[str, str]) -> Ite
         command, env=os.environ | environment, stdout=quiet, stderr=quiet
     ) as process:
         try:
-            until(answers)
+            wait_until(answers)
             yield
         finally:
             process.kill()

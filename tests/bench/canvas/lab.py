@@ -16,11 +16,11 @@ from lab_driver import (
     open_lab,
     output_text,
     run_cell,
-    wait_for,
     wait_for_kernel,
     write_notebook,
 )
 from playwright.sync_api import Browser, Locator, Page
+from waiting import wait_until
 
 from canvas.flows import busy_flow
 
@@ -109,7 +109,7 @@ def _growth(page: Page, server: Lab, name: str) -> float:
     file = server.root / name
     before = file.stat().st_mtime_ns
     page.keyboard.press("Control+s")
-    wait_for(lambda: file.stat().st_mtime_ns != before, 30, "the notebook to be saved")
+    wait_until(lambda: file.stat().st_mtime_ns != before, "the notebook to be saved")
     notebook: Any = nbformat.read(file, as_version=4)
     shown = next(output for output in notebook.cells[0].outputs if "data" in output)
     shown["data"].pop("image/svg+xml")

@@ -11,9 +11,10 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 from goals import Row, middle_of
-from lab_driver import STOP_LIMIT_S, answers, wait_for
+from lab_driver import STOP_LIMIT_S, answers
 from playwright.sync_api import Browser
-from processes import a_free_port
+from ports import free_port
+from waiting import wait_until
 
 ROOT = Path(__file__).parents[3]
 FLOW = "first.flow.json"
@@ -36,7 +37,7 @@ def _start(browser: Browser) -> float:
         page = browser.new_context(viewport={"width": 1400, "height": 950}).new_page()
         began = time.perf_counter()
         process = subprocess.Popen(
-            ["make", "lab", f"PORT={a_free_port()}", "ARGS=--no-browser"],
+            ["make", "lab", f"PORT={free_port()}", "ARGS=--no-browser"],
             cwd=ROOT,
             env={**os.environ, "VGD_STATE_DIR": state},
             stdout=subprocess.PIPE,
@@ -47,8 +48,8 @@ def _start(browser: Browser) -> float:
             assert process.stdout is not None
             line = next(line for line in process.stdout if line.startswith(MARK))
             url = urlsplit(line.removeprefix(MARK).split()[0])
-            wait_for(
-                lambda: answers(f"{url.scheme}://{url.netloc}/api?{url.query}"), 60, "JupyterLab"
+            wait_until(
+                lambda: answers(f"{url.scheme}://{url.netloc}/api?{url.query}"), "JupyterLab"
             )
             page.goto(f"{url.scheme}://{url.netloc}/lab/tree/{FLOW}?{url.query}")
             node = page.locator(".react-flow__node").first

@@ -8,7 +8,7 @@ from time import perf_counter
 from typing import Any
 
 from goals import Row, middle_of
-from processes import until
+from waiting import until
 
 from cluster.platform import own_cluster
 

@@ -12,7 +12,9 @@ from pathlib import Path
 
 import psutil
 from goals import Row, middle_of
-from processes import Processes, a_free_port, until
+from ports import free_port
+from processes import Processes
+from waiting import until
 
 IMPORTS = """
 import time
@@ -41,7 +43,7 @@ async def _idle_mb() -> float:
     with tempfile.TemporaryDirectory(prefix="vgd-bench-") as folder:
         processes = Processes(Path(folder))
         try:
-            port = a_free_port()
+            port = free_port()
             processes.scheduler(port)
             worker = processes.worker(port, "edge")
             log = Path(folder) / "process-1.log"

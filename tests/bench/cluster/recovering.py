@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from goals import Row, middle_of
-from processes import until
+from waiting import until
 
 from cluster.platform import own_cluster
 

@@ -37,6 +37,7 @@ def community_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         vgd = [sys.executable, "-m", "vgd_kernel.cli.main", "palette"]
         if missing := [name for name in packages if not (PALETTE / "node_modules" / name).is_dir()]:
             subprocess.run([*vgd, "add", "--yes", *missing], env=variables, check=True)
+        variables["PYTHONPATH"] = str(Path(__file__).parents[2] / "tools")
         command = [sys.executable, "-m", "community.flows", *packages]
         with subprocess.Popen(
             command, env=variables, cwd=Path(__file__).parents[1], stdout=subprocess.PIPE

@@ -9,6 +9,7 @@ from contextlib import ExitStack
 from typing import Any
 
 import httpx
+from waiting import wait_until
 from websockets.exceptions import InvalidHandshake
 from websockets.sync.client import ClientConnection, connect
 
@@ -54,15 +55,16 @@ class Trial(ExitStack):
 
     def until(self, condition: Callable[[], Any], again: Callable[[], Any] | None = None) -> Any:
         """Wait until a condition holds; something may be done again every second until then."""
-        began = done = time.monotonic()
-        while not (value := condition()):
-            now = time.monotonic()
-            assert now - began < LIMIT_S, f"in vain; the run says {self.run.events()[-6:]}"
-            if again is not None and now - done > 1:
+
+        def look() -> Any:
+            if not (value := condition()) and again is not None:
                 again()
-                done = now
-            time.sleep(0.02)
-        return value
+            return value
+
+        try:
+            return wait_until(look, within_s=LIMIT_S, every_s=1 if again else None)
+        except AssertionError as error:
+            raise AssertionError(f"{error}; the run says {self.run.events()[-6:]}") from None
 
     def gives(self, payload: Any, again: Callable[[], Any] | None = None) -> None:
         """Wait for a payload at the debug node, or for a message that a function accepts."""

@@ -2,11 +2,6 @@
 
 from __future__ import annotations
 
-import sys
-from pathlib import Path
-
-sys.path.append(str(Path(__file__).parents[2] / "tools"))  # counterparts, as the tests use them
-
 from goals import Measure
 
 from conformance.javascript_servers import javascript_rows

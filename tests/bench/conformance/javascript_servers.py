@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import contextlib
 import os
-import socket
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from counterparts import calling, free_port, result_of, until
+from counterparts import calling, result_of
 from goals import Row
+from ports import free_port, listens
+from waiting import wait_until
 
 from conformance.kits import node, npm_kit, on_loopback
 from vgd_kernel.equipment import runtime_services
@@ -27,16 +28,12 @@ PACKAGES = (
 def listening(port: int, *command: Any) -> Iterator[str]:
     """Run a server until the block ends; give its URL."""
 
-    def is_there() -> bool:
-        with socket.socket() as probe:
-            return not probe.connect_ex(("127.0.0.1", port))
-
     environment = {**os.environ, "PORT": str(port)}
     with subprocess.Popen(
         command, env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
     ) as process:
         try:
-            until(is_there)
+            wait_until(lambda: listens(port))
             yield f"http://127.0.0.1:{port}"
         finally:
             process.kill()

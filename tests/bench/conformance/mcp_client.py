@@ -18,7 +18,9 @@ import httpx
 
 sys.path.append(str(Path(__file__).parents[2] / "tools"))
 
-from counterparts import calling, free_port, until
+from counterparts import calling
+from ports import free_port
+from waiting import wait_until
 
 SCENARIO = os.environ["MCP_CONFORMANCE_SCENARIO"]
 CONTEXT = json.loads(os.environ.get("MCP_CONFORMANCE_CONTEXT") or "{}")
@@ -78,7 +80,7 @@ def main(url: str) -> None:
                     httpx.get(question["details"], follow_redirects=True, trust_env=False)
             return [msg for end, count in before.items() for msg in run.messages(end)[count:]]
 
-        result = until(attend)[0]
+        result = wait_until(attend)[0]
         if "error" in result:  # several scenarios want the client to refuse
             print(result["error"]["message"], file=sys.stderr)
             return []

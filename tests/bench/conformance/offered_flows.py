@@ -6,15 +6,15 @@ import base64
 import contextlib
 import json
 import os
-import subprocess
-import sys
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import httpx
-from counterparts import free_port, until
+from patience import PATIENCE_S
+from servers import Served
+from waiting import wait_until
 
 from vgd_kernel import Flow
 
@@ -228,30 +228,14 @@ def a2a_flow() -> Flow:
 def served(flow: Flow, name: str) -> Iterator[str]:
     """Run ``vgd serve`` with a flow until the block ends; give the URL of an offer."""
     with tempfile.TemporaryDirectory() as folder:
-        file, port = flow.save(Path(folder, "offer.flow.json")), free_port()
-        command = (sys.executable, "-m", "vgd_kernel.cli.main", "serve", file, "--port", str(port))
+        file = flow.save(Path(folder, "offer.flow.json"))
         environment = {**os.environ, "XDG_STATE_HOME": folder}
-        url = f"http://127.0.0.1:{port}/offers/{name}"
-        with (
-            Path(folder, "log.txt").open("w+") as log,
-            subprocess.Popen(command, env=environment, stdout=log, stderr=log) as process,
-        ):
-
-            def answers() -> bool:
-                assert process.poll() is None, "vgd serve has ended"
-                with contextlib.suppress(httpx.TransportError):
-                    return httpx.get(url, trust_env=False, timeout=60).is_success
-                return False
-
-            try:
-                until(answers)
-                yield url
-            finally:
-                process.terminate()
-                process.wait()
-                log.seek(0)
-                if "Traceback" in (text := log.read()):
-                    print(text[text.index("Traceback") - 200 :][:4000])
+        with Served(Path(folder), file, environment=environment) as server:
+            url = f"{server.url}/offers/{name}"
+            wait_until(lambda: httpx.get(url, trust_env=False, timeout=PATIENCE_S).is_success)
+            yield url
+        if "Traceback" in (text := "\n".join(server.lines)):
+            print(text[text.index("Traceback") - 200 :][:4000])
 
 
 __all__ = ("Drawing", "a2a_flow", "mcp_flow", "served")

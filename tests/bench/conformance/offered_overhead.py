@@ -19,8 +19,8 @@ from urllib.parse import urlsplit
 if __name__ == "__main__":
     sys.path[:1] = [str(Path(__file__).parents[2] / folder) for folder in ("bench", "tools")]
 
-from counterparts import free_port
 from goals import Row
+from ports import free_port
 
 from conformance.javascript_servers import listening
 from conformance.offered_flows import Drawing, served

@@ -19,8 +19,9 @@ from typing import Any
 if __name__ == "__main__":
     sys.path[:1] = [str(Path(__file__).parents[2] / folder) for folder in ("bench", "tools")]
 
-from counterparts import calling, free_port, serving
+from counterparts import calling, serving
 from goals import Row
+from ports import free_port
 
 from conformance.javascript_servers import listening
 from vgd_kernel import Flow

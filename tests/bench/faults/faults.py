@@ -8,6 +8,8 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from random import Random
 
+from waiting import until
+
 from faults.trial import NAME, STATIONS, Trial
 
 SMALL_FILE_BYTES = 100_000
@@ -45,7 +47,7 @@ async def _pause(trial: Trial, rng: Random) -> float:
     station = rng.choice(STATIONS)
     trial.signal(station, signal.SIGSTOP)
     if station == "source":
-        await trial.until(lambda: trial.stands_still)
+        await until(lambda: trial.stands_still)
     trial.signal(station, signal.SIGCONT)
     return await trial.goes_on()
 
@@ -61,14 +63,14 @@ async def _restart_server(trial: Trial, rng: Random) -> float:
     await trial.platform.stop()
     taken = await trial.goes_on()
     await trial.start_server()
-    await trial.until(lambda: trial.service.describe(NAME)["state"] == "running")
+    await until(lambda: trial.service.describe(NAME)["state"] == "running")
     return taken
 
 
 async def _cut_cables(trial: Trial, rng: Random) -> float:
     with trial.wish("bulky"):
         trial.cables.cut()
-        await trial.until(lambda: any(trial.folder.glob("scratch/vgd-wires-*/*")))
+        await until(lambda: any(trial.folder.glob("scratch/vgd-wires-*/*")))
     trial.cables.mend()
     return await trial.goes_on()
 
@@ -79,7 +81,7 @@ async def _fill_disk(trial: Trial, rng: Random) -> float:
     resource.prlimit(pid, resource.RLIMIT_FSIZE, (SMALL_FILE_BYTES, before[1]))
     with trial.wish("bulky"):
         trial.cables.cut()
-        await trial.until(lambda: trial.stands_still)
+        await until(lambda: trial.stands_still)
     resource.prlimit(pid, resource.RLIMIT_FSIZE, before)
     trial.cables.mend()
     return await trial.goes_on()
@@ -94,7 +96,7 @@ async def _delay_packets(trial: Trial, rng: Random) -> float:
 
 async def _slow_down(trial: Trial, rng: Random) -> float:
     with trial.wish("bulky", "slow"):
-        await trial.until(lambda: trial.stands_still)
+        await until(lambda: trial.stands_still)
     return await trial.goes_on()
 
 
@@ -102,16 +104,16 @@ async def _poison(trial: Trial, rng: Random) -> float:
     await trial.spare()
     known = len(trial.aside())
     (trial.folder / "poison").touch()
-    await trial.until(lambda: len(trial.aside()) > known)
+    await until(lambda: len(trial.aside()) > known)
     taken = await trial.goes_on()
-    await trial.until(lambda: trial.tells("with it in its hands; it is set aside"))
+    await until(lambda: trial.tells("with it in its hands; it is set aside"))
     return taken
 
 
 async def _set_clock(trial: Trial, rng: Random) -> float:
     wish = trial.folder / f"clock-{rng.choice(STATIONS)}"
     wish.write_text(str(rng.choice((-3600, 3600))), "utf-8")
-    await trial.until(lambda: not wish.exists())
+    await until(lambda: not wish.exists())
     return await trial.goes_on()
 
 

@@ -6,7 +6,7 @@ import asyncio
 import os
 import shutil
 import signal
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, contextmanager, suppress
 from pathlib import Path
 from subprocess import Popen
@@ -14,24 +14,23 @@ from time import monotonic
 from typing import Any
 from unittest.mock import patch
 
-from processes import Processes, a_free_port, until
+from ports import free_port
+from processes import Processes
+from servers import start_platform
+from waiting import until
 
 from faults import stations
 from faults.cables import Cables
 from faults.verdict import Id, Life, complaints
 from vgd_kernel.app import Platform
 from vgd_kernel.services.cluster import machine
-from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.cluster.deployments import Deployments
 from vgd_kernel.services.cluster.lease import LEASE_CHECK_S
-from vgd_kernel.services.store import StoreSettings
-from vgd_kernel.settings import Settings
 
 STATIONS = ("source", "middle", "sink")
 WORKERS = 5
 """One for each station, and some that wait for the death of another."""
 
-PATIENCE_S = 120.0
 """Nothing is expected by a time; this only ends a trial that hangs."""
 
 STILL_S = 0.5
@@ -79,7 +78,7 @@ class Trial:
         self.cables = Cables()
         self.platform: Platform
         self._processes = Processes(folder)
-        self._port = a_free_port()
+        self._port = free_port()
         self._scheduler: Popen[bytes]
         self._workers: dict[str, Popen[bytes]] = {}
         self._killed: set[int] = set()
@@ -99,9 +98,10 @@ class Trial:
 
     async def start_server(self) -> None:
         """Start the server."""
-        cluster = ClusterSettings(scheduler=f"tcp://127.0.0.1:{self._port}", **self._cluster)
-        store = StoreSettings(state_dir=self.folder / "state")
-        self.platform = await Platform(Settings(cluster=cluster, store=store), self.folder).start()
+        cluster = {"scheduler": f"tcp://127.0.0.1:{self._port}", **self._cluster}
+        self.platform = await start_platform(
+            self.folder, cluster=cluster, healing={"healing": "on"}
+        )
 
     async def _keep_workers(self) -> None:
         """Start every worker, and again when it has died, as systemd would."""
@@ -146,11 +146,7 @@ class Trial:
 
     async def spare(self) -> None:
         """Wait until there is a worker that no station needs."""
-        await self.until(lambda: len(self.service.workers()["workers"]) > len(STATIONS))
-
-    async def until(self, claim: Callable[[], bool]) -> float:
-        """Wait for a claim; return the seconds that it took."""
-        return await until(claim, within_s=PATIENCE_S)
+        await until(lambda: len(self.service.workers()["workers"]) > len(STATIONS))
 
     def tells(self, text: str) -> bool:
         """Tell whether the log of the deployment has a text."""
@@ -196,7 +192,7 @@ class Trial:
     async def goes_on(self) -> float:
         """Wait for a message that is sent from now on; return the seconds until it arrived."""
         now = monotonic()
-        await self.until(lambda: bool(self.arrived()) and self.arrived()[-1][1] > now)
+        await until(lambda: bool(self.arrived()) and self.arrived()[-1][1] > now)
         return next(arrived_s for _, sent_s, arrived_s in self.arrived() if sent_s > now) - now
 
     def lives(self) -> list[Life]:
@@ -220,8 +216,8 @@ class Trial:
     async def complaints(self) -> list[str]:
         """Let the source rest, wait until all has arrived, and return what does not hold."""
         with self.wish("rest"):
-            await self.until((self.folder / "resting").exists)
-            await self.until(self._all_arrived)
+            await until((self.folder / "resting").exists)
+            await until(self._all_arrived)
             return complaints(
                 self.lives(),
                 [id for id, _, _ in self.arrived()],

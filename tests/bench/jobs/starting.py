@@ -13,11 +13,10 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from goals import Row, single
+from servers import run_platform
 
 from vgd_kernel.app import Platform
 from vgd_kernel.model.job import Job
-from vgd_kernel.services.store import StoreSettings
-from vgd_kernel.settings import Settings
 
 FLOW = [
     {"id": "tab", "type": "tab"},
@@ -39,9 +38,7 @@ async def busy_table() -> AsyncIterator[Platform]:
     with tempfile.TemporaryDirectory(prefix="vgd-bench-") as name:
         folder = Path(name)
         (folder / "when.flow.json").write_text(json.dumps(FLOW), encoding="utf-8")
-        settings = Settings(store=StoreSettings(state_dir=folder / "state"))
-        platform = await Platform(settings, folder).start()
-        try:
+        async with run_platform(folder) as platform:
             far = time.time() + 24 * 3600
             trigger = {"kind": "cron", "cron": "0 6 * * *"}
             for number in range(IN_THE_TABLE):
@@ -49,8 +46,6 @@ async def busy_table() -> AsyncIterator[Platform]:
                 job = Job.model_validate({**fields, "trigger": trigger})
                 platform.store.jobs.put(job, due=far + number)
             yield platform
-        finally:
-            await platform.stop()
 
 
 def starting_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:

@@ -10,14 +10,16 @@ import secrets
 import shutil
 import ssl
 import subprocess
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, TypeVar
 
 import httpx
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
-from processes import Processes, a_free_port
+from patience import PATIENCE_S
+from ports import free_port
+from processes import Processes
+from waiting import wait_until
 
 from vgd_kernel.services.security.certificates import key_to_pem, new_key
 
@@ -27,7 +29,6 @@ NAMESPACE = "flows"
 
 PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kubectl", "helm")
 
-PATIENCE_S = 120.0
 """For anything that other processes have to do; a busy machine is no failure."""
 
 T = TypeVar("T")
@@ -40,15 +41,6 @@ def program(name: str) -> str | None:
 
 def missing_programs() -> list[str]:
     return [name for name in PROGRAMS if program(name) is None]
-
-
-def wait_for(look: Callable[[], T], what: str, every_s: float = 0.2) -> T:
-    """Return the first true thing that a function sees."""
-    until_s = time.monotonic() + PATIENCE_S
-    while not (seen := look()):
-        assert time.monotonic() < until_s, f"waited in vain for {what}"
-        time.sleep(every_s)
-    return seen
 
 
 class ControlPlane:
@@ -66,14 +58,14 @@ class ControlPlane:
         self._token = secrets.token_hex(16)
         self._closing = contextlib.ExitStack()
         self._closing.callback(self._processes.end)
-        self.url = f"https://127.0.0.1:{a_free_port()}"
+        self.url = f"https://127.0.0.1:{free_port()}"
         self.certificate = folder / "certificates/apiserver.crt"
         # the addresses of Services are on loopback, so that a process can listen on one
         self.services = f"127.{random.randrange(64, 255)}.{random.randrange(255)}.0/24"
         self._kubeconfig = self.write_kubeconfig(folder / "kubeconfig", self._token)
 
     def start(self) -> None:
-        clients, peers = (f"http://127.0.0.1:{a_free_port()}" for _ in range(2))
+        clients, peers = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
         self._start(
             "etcd", "--data-dir=etcd", f"--listen-client-urls={clients}",
             f"--advertise-client-urls={clients}", f"--listen-peer-urls={peers}",
@@ -94,7 +86,7 @@ class ControlPlane:
             f"--service-cluster-ip-range={self.services}",
             "--disable-admission-plugins=ServiceAccount",
         )  # fmt: skip
-        wait_for((self.certificate.with_suffix(".key")).exists, "the API server's certificate")
+        wait_until((self.certificate.with_suffix(".key")).exists, "the API server's certificate")
         self.tls = ssl.create_default_context(cafile=self.certificate)
         self.http = self._closing.enter_context(
             httpx.Client(
@@ -105,7 +97,7 @@ class ControlPlane:
                 trust_env=False,
             )
         )
-        wait_for(self._is_ready, "the API server")
+        wait_until(self._is_ready, "the API server")
         self._start(
             "kube-controller-manager", f"--kubeconfig={self._kubeconfig}", "--secure-port=0",
             "--controllers=statefulset,deployment,replicaset,garbagecollector",
@@ -122,7 +114,7 @@ class ControlPlane:
         self._api_server.kill()
         self._api_server.wait()
         self._api_server = self._processes.start(*self._api_server.args)
-        wait_for(self._is_ready, "the API server")
+        wait_until(self._is_ready, "the API server")
 
     def install(self, chart: Path, *values: str) -> None:
         """Install or upgrade the release ``vgd``, and wait until its kind of resource is served."""
@@ -130,7 +122,7 @@ class ControlPlane:
         steady = ("env.VGD_SILENT_AFTER_S=600", "env.VGD_HEALING=off")
         options = [f"--set={value}" for value in (*steady, *values)]
         self.run("helm", "upgrade", "--install", "vgd", str(chart), *options)
-        wait_for(
+        wait_until(
             lambda: "visualgriddevflows" in self.http.get("apis/visualgriddev.io/v1").text,
             "the definition",
         )

@@ -10,9 +10,10 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 from goals import NO_GOAL, Row, single
+from waiting import wait_until
 
-from kube.control_plane import NAMESPACE, ControlPlane, wait_for
-from kube.flows import FLOWS, ask, greeter, ready, resource, server, wait_until
+from kube.control_plane import NAMESPACE, ControlPlane
+from kube.flows import FLOWS, ask, greeter, ready, resource, server, status_when
 from kube.kubelet import Kubelet
 from kube.scaling import installed
 
@@ -57,7 +58,7 @@ def fault_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
     with installed() as kubelet:
         plane = kubelet.plane
         plane.apply(resource("hello", **greeter("'first'")))
-        wait_until(plane, "hello", "Running")
+        status_when(plane, "hello", "Running")
         operator = kubelet.named("vgd-operator").process
 
         with _throttled(plane) as end:
@@ -99,7 +100,7 @@ def _throttled(plane: ControlPlane) -> Iterator[Callable[[], None]]:
     with ThreadPoolExecutor(1) as thread:
         thread.submit(plane.http.post, plane.path("events"), content=body(), headers=headers)
         try:
-            wait_for(is_taken, "the seat to be taken")
+            wait_until(is_taken, "the seat to be taken")
             yield ending.set
         finally:
             ending.set()
@@ -112,7 +113,7 @@ def _change_s(kubelet: Kubelet, greeting: str, length_s: float, end: Callable[[]
     assert ask(address)[0] != greeting, "the fault has had no effect"
     end()
     began_s = time.monotonic()
-    wait_until(kubelet.plane, "hello", "Running")
+    status_when(kubelet.plane, "hello", "Running")
     assert ask(address)[0] == greeting
     return time.monotonic() - began_s
 
@@ -122,7 +123,7 @@ def repair_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
     with installed() as kubelet:
         plane = kubelet.plane
         plane.apply(resource("hello", **greeter("'hello'"), replicas=2))
-        wait_until(plane, "hello", "Running")
+        status_when(plane, "hello", "Running")
         with server(plane) as api:
 
             def spread() -> list[str]:
@@ -131,7 +132,7 @@ def repair_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 
             both = ["flow-hello-0", "flow-hello-1"]
             plane.http.delete(plane.path("pods", "flow-hello-1"))
-            wait_for(lambda: spread() != both, "the pod's end")
+            wait_until(lambda: spread() != both, "the pod's end")
             yield _timed("a pod is deleted: a copy on each again", lambda: spread() == both)
             api.delete("deployments/hello").raise_for_status()
             yield _timed("its deployment is deleted: runs again", lambda: spread() == both)
@@ -141,7 +142,7 @@ def repair_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             server_pod, first = kubelet.pods["vgd-server-0"], kubelet.pods[both[0]].address
             server_pod.may_start.clear()
             server_pod.kill()
-            wait_until(plane, "hello", "ServerUnavailable")
+            status_when(plane, "hello", "ServerUnavailable")
             count = ask(first)[1]
             server_pod.may_start.set()
             yield _timed(
@@ -152,9 +153,9 @@ def repair_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 
             rollout = {"strategy": "judged", "durationSeconds": 600}
             plane.apply(resource("hello", **greeter("'bad'"), replicas=2, rollout=rollout))
-            wait_until(plane, "hello", "RollingOut", revision=2)
+            status_when(plane, "hello", "RollingOut", revision=2)
             api.post("deployments/hello/rollout/abort").raise_for_status()
-            wait_until(plane, "hello", "RolledBack", revision=3)
+            status_when(plane, "hello", "RolledBack", revision=3)
             assert "hello" in kubelet.pods["vgd-server-0"].execute("vgd", "ps")
             plane.patch(FLOWS, "hello", {"spec": {"replicas": 0}})
             yield _timed("replicas: 0, and no pod is left", lambda: both[0] not in kubelet.pods)
@@ -164,5 +165,5 @@ def repair_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 
 def _timed(name: str, claim: Callable[[], object]) -> Row:
     began_s = time.monotonic()
-    wait_for(claim, name, every_s=0.05)
+    wait_until(claim, name, every_s=0.05)
     return single(name, "s", NO_GOAL, time.monotonic() - began_s)

@@ -7,8 +7,10 @@ import contextlib
 from typing import Any
 
 import httpx
+from patience import PATIENCE_S
+from waiting import wait_until
 
-from kube.control_plane import PATIENCE_S, ControlPlane, wait_for
+from kube.control_plane import ControlPlane
 
 Json = dict[str, Any]
 
@@ -61,7 +63,7 @@ def ready(plane: ControlPlane, name: str) -> Json:
     return {**status, **condition} if is_current else {}
 
 
-def wait_until(plane: ControlPlane, name: str, reason: str, **fields: Any) -> Json:
+def status_when(plane: ControlPlane, name: str, reason: str, **fields: Any) -> Json:
     """Return the status of a flow when it has a reason and some fields."""
     expected = {"reason": reason, **fields}
 
@@ -70,7 +72,7 @@ def wait_until(plane: ControlPlane, name: str, reason: str, **fields: Any) -> Js
         return status if all(status.get(key) == expected[key] for key in expected) else None
 
     try:
-        return wait_for(look, f"{name} to be {expected}")
+        return wait_until(look, f"{name} to be {expected}")
     except AssertionError as error:
         error.add_note(f"it is {ready(plane, name)}")
         raise

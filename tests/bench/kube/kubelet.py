@@ -10,8 +10,9 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import httpx
+from waiting import wait_until
 
-from kube.control_plane import ControlPlane, control_plane, wait_for
+from kube.control_plane import ControlPlane, control_plane
 from kube.pod import Json, Pod
 
 
@@ -88,7 +89,7 @@ class Kubelet:
         name = metadata["labels"].get("statefulset.kubernetes.io/pod-name", "deployment")
         if name.endswith("-0"):
             own = pod["spec"]["subdomain"]
-            service = wait_for(lambda: self.plane.get("services", own), f"the Service {own}")
+            service = wait_until(lambda: self.plane.get("services", own), f"the Service {own}")
             assert service["spec"]["selector"].items() <= metadata["labels"].items()
             return str(service["spec"]["clusterIP"])
         if name not in self._addresses:

@@ -11,9 +11,10 @@ from pathlib import Path
 import httpx
 import psutil
 from goals import NO_GOAL, Row, single
+from waiting import wait_until
 
-from kube.control_plane import CHART, wait_for
-from kube.flows import resource, server, wait_until
+from kube.control_plane import CHART
+from kube.flows import resource, server, status_when
 from kube.kubelet import Kubelet, cluster
 
 PODS = 100
@@ -61,21 +62,21 @@ def scaling_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             return stored["spec"]["replicas"], stored["status"].get("readyReplicas", 0)
 
         plane.apply(BURST)
-        wait_until(plane, "burst", "Running")
+        status_when(plane, "burst", "Running")
         peer_s = _by_hand_s(kubelet)
         operator = psutil.Process(kubelet.named("vgd-operator").process.pid)
         with server(plane) as api:
             address = kubelet.pods["flow-burst-0"].address
             httpx.get(f"http://{address}:1880/burst", timeout=60, trust_env=False)
-            wait_for(
+            wait_until(
                 lambda: api.get("deployments/burst").json()["partitions"][0]["queued"] > 5000,
                 "the queue",
                 every_s=0.05,
             )
             began_s, busy_s = time.monotonic(), sum(operator.cpu_times()[:2])
-            wait_for(lambda: pods("flow-burst")[0] == PODS, "the decision", every_s=0.05)
+            wait_until(lambda: pods("flow-burst")[0] == PODS, "the decision", every_s=0.05)
             own_s = time.monotonic() - began_s
-            wait_for(lambda: pods("flow-burst")[1] == PODS, "the pods", every_s=0.1)
+            wait_until(lambda: pods("flow-burst")[1] == PODS, "the pods", every_s=0.1)
             all_s, busy_s = time.monotonic() - began_s, sum(operator.cpu_times()[:2]) - busy_s
             assert len(api.get("worker-certificates").json()["workers"]) == PODS
         yield single("1 to 100 pods: queue seen, to certified and asked for", "s", 15, own_s)
@@ -92,7 +93,7 @@ def _by_hand_s(kubelet: Kubelet) -> float:
     peer = {"metadata": {"name": "peer"}, "spec": {**spec, "replicas": PODS}}
     began_s = time.monotonic()
     plane.http.post(plane.path("statefulsets"), json=peer).raise_for_status()
-    wait_for(
+    wait_until(
         lambda: plane.get("statefulsets", "peer")["status"].get("readyReplicas") == PODS,
         "the peer's pods",
         every_s=0.1,

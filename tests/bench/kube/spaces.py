@@ -11,10 +11,12 @@ from pathlib import Path
 
 import httpx
 from goals import NO_GOAL, Row, single
-from processes import Processes, a_free_port
+from ports import free_port
+from processes import Processes
 from vgd_server.hub.chart_values import hub_values
+from waiting import wait_until
 
-from kube.control_plane import NAMESPACE, ROOT, ControlPlane, wait_for
+from kube.control_plane import NAMESPACE, ROOT, ControlPlane
 from kube.flows import holder
 from kube.scaling import installed
 
@@ -29,7 +31,7 @@ TICKS = [
 
 def space_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
     """Somebody deploys a flow to her space, the service is replaced, and she leaves the hub."""
-    port = a_free_port()
+    port = free_port()
     values = ("hub.enabled=true", f"hub.apiUrl=http://127.0.0.1:{port}/hub/api")
     with (
         installed(*values, "hub.env.VGD_HUB_LOOK_EVERY_S=1") as kubelet,
@@ -45,10 +47,10 @@ def space_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             answer = hub.get(flow, headers=headers)
             return answer.is_success and answer.json()["state"] == "running"
 
-        wait_for(lambda: hub.get("services/vgd/", headers=headers).is_success, "the service")
+        wait_until(lambda: hub.get("services/vgd/", headers=headers).is_success, "the service")
         began_s = time.monotonic()
         hub.put(flow, json={"flow": TICKS}, headers=headers).raise_for_status()
-        wait_for(is_running, "her flow")
+        wait_until(is_running, "her flow")
         yield single(
             "a new space: from request to running flow", "s", NO_GOAL, time.monotonic() - began_s
         )
@@ -56,9 +58,9 @@ def space_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         space = kubelet.named("space-ada-plant-org---")
         process, service = space.process, kubelet.pods["vgd-spaces-0"]
         plane.http.delete(plane.path("pods", service.name))
-        wait_for(lambda: service.process is None, "the service's end")
+        wait_until(lambda: service.process is None, "the service's end")
         began_s = time.monotonic()
-        wait_for(is_running, "her flow")
+        wait_until(is_running, "her flow")
         assert space.process is process, "the space has not outlived the service"
         yield single(
             "the service is replaced: answers again", "s", NO_GOAL, time.monotonic() - began_s
@@ -66,7 +68,7 @@ def space_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 
         hub.delete("hub/api/users/ada@plant.org").raise_for_status()
         began_s = time.monotonic()
-        wait_for(lambda: space.process is None, "the space's end")
+        wait_until(lambda: space.process is None, "the space's end")
         assert plane.get("persistentvolumeclaims", f"home-{space.name}") is not None
         yield single("its owner leaves: the pod is gone", "s", NO_GOAL, time.monotonic() - began_s)
 
@@ -78,7 +80,7 @@ def _hub(plane: ControlPlane, port: int) -> Iterator[httpx.Client]:
     service = values["services"]["vgd"]
     address = plane.get("services", "vgd-spaces")["spec"]["clusterIP"]
     url = service["url"].replace(f"vgd-spaces.{NAMESPACE}.svc", address)
-    public, config = f"http://127.0.0.1:{a_free_port()}", values["config"]
+    public, config = f"http://127.0.0.1:{free_port()}", values["config"]
     keeper = {"name": "keeper", "scopes": ["admin:users", "tokens"], "services": ["keeper"]}
     config["JupyterHub"] |= {
         "bind_url": public,
@@ -92,7 +94,7 @@ def _hub(plane: ControlPlane, port: int) -> Iterator[httpx.Client]:
     }
     config["ConfigurableHTTPProxy"] = {
         "command": [str(ROOT / "node_modules/.bin/configurable-http-proxy")],
-        "api_url": f"http://127.0.0.1:{a_free_port()}",
+        "api_url": f"http://127.0.0.1:{free_port()}",
     }
     folder = Path(plane.folder, "hub")
     folder.mkdir()
@@ -101,7 +103,7 @@ def _hub(plane: ControlPlane, port: int) -> Iterator[httpx.Client]:
     processes.start(sys.executable, "-m", "jupyterhub", "-f", "hub.json")
     try:
         with httpx.Client(base_url=public, headers=headers, timeout=120, trust_env=False) as hub:
-            wait_for(lambda: _answers(hub), "the hub")
+            wait_until(lambda: _answers(hub), "the hub")
             yield hub
     finally:
         processes.end()

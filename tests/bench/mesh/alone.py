@@ -12,7 +12,7 @@ import json
 import subprocess
 import tempfile
 import time
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import AsyncExitStack, asynccontextmanager, closing
 from dataclasses import dataclass
 from pathlib import Path
@@ -20,9 +20,11 @@ from typing import Any
 
 from faults.islands import Islands, may_be_made
 from goals import Row, middle_of, single
-from processes import VGD, Processes, a_free_port, until
+from ports import free_port
+from processes import VGD, Processes
+from servers import run_platform, settings_of
+from waiting import until
 
-from vgd_kernel.app import Platform
 from vgd_kernel.model.edge_tables import Schema
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.cluster.deployments import Deployments
@@ -32,9 +34,8 @@ from vgd_kernel.services.contexts.value_file import ValueFile
 from vgd_kernel.services.edge_tables.table_file import TableFile
 from vgd_kernel.services.security.authority import LIFETIME_S, Authority
 from vgd_kernel.services.security.identity import Identity
-from vgd_kernel.settings import Settings, identity_folder, security_folder
+from vgd_kernel.settings import identity_folder, security_folder
 
-PATIENCE_S = 90.0
 SHORT_LIFE_S = 20.0
 """Of the certificate of the device whose cable is pulled."""
 
@@ -104,7 +105,7 @@ class Device:
     async def tick(self, times: int = 1) -> float:
         """Wait for further messages; return how long that took."""
         goal = len(self.ticks()) + times
-        return await until(lambda: len(self.ticks()) >= goal, within_s=PATIENCE_S)
+        return await _timed(lambda: len(self.ticks()) >= goal)
 
     def rows(self) -> dict[str, int]:
         with closing(TableFile(self.folder / "tables.sqlite")) as tables:
@@ -143,26 +144,28 @@ def alone_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:
 
 async def trial(folder: Path, islands: Islands | None) -> Outcome:
     """1. deploy; 2. cut; 3. reboot; 4. mend; 5. stop and start by the server; 6. compare."""
-    processes, mesh_port = Processes(folder), a_free_port()
+    processes, mesh_port = Processes(folder), free_port()
     listen = islands.harbour if islands else "127.0.0.1"
-    cluster = {"listen": listen, "workers": 0, "join_port": a_free_port()}
+    cluster = {"listen": listen, "workers": 0, "join_port": free_port()}
     mesh = {"mesh": "on", "mdns": False, "mesh_pace": "wan"}
-    settings = Settings.model_validate({
+    tables = {
         "store": {"state_dir": folder / "server"},
         "cluster": {**cluster, "silent_after_s": 2 if islands else 30},
         "context": {"state_interval_s": 0.2},
         "mesh": {**mesh, "mesh_port": mesh_port if islands else 0},
-    })  # fmt: skip
+        "healing": {"healing": "on"},
+    }
+    settings = settings_of(folder, **tables)
     authority = Authority.create(security_folder(settings) / "authority")
     authority.issue("hub", "server", identity_folder(settings))
     async with AsyncExitStack() as stack, AsyncExitStack() as first_server:
         if islands:
             stack.enter_context(islands.raised("a", "b"))
         stack.callback(processes.end)
-        server = await first_server.enter_async_context(_server(settings, folder))
-        await until(lambda: bool(server.workers()["scheduler"]), within_s=PATIENCE_S)
+        server = await first_server.enter_async_context(_server(folder, tables))
+        await until(lambda: bool(server.workers()["scheduler"]))
 
-        await until(lambda: bool(authority.address or not islands), within_s=PATIENCE_S)
+        await until(lambda: bool(authority.address or not islands))
 
         def device(name: str, port: int, bootstrap: str) -> Device:
             life_s = SHORT_LIFE_S if islands and name == "a" else LIFETIME_S
@@ -182,23 +185,23 @@ async def trial(folder: Path, islands: Islands | None) -> Outcome:
             placement, environment = Placement(labels={"at": each.name}), {"PASSWORD": PASSWORD}
             await server.put(each.name, each.flow(), placement=placement, environment=environment)
         await asyncio.gather(a.tick(), b.tick())
-        await until(lambda: "b-1" in a.rows(), within_s=PATIENCE_S)
+        await until(lambda: "b-1" in a.rows())
         assert server.describe("a")["partitions"][0]["when_alone"] == "here"
 
         if islands:
             islands.pull("a")
-            await until(lambda: bool(Identity(a.folder / "id").problem), within_s=PATIENCE_S)
+            await until(lambda: bool(Identity(a.folder / "id").problem))
             await a.tick(round(2 * LEASE_S / 0.1))
         else:
             await first_server.aclose()
         await a.tick(5)
-        await until(a.has_saved, within_s=PATIENCE_S)
+        await until(a.has_saved)
         a.lose_power()
         before, written = len(a.ticks()), a.rows().keys() | b.rows().keys()
         address = islands and _take_address(islands)
         a.boot()
         boot_s = await a.tick()
-        await until(lambda: a.report()["is_running"], within_s=PATIENCE_S)
+        await until(lambda: a.report()["is_running"])
         assert a.report()["is_alone"], a.report()
         assert a.report()["heard"]["server"].startswith("hub at "), a.report()
         assert a.ticks()[before][0] > 1, "it goes on from the state on its disk"
@@ -210,35 +213,36 @@ async def trial(folder: Path, islands: Islands | None) -> Outcome:
             _ip(islands, "addr", "add", address, "dev", "eth0")
         else:
             newest = f"a-{a.ticks()[-1][0] + 5}"
-            await until(lambda: newest in b.rows(), within_s=PATIENCE_S)  # without a server
-            server = await first_server.enter_async_context(_server(settings, folder))
+            await until(lambda: newest in b.rows())  # without a server
+            server = await first_server.enter_async_context(_server(folder, tables))
         adoption_s = await _until_running(server, a)
         await server.set_desired("a", running=False)
-        await until(lambda: not a.report()["flows"], within_s=PATIENCE_S)
+        await until(lambda: not a.report()["flows"])
         await server.set_desired("a", running=True)  # from the state that the server has
         await a.tick(3)
         written |= a.rows().keys() | b.rows().keys()
         (folder / "rest").touch()
-        equal_s = await until(lambda: a.rows() == b.rows(), within_s=PATIENCE_S)
+        equal_s = await _timed(lambda: a.rows() == b.rows())
         ticks = a.ticks()[before:]
         first_count, pid = ticks[0]
         restarts = sum(tick != (first_count + n, pid) for n, tick in enumerate(ticks))
         return Outcome(boot_s, adoption_s, equal_s, restarts, len(written - a.rows().keys()))
 
 
-async def _until_running(server: Deployments, device: Device) -> float:
+async def _timed(claim: Callable[[], bool]) -> float:
     began_s = time.monotonic()
-    await until(lambda: server.describe(device.name)["state"] == "running", within_s=PATIENCE_S)
+    await until(claim, every_s=0.01)
     return time.monotonic() - began_s
 
 
+async def _until_running(server: Deployments, device: Device) -> float:
+    return await _timed(lambda: server.describe(device.name)["state"] == "running")
+
+
 @asynccontextmanager
-async def _server(settings: Settings, folder: Path) -> AsyncIterator[Deployments]:
-    platform = await Platform(settings, folder).start()
-    try:
+async def _server(folder: Path, tables: dict[str, dict]) -> AsyncIterator[Deployments]:
+    async with run_platform(folder, **tables) as platform:
         yield platform.deployments
-    finally:
-        await platform.stop()
 
 
 def _bytes_of(path: Path) -> bytes:

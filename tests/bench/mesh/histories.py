@@ -18,11 +18,12 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 from goals import Row, middle_of, single, worst_of
+from waiting import wait_until
 
 from mesh.machines import (
     Machines,
@@ -84,9 +85,9 @@ class Trio:
         for machine in range(3):
             mount_disk(self.folder / f"disk-{machine}", 320)
             if machine:
-                _until((self.folder / f"token-{machine}").exists)
+                wait_until((self.folder / f"token-{machine}").exists)
             self._start(machine)
-        _until(lambda: len(list(self.folder.glob("voter-*"))) == 3)
+        wait_until(lambda: len(list(self.folder.glob("voter-*"))) == 3)
 
     def history(self, seed: int) -> dict[str, Any]:
         """Play one, and check."""
@@ -94,12 +95,12 @@ class Trio:
         faults = [self._fault(rng) for _ in range(2)]
         (self.folder / "rest").touch()
         with contextlib.suppress(TimeoutError):
-            _until(lambda: len({self._notes(machine) for machine in range(3)}) == 1)
+            wait_until(lambda: len({self._notes(machine) for machine in range(3)}) == 1)
         writes = self._writes()
         time.sleep(0.5)  # a follower is one look behind a write that was under way
         files = [self._notes(machine) for machine in range(3)]
         with contextlib.suppress(TimeoutError):
-            _until(lambda: len({self._notes(machine) for machine in range(3)}) == 1)
+            wait_until(lambda: len({self._notes(machine) for machine in range(3)}) == 1)
             files = [self._notes(machine) for machine in range(3)]
         (self.folder / "rest").unlink()
         numbers = [number for _, number, _ in files[0]]
@@ -122,7 +123,7 @@ class Trio:
         with self._during(kind, machine):
             time.sleep(0 if kind == "restart all" else hold_s)
         self._next_write()
-        _until(self._all_vote)
+        wait_until(self._all_vote)
         times = [began_s, *(ended for *_, ended in self._writes() if ended > began_s)]
         gap_s = max(later - earlier for earlier, later in itertools.pairwise(times))
         return {"kind": kind, "on_leader": machine == leader, "hold_s": hold_s, "gap_s": gap_s}
@@ -165,7 +166,7 @@ class Trio:
 
     def _next_write(self) -> tuple[str, int, float, float]:
         since_s = time.monotonic()
-        _until(lambda: any(begun > since_s for *_, begun, _ in self._writes(tail=200)))
+        wait_until(lambda: any(begun > since_s for *_, begun, _ in self._writes(tail=200)))
         return self._writes(tail=200)[-1]
 
     def _writes(self, *, tail: int = 0) -> list[tuple[str, int, float, float]]:
@@ -179,14 +180,6 @@ class Trio:
         path = self.folder / f"disk-{machine}" / "vgd.sqlite"
         with contextlib.closing(sqlite3.connect(path)) as connection:
             return tuple(connection.execute("SELECT * FROM note ORDER BY rowid"))
-
-
-def _until(claim: Callable[[], bool]) -> None:
-    until_s = time.monotonic() + LIMIT_S
-    while not claim():
-        if time.monotonic() > until_s:
-            raise TimeoutError("the servers did not get there")
-        time.sleep(0.1)
 
 
 def main(first: int, last: int) -> None:

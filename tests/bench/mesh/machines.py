@@ -33,7 +33,8 @@ def is_possible() -> bool:
 def apart(module: str, *arguments: object) -> subprocess.Popen[str]:
     """Start a module of the benchmark in a namespace of its own; it prints JSON lines."""
     command = ("unshare", "-nm", sys.executable, "-m", module, *map(str, arguments))
-    return subprocess.Popen(command, cwd=BENCH, stdout=subprocess.PIPE, text=True)
+    variables = {**os.environ, "PYTHONPATH": str(BENCH.with_name("tools"))}
+    return subprocess.Popen(command, cwd=BENCH, env=variables, stdout=subprocess.PIPE, text=True)
 
 
 def results_of(process: subprocess.Popen[str]) -> list[dict[str, Any]]:

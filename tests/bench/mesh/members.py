@@ -2,9 +2,8 @@
 
 import asyncio
 import contextlib
-import socket
 
-from processes import a_free_port
+from waiting import until
 
 from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.mesh.config import MeshSettings, split_address
@@ -13,21 +12,6 @@ from vgd_kernel.services.mesh.kinship_gossip import KinshipGossip
 from vgd_kernel.services.mesh.listener import Listener
 from vgd_kernel.services.mesh.node import Mesh
 from vgd_kernel.services.security.authority import Authority
-
-
-async def until(condition, limit_s=60):
-    """Wait until a condition holds."""
-    async with asyncio.timeout(limit_s):
-        while not condition():
-            await asyncio.sleep(0.005)
-
-
-def two_free_ports():
-    """Return the first of two in a row, of those that no system gives away."""
-    while True:
-        port = a_free_port()
-        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port + 1)):
-            return port
 
 
 def names(mesh):

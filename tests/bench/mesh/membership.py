@@ -10,11 +10,12 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 from goals import Row, single, worst_of
+from waiting import wait_until
 
 from vgd_kernel.services.security.authority import Authority
 
@@ -45,16 +46,9 @@ class Child:
         print(file=self.process.stdin, flush=True)
 
 
-def wait(claim: Callable[[], object], limit_s: float = 120.0) -> None:
-    until_s = time.monotonic() + limit_s
-    while not claim():
-        assert time.monotonic() < until_s, "the members did not get there in time"
-        time.sleep(0.01)
-
-
 def known_after(began_s: float, children: list[Child], others: int) -> float:
     """Wait until each knows so many others; return how long the last one took, in ms."""
-    wait(lambda: all(len(child.says.get("knows", ())) == others for child in children))
+    wait_until(lambda: all(len(child.says.get("knows", ())) == others for child in children))
     return (max(child.says["time"] for child in children) - began_s) * 1000
 
 
@@ -67,10 +61,10 @@ def five(*, mdns: bool) -> tuple[float, float, float]:
             identity = authority.issue(f"m{number}", "worker", Path(folder, str(number)))
             way = ["mdns"] if mdns else [first.says["address"] for first in children[:1]]
             children.append(Child(stack, "whole", identity.folder, *way))
-            wait(lambda: children[-1].says)
+            wait_until(lambda: children[-1].says)
             began_s = time.time()
             children[-1].go()
-            wait(lambda: "address" in children[-1].says)
+            wait_until(lambda: "address" in children[-1].says)
             discovery_ms = known_after(began_s, children, number) if number else 0.0
         *rest, last = children
         felt_ms = []
@@ -102,22 +96,24 @@ def many_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
     share = count // 5
     with contextlib.ExitStack() as stack:
         children = [Child(stack, "gossip", 0, share, "large")]
-        wait(lambda: children[0].says)
+        wait_until(lambda: children[0].says)
         seed = children[0].says["address"]
         for first in range(share, count, share):
-            wait(lambda: "least" in children[-1].says)
+            wait_until(lambda: "least" in children[-1].says)
             children.append(Child(stack, "gossip", first, share, "large", seed))
-        wait(lambda: all(child.says.get("least") == count for child in children), 240)
+        wait_until(
+            lambda: all(child.says.get("least") == count for child in children), within_s=240
+        )
         time.sleep(calm_s)
         victim = Child(stack, "gossip", count, 1, "large", seed)
-        wait(lambda: victim.says)
-        wait(lambda: all(child.says["least"] > count for child in children))
+        wait_until(lambda: victim.says)
+        wait_until(lambda: all(child.says["least"] > count for child in children))
         yield single(
             f"{count} members: all know a new one", "s", 5, time.time() - victim.lines[0]["time"]
         )
         began_s, id = time.time(), f"{count:024}"
         victim.process.kill()
-        wait(lambda: all(child.says["deaths"].get(id, 0) >= share for child in children))
+        wait_until(lambda: all(child.says["deaths"].get(id, 0) >= share for child in children))
         yield single(f"{count} members: all know of a death", "s", 20, time.time() - began_s)
         wrongly = {name for child in children for name in child.says["deaths"]} - {id}
         yield single(f"{count} members: false deaths, joining and {calm_s} s", "", 1, len(wrongly))

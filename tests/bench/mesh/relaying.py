@@ -17,17 +17,17 @@ from typing import Any
 from unittest.mock import patch
 
 from goals import Row, single, worst_of
-from processes import VGD, Processes, until
+from patience import PATIENCE_S
+from processes import VGD, Processes
+from servers import run_platform, settings_of
+from waiting import until
 
 from mesh.members import Cable
 from vgd_kernel.app import Platform
 from vgd_kernel.services.cluster import wirer
-from vgd_kernel.services.cluster.config import ClusterSettings
-from vgd_kernel.services.mesh.config import MeshSettings
 from vgd_kernel.services.mesh.picture import Connection
 from vgd_kernel.services.security.authority import Authority
-from vgd_kernel.services.store import StoreSettings
-from vgd_kernel.settings import Settings, identity_folder, security_folder
+from vgd_kernel.settings import identity_folder, security_folder
 
 FLOW = [
     {"id": "tab", "type": "tab", "label": "relayed"},
@@ -37,7 +37,6 @@ FLOW = [
      "vgd": {"placement": {"labels": {"is": "b"}}}},
 ]  # fmt: skip
 
-PATIENCE_S = 90.0
 """For anything to happen on a machine that is busy."""
 
 
@@ -65,7 +64,7 @@ class Scene:
                 self.sent += 1
                 await asyncio.sleep(0.05)
                 self._look()
-        await until(lambda: self._look() == self.sent, within_s=PATIENCE_S)
+        await until(lambda: self._look() == self.sent)
 
     def _look(self) -> int:
         for record in self.platform.deployments.journal("relayed").recent(1000):
@@ -77,16 +76,15 @@ class Scene:
 @contextlib.asynccontextmanager
 async def relay_scene(folder: Path) -> AsyncIterator[Scene]:
     """Start everything, and deploy."""
-    settings = Settings(
-        cluster=ClusterSettings(workers=0, join_port=0, silent_after_s=PATIENCE_S),
-        mesh=MeshSettings(mesh="on", mesh_port=0),
-        store=StoreSettings(state_dir=folder / "state"),
-    )
+    settings = settings_of(folder)
+    tables = {
+        "cluster": {"workers": 0, "join_port": 0, "silent_after_s": PATIENCE_S},
+        "mesh": {"mesh": "on", "mesh_port": 0},
+    }
     authority = Authority.create(security_folder(settings) / "authority")
     authority.issue("hub", "server", identity_folder(settings))
     async with contextlib.AsyncExitStack() as stack:
-        platform = await Platform(settings, folder).start()
-        stack.push_async_callback(platform.stop)
+        platform = await stack.enter_async_context(run_platform(folder, **tables))
         processes = Processes(folder)
         stack.callback(processes.end)
         for name in "abc":
@@ -97,7 +95,7 @@ async def relay_scene(folder: Path) -> AsyncIterator[Scene]:
                 "--host", "127.0.0.1", "--identity", str(identity.folder), "--label", f"is={name}",
             )  # fmt: skip
         cards = platform.deployments.controller.machine.workers.values()
-        await until(lambda: len(cards) == 3, within_s=PATIENCE_S)
+        await until(lambda: len(cards) == 3)
         (address,) = (card.wires_address for card in cards if card.name == "b")
         cable = await stack.enter_async_context(Cable(address))
         wiring_of = wirer.wiring_of
@@ -111,7 +109,7 @@ async def relay_scene(folder: Path) -> AsyncIterator[Scene]:
         stack.enter_context(patch.object(wirer, "wiring_of", through_cable))
         await platform.deployments.put("relayed", FLOW)
         describe = platform.deployments.describe
-        await until(lambda: describe("relayed")["state"] == "running", within_s=PATIENCE_S)
+        await until(lambda: describe("relayed")["state"] == "running")
         scene = Scene(platform, cable)
         await scene.send_until(lambda link: link.state == "up" and bool(link.rate))
         yield scene

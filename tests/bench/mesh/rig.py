@@ -3,11 +3,12 @@
 import asyncio
 import contextlib
 import os
-import socket
 import sqlite3
 import sys
+from functools import partial
 
-from processes import a_free_port
+from ports import free_port
+from waiting import until
 
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.finding import ServerPlace
@@ -29,27 +30,13 @@ SCHEMA = (*MIGRATIONS, "CREATE TABLE note (text TEXT, data BLOB)")
 LIMIT_S = 90.0
 
 
-def four_free_ports():
-    while True:
-        first = a_free_port() // 4 * 4
-        with contextlib.suppress(OSError):
-            for port in range(first, first + 4):
-                socket.create_server((HOST, port)).close()
-            if first not in _taken:
-                _taken.add(first)
-                return first
-
-
-_taken = set()
-
-
 class Server:
     """A state folder, and its member while it runs."""
 
     def __init__(self, folder, name, *, takeover_s=4.0, **settings):
         self.name, self.state, self.schema = name, folder / name, SCHEMA
         self.settings = StoreSettings(
-            server_name=name, server_port=four_free_ports(), takeover_s=takeover_s, **settings
+            server_name=name, server_port=free_port(4), takeover_s=takeover_s, **settings
         )
         self.secrets = SecretStore(self.state / "secrets", Registry({}))
         self.authority, self.identity = self.state / "authority", self.state / "identity"
@@ -111,14 +98,8 @@ class Server:
         return next((row for row in self.member.servers() if row["name"] == other.name), {})
 
 
-async def soon(claim):
-    """Wait until a claim holds; one that asks etcd does not while etcd elects."""
-    async with asyncio.timeout(LIMIT_S):
-        while True:
-            with contextlib.suppress(NoMajorityError):
-                if claim():
-                    return
-            await asyncio.sleep(0.05)
+soon = partial(until, despite=NoMajorityError)
+"""Waits for a claim that asks etcd, which does not answer while it elects."""
 
 
 async def leader_of(*servers):

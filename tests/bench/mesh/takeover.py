@@ -17,12 +17,14 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
 from goals import Row, single
 from processes import VGD
+from waiting import wait_until
 
 import vgd_kernel as vgd
 from mesh.machines import Machines, apart, host_of, is_possible, results_of, signal_all
@@ -166,17 +168,8 @@ class Site:
         return {"cwd": home / "flows", "env": {**os.environ, **variables}}
 
 
-def eventually(claim: Callable[[], T]) -> T:
-    """Wait until a call returns something; a server may refuse meanwhile."""
-    until_s, refusal = time.monotonic() + LIMIT_S, None
-    while time.monotonic() < until_s:
-        try:
-            if answer := claim():
-                return answer
-        except ServerError as error:
-            refusal = error
-        time.sleep(0.05)
-    raise TimeoutError(f"the servers did not get there; last: {refusal}")
+eventually = partial(wait_until, every_s=0.05, despite=ServerError)
+"""Waits for a call during which a server may refuse."""
 
 
 @contextlib.contextmanager

@@ -6,7 +6,6 @@ import json
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -22,6 +21,8 @@ from types import TracebackType
 from typing import Any, Self
 
 import psutil
+from ports import free_port
+from waiting import wait_until
 
 from nodered.flow_files import Flow
 from nodered.install import Installation
@@ -36,14 +37,6 @@ POLL_S = 0.05
 
 class RuntimeFailedError(Exception):
     """A runtime ended, or did not answer as expected; says what it printed last."""
-
-
-def free_port() -> int:
-    """Return a port that nobody listens on."""
-    with socket.socket() as probe:
-        probe.bind((HOST, 0))
-        port: int = probe.getsockname()[1]
-    return port
 
 
 class Output:
@@ -139,18 +132,18 @@ class Runtime(ABC):
             raise
         return self
 
-    def until(self, claim: Callable[[], bool], *, limit_s: float = START_LIMIT_S) -> None:
+    def until(self, claim: Callable[[], bool]) -> None:
         """Ask every 5 ms until something holds; refused connections are a no."""
-        end = perf_counter() + limit_s
-        while perf_counter() < end:
-            try:
-                if claim():
-                    return
-            except (urllib.error.URLError, ConnectionError):
-                if self._process.poll() is not None:
-                    raise RuntimeFailedError(f"it ended: {self._output.end()}") from None
-            time.sleep(0.005)
-        raise RuntimeFailedError(f"no answer in {limit_s:g} s: {self._output.end()}")
+        refusals = (urllib.error.URLError, ConnectionError)
+
+        def look() -> bool:
+            assert self._process.poll() is None, "it ended"
+            return claim()
+
+        try:
+            wait_until(look, "an answer", every_s=0.005, despite=refusals)
+        except AssertionError as error:
+            raise RuntimeFailedError(f"{error}: {self._output.end()}") from None
 
     def stop(self) -> None:
         """End the process and delete its folder."""
@@ -285,4 +278,4 @@ class Vgd(Runtime):
         return [*vgd, str(folder / "flows.json"), "--port", str(port)]
 
 
-__all__ = ("HOST", "NodeRed", "Runtime", "RuntimeFailedError", "Vgd", "free_port")
+__all__ = ("HOST", "NodeRed", "Runtime", "RuntimeFailedError", "Vgd")

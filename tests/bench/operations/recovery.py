@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from cluster.platform import own_cluster
 from cluster.recovering import TICKS
 from goals import Measure, Row, middle_of
-from processes import until
+from waiting import until
 
 from vgd_kernel.services.cluster.deployments import Deployments
 from vgd_kernel.services.cluster.machine import LOSSES_ALLOWED
@@ -59,7 +59,7 @@ async def _outage_s(service: Deployments) -> float:
         next(w["pid"] for w in service.workers()["workers"] if w["name"] == host), signal.SIGKILL
     )
     killed = time.time()
-    await until(lambda: first_tick_after(killed + 0.005) > 0, within_s=60)
+    await until(lambda: first_tick_after(killed + 0.005) > 0)
     return first_tick_after(killed + 0.005) - killed
 
 

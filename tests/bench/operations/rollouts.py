@@ -15,7 +15,7 @@ from typing import Any
 
 from cluster.platform import own_cluster
 from goals import Measure, Row, single
-from processes import until
+from waiting import until
 
 from operations.judging import BASE_RATE, simulate
 from operations.numbered import Account, account, numbered_flow
@@ -50,7 +50,7 @@ class _Plant:
             plant = self.service.describe("plant")
             return plant["rollout"] is None and plant["running"] == plant["revision"]
 
-        await until(is_over, within_s=120)
+        await until(is_over)
         return str(self.service.rollouts.history("plant")["revisions"][1]["verdict"])
 
     async def account(self) -> Account:

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import asyncio
 import json
 import os
 import re
-import socket
 import statistics
 import subprocess
 import sys
@@ -18,7 +16,9 @@ from unittest import mock
 
 import numpy as np
 from goals import Measure, Row, single
-from processes import VGD, Processes, a_free_port, until
+from ports import free_port, listens
+from processes import VGD, Processes
+from waiting import wait_until
 
 from serving.graphs import network
 
@@ -26,11 +26,6 @@ MODELS = {"5 million weights": (512, 2048, 2048, 10), "1,000 weights": (20, 32, 
 CONNECTIONS = 32
 GAIN = 1.7
 """What batches are to gain over plain FastAPI for the larger model."""
-
-
-def _listens(port: int) -> bool:
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
 def _wrk(port: int, script: Path, connections: int, seconds: int) -> list[str]:
@@ -63,12 +58,12 @@ def _compare(folder: Path, title: str, repetitions: int, seconds: int) -> Iterat
         "wrk.headers['Content-Type'] = 'application/json'"
     )
     _vgd("add", str(file), "--name", name)
-    processes, ours, theirs = Processes(folder), a_free_port(), a_free_port()
+    processes, ours, theirs = Processes(folder), free_port(), free_port()
     try:
         processes.vgd("model", "serve", name, "--port", str(ours))
         peer = Path(__file__).with_name("plain.py")
         processes.start(sys.executable, "-P", str(peer), str(file), str(theirs))
-        asyncio.run(until(lambda: _listens(ours) and _listens(theirs), within_s=120))
+        wait_until(lambda: listens(ours) and listens(theirs))
         _rate(_wrk(ours, script, 1, 3))  # it listens before its model is loaded
         for connections in (CONNECTIONS, 1):
             turns = [

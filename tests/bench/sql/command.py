@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import sys
 import tempfile
 import time
 from collections.abc import Awaitable, Callable, Iterable, Sequence
@@ -18,8 +17,6 @@ from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.registry import installed
-
-sys.path.append(str(Path(__file__).parents[2] / "tools"))  # postgres_server
 
 SETUP = """CREATE TABLE readings (id INTEGER PRIMARY KEY, name TEXT, value FLOAT8);
     INSERT INTO readings

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import psutil
 from cluster.platform import own_cluster
-from processes import until
+from waiting import until
 
 REST_S = 2.0
 SENTENCE = "Pump {} is serviced every 2000 hours, and its seals are changed when they drip. "

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from counterparts import free_port
+from ports import free_port
 
 from vgd_kernel.equipment import runtime_services
 

@@ -8,7 +8,9 @@ import shutil
 import httpx
 import pytest
 from a2a_agent import Agent
-from counterparts import calling, error_of, free_port, result_of, serving, until
+from counterparts import calling, error_of, result_of, serving
+from ports import free_port
+from waiting import wait_until
 
 PARENT = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 
@@ -35,7 +37,7 @@ def agent(running):
 
 def open_task(run):
     run.send("node", {"payload": "wait", "topic": "mine"})
-    return until(lambda: run.ask("node", "tasks"))[0]
+    return wait_until(lambda: run.ask("node", "tasks"))[0]
 
 
 def test_an_answer_comes_in_pieces_in_its_conversation_and_trace(agent):
@@ -72,9 +74,9 @@ def test_a_task_outlives_a_kill_an_outage_and_an_expired_token_and_is_sent_once(
         shutil.copytree(tmp_path / "live", tmp_path / "killed")
     agent.status = 503
     with sending(agent.url, look_every=0.02, open_for=0).run(state=tmp_path / "killed") as run:
-        until(lambda: agent.refused > 6)
+        wait_until(lambda: agent.refused > 6)
         agent.status = 401
-        until(lambda: any("expired" in line.text for line in run.logs()))
+        wait_until(lambda: any("expired" in line.text for line in run.logs()))
         agent.may_end.set()
         agent.status = 0
         assert run.wait(60)
@@ -90,20 +92,20 @@ def test_a_task_whose_agent_died_and_forgot_it_becomes_a_dead_letter():
     with sending(f"http://127.0.0.1:{port}", look_every=0.02, open_for=0).run() as run:
         with serving(Agent().app, port):
             open_task(run)
-        until(lambda: any("The task is kept" in line.text for line in run.logs()))
+        wait_until(lambda: any("The task is kept" in line.text for line in run.logs()))
         with serving(Agent().app, port):
-            (letter,) = until(run.dead_letters)
+            (letter,) = wait_until(run.dead_letters)
     assert (letter["code"], letter["payload"]) == ("ENOTASK", "wait")
 
 
 def test_a_push_notification_ends_the_wait_and_a_forged_one_does_nothing(agent, flows_port):
     with sending(agent.url, push=True, look_every=86400).run() as run:
         open_task(run)
-        until(run.recent_calls)
+        wait_until(run.recent_calls)
         forged = httpx.post(f"http://127.0.0.1:{flows_port}/vgd-a2a-push/config", trust_env=False)
         assert forged.status_code == 401
         agent.may_end.set()
-        assert until(lambda: run.values("out")) == ["WAIT"]
+        assert wait_until(lambda: run.values("out")) == ["WAIT"]
 
 
 def test_a_person_or_the_time_limit_cancels_the_task_at_the_agent(agent):
@@ -114,7 +116,7 @@ def test_a_person_or_the_time_limit_cancels_the_task_at_the_agent(agent):
         assert (agent.cancelled, run.messages("caught")) == ([task["id"]], [])
     with sending(agent.url, {"days": 1e-9}, push=True).run() as run:
         assert error_of(run, "wait")["code"] == "ETIMEDOUT"
-        until(lambda: len(agent.cancelled) == 2)
+        wait_until(lambda: len(agent.cancelled) == 2)
 
 
 def test_an_address_reaches_an_agent_and_pieces_count_towards_the_limit(agent):

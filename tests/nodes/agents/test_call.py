@@ -10,7 +10,9 @@ from urllib.parse import parse_qs
 
 import pandas as pd
 import pytest
-from counterparts import calling, error_of, free_port, result_of, serving, status_of, until
+from counterparts import calling, error_of, result_of, serving, status_of
+from ports import free_port
+from waiting import wait_until
 
 from vgd_kernel import Flow
 from vgd_kernel.model.errors import FlowError
@@ -200,7 +202,7 @@ async def test_mqtt_publishes_asks_and_notices_a_broker_that_is_away(tmp_path):
     heard >> flow.add("python", code=answer) >> flow.add("mqtt out", broker=broker.id)
 
     def ask(run):
-        until(lambda: status_of(run, "in").endswith(".connected"))
+        wait_until(lambda: status_of(run, "in").endswith(".connected"))
         assert result_of(run, 1, address="other?retain&qos=0")["payload"] == 1
         number, properties = result_of(run, 7, address="ask?reply", traceparent=PARENT)["payload"]
         assert (number, properties["traceparent"][:36]) == (7, PARENT[:36])

@@ -6,10 +6,11 @@ from urllib.parse import urlencode
 
 import httpx
 import pytest
-from counterparts import calling, result_of, serving, until
+from counterparts import calling, result_of, serving
 from mcp.server import MCPServer
 from starlette.requests import Request
 from starlette.responses import JSONResponse, RedirectResponse
+from waiting import wait_until
 
 
 class Guarded:
@@ -67,7 +68,7 @@ def test_a_person_signs_in_once_and_expired_tokens_are_renewed(reaches_the_flow)
             )
             if not reaches_the_flow:
                 run.answer(question, page.headers["location"])
-            assert (until(lambda: run.values("out")), run.questions()) == (["open"], [])
+            assert (wait_until(lambda: run.values("out")), run.questions()) == (["open"], [])
         guarded.tokens += 1
         with flow.run() as run:
             assert result_of(run, {})["payload"] == "open"

@@ -13,10 +13,12 @@ from typing import Literal
 
 import psutil
 import pytest
-from counterparts import calling, error_of, free_port, result_of, serving, status_of, until
+from counterparts import calling, error_of, result_of, serving, status_of
 from mcp.server import MCPServer
 from mcp.server.mcpserver import Context
 from model_server import Call, ModelServer
+from ports import free_port
+from waiting import wait_until
 
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model import installed
@@ -43,7 +45,7 @@ def test_a_command_gets_its_words_key_and_trace_and_ends_with_the_flow(moody):
         about = result_of(run, {}, tool="about", traceparent=PARENT)["payload"]
     assert (about["argv"], about["key"]) == (["a\\b", "--c=d e", "$HOME"], "k")
     assert about["traceparent"][:36] == PARENT[:36]
-    until(lambda: not psutil.pid_exists(about["pid"]))
+    wait_until(lambda: not psutil.pid_exists(about["pid"]))
 
 
 def test_whatever_a_server_does_wrong_is_said_kept_and_survived(moody):
@@ -84,8 +86,8 @@ def test_a_list_of_tools_that_changes_is_noticed_without_a_call(moody):
     flow.add("mcp tool", id="double", server="config", tool="double")
     with flow.run() as run:
         result_of(run, {}, tool="change")
-        until(lambda: status_of(run, "double") == "no such tool")
-        until(lambda: any("added triple; removed double" in line.text for line in run.logs()))
+        wait_until(lambda: status_of(run, "double") == "no such tool")
+        wait_until(lambda: any("added triple; removed double" in line.text for line in run.logs()))
 
 
 def shop_server() -> MCPServer:
@@ -157,7 +159,7 @@ def test_resources_prompts_and_addresses(shop):
 def test_a_server_of_2026_is_asked_to_tell_of_new_tools(shop):
     with using(url=shop).run() as run:
         result_of(run, "hat", tool="order")
-        until(lambda: result_of(run, {}, tool="grow") and run.logs())
+        wait_until(lambda: result_of(run, {}, tool="grow") and run.logs())
         assert "added novelty" in run.logs()[0].text
 
 
@@ -188,7 +190,7 @@ def test_a_server_that_dies_in_a_call_is_an_error_and_then_opens_the_circuit():
             run = stack.enter_context(flow.run())
             run.send("node", "a")
             assert is_called.wait(60)
-        assert until(run.dead_letters)[0]["call"]["outcome"] == "unknown"
+        assert wait_until(run.dead_letters)[0]["call"]["outcome"] == "unknown"
         assert [error_of(run, "b")["code"] for _ in range(5)][-2:] == [
             "ECONNREFUSED",
             "ECIRCUITOPEN",
@@ -215,7 +217,7 @@ def test_an_agent_gets_the_tools_of_a_server_or_one_with_fixed_arguments(shop, b
         flow.add("agent", id="agent", model=model.id, tools=[box]) >> flow["out"]
         with flow.run() as run:
             run.send("agent", "A hat, please.")
-            (msg,) = until(lambda: [*run.messages("out"), *run.messages("caught")])
+            (msg,) = wait_until(lambda: [*run.messages("out"), *run.messages("caught")])
     assert msg["tools"][0]["result"] == {"result": answer}
 
 
@@ -229,10 +231,10 @@ def test_the_reference_server_of_the_typescript_sdk():
         assert result_of(run, "Chicago", tool="get-structured-content")["payload"]["humidity"]
         assert result_of(run, {}, tool="get-tiny-image")["payload"][1].startswith(b"\x89PNG")
         run.send("resource", {})
-        run.send("resource", {"uri": until(lambda: run.values("read"))[0][0]["uri"]})
-        assert until(lambda: run.values("read")[1:])[0].startswith("# Everything Server")
+        run.send("resource", {"uri": wait_until(lambda: run.values("read"))[0][0]["uri"]})
+        assert wait_until(lambda: run.values("read")[1:])[0].startswith("# Everything Server")
         run.send("prompt", "Oslo")
-        assert "Oslo" in until(lambda: run.values("read")[2:])[0]
+        assert "Oslo" in wait_until(lambda: run.values("read")[2:])[0]
         run.send("node", {"tool": "trigger-elicitation-request", "payload": {}})
         run.answer(run.questions(count=1, timeout_s=60)[0], "Ada")
-        assert "Name: Ada" in until(lambda: run.values("out")[3:])[0]
+        assert "Name: Ada" in wait_until(lambda: run.values("out")[3:])[0]

@@ -9,10 +9,11 @@ from http.client import HTTPConnection
 
 import httpx
 import pytest
-from counterparts import calling, result_of, serving, until
+from counterparts import calling, result_of, serving
 from mcp import Client, MCPError, types
 from model_server import ModelServer
 from starlette.responses import Response
+from waiting import wait_until
 
 from vgd_kernel import Flow
 from vgd_kernel.model.errors import FlowError
@@ -249,19 +250,19 @@ def test_bad_calls_are_named_caught_and_leave_nothing_open(offered):
     ]:
         reply = client.post(f"/tools/{tool}", content=body)
         assert (reply.status_code, text in reply.json()["error"]) == (status, True), reply.text
-    caught = until(lambda: (msgs := flow.live.messages("caught"))[1:] and msgs)
+    caught = wait_until(lambda: (msgs := flow.live.messages("caught"))[1:] and msgs)
     assert [msg["error"]["code"] for msg in caught] == ["ETOOLARGE", "ETIMEDOUT"]
 
     with client.stream("POST", "/tools/endless", headers={"Accept": "text/event-stream"}) as reply:
         lines = reply.iter_lines()
         assert next(lines) == "event: progress"
         assert client.post("/tools/who").status_code == 503
-    until(lambda: outcomes(offer).count("ECANCELED") == 1)
+    wait_until(lambda: outcomes(offer).count("ECANCELED") == 1)
     url = client.base_url
     with contextlib.closing(HTTPConnection(url.host, url.port)) as impatient:  # gets no stream
         impatient.request("POST", f"{url.path}tools/endless")
-        until(lambda: flow.live.counters()["silence"].received == 2)
-    until(lambda: outcomes(offer).count("ECANCELED") == 2)
+        wait_until(lambda: flow.live.counters()["silence"].received == 2)
+    wait_until(lambda: outcomes(offer).count("ECANCELED") == 2)
     assert client.post("/tools/who").status_code == 200
 
 
@@ -321,7 +322,7 @@ def test_push_addresses_in_the_own_network_need_the_owners_leave(offered):
         assert events[1]["artifactUpdate"]["artifact"]["parts"] == [{"text": "one two"}]
         assert events[2]["statusUpdate"]["status"]["state"] == "TASK_STATE_COMPLETED"
         send(client, "", "words", {"taskPushNotificationConfig": {"url": f"{url}/moved"}})
-        caught = until(lambda: (msgs := flow.live.messages("caught"))[2:] and msgs)
+        caught = wait_until(lambda: (msgs := flow.live.messages("caught"))[2:] and msgs)
         assert "status 307" in caught[0]["error"]["message"]
         assert {notes.get()[0] for _ in range(notes.qsize())} == {"/moved"}
 
@@ -351,7 +352,7 @@ def test_questions_and_tasks_outlive_a_restart(tmp_path):
         assert answer["artifacts"][0]["parts"] == [{"text": "OSLO"}]
         assert "asks nothing" in send(client, "yes", taskId=refund["id"])["message"]
         run.answer(run.questions(count=1)[0], "yes")
-        until(lambda: rpc(client, "GetTask", id=refund["id"]).get("artifacts"))
+        wait_until(lambda: rpc(client, "GetTask", id=refund["id"]).get("artifacts"))
 
 
 def test_a_flow_that_stops_answers_those_who_wait(offered):

@@ -7,6 +7,7 @@ import shutil
 
 import httpx
 import pytest
+from ports import free_port
 
 from vgd_kernel import Flow
 from vgd_kernel.engine import RunOptions, start
@@ -14,7 +15,6 @@ from vgd_kernel.model import installed
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
-from vgd_kernel.testing.nodered.fixtures import free_port
 
 
 def asking(**fields) -> Flow:

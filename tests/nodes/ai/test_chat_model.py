@@ -6,8 +6,9 @@ import asyncio
 import socket
 
 import pytest
-from model_flows import PATIENCE_S, ModelFlow, until
+from model_flows import ModelFlow, until
 from model_server import MODELS, ModelServer, Refuse, Say, Silence
+from patience import PATIENCE_S
 
 from vgd_kernel.app import secret_store
 from vgd_kernel.engine import RunOptions, start

@@ -9,8 +9,10 @@ from contextlib import asynccontextmanager
 
 import httpx
 import pytest
-from model_flows import PATIENCE_S, ModelFlow
+from model_flows import ModelFlow
 from model_server import Call, Refuse, Say
+from patience import PATIENCE_S
+from ports import free_port
 from websockets.asyncio.client import connect
 
 from vgd_kernel import Flow
@@ -18,7 +20,6 @@ from vgd_kernel.app import runtime_services
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
-from vgd_kernel.testing.nodered.fixtures import free_port
 
 
 def refund(order: str, amount: int):

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 import pytest
+from ports import free_port
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, Message, clone, installed
@@ -17,7 +18,6 @@ from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.testing.engines import engines
-from vgd_kernel.testing.nodered.fixtures import free_port
 
 LIMIT_S = 60.0
 

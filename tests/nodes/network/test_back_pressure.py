@@ -10,8 +10,9 @@ from typing import Any
 
 import aiohttp
 import pytest
+from ports import free_port
 
-from vgd_kernel.testing.nodered.fixtures import Broker, free_port
+from vgd_kernel.testing.nodered.fixtures import Broker
 
 OpenFlow = Callable[..., AbstractAsyncContextManager[Any]]
 

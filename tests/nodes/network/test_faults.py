@@ -4,10 +4,11 @@ import asyncio
 import socket
 
 import pytest
-from processes import until
+from ports import free_port
+from waiting import until
 
 from vgd_kernel.nodes.network import _listening
-from vgd_kernel.testing.nodered.fixtures import Broker, free_port
+from vgd_kernel.testing.nodered.fixtures import Broker
 
 pytestmark = pytest.mark.asyncio
 

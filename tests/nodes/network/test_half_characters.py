@@ -10,6 +10,7 @@ from typing import Any
 
 import aiohttp
 import pytest
+from waiting import until
 
 from vgd_kernel.nodes.network._mqtt_values import to_payload
 from vgd_kernel.nodes.network._tcp_values import datagram
@@ -54,9 +55,7 @@ async def test_requests_answers_and_sockets_get_utf_8(
         async with aiohttp.ClientSession() as client, client.ws_connect(url) as opened:
             flow.run.send("say", {"payload": CUT})
             assert (await opened.receive(timeout=60)).data == WRITTEN
-        async with asyncio.timeout(60):
-            while not lines:
-                await asyncio.sleep(0.01)
+        await until(lambda: lines)
     tcp.close()
     await tcp.wait_closed()
     assert lines == [f"{WRITTEN}\n".encode()]

@@ -12,10 +12,11 @@ from typing import Any
 
 import pytest
 import websockets
+from ports import free_port
 
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.nodes.network._proxies import is_direct
-from vgd_kernel.testing.nodered.fixtures import free_port, make_certificate
+from vgd_kernel.testing.nodered.fixtures import make_certificate
 
 OpenFlow = Callable[..., AbstractAsyncContextManager[Any]]
 

@@ -10,8 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-
-from vgd_kernel.testing.nodered.fixtures import free_port
+from ports import free_port
 
 OpenFlow = Callable[..., AbstractAsyncContextManager[Any]]
 ROOT = Path(__file__).parents[3]

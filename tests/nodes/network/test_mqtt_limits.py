@@ -9,8 +9,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ports import free_port
 
-from vgd_kernel.testing.nodered.fixtures import Broker, free_port
+from vgd_kernel.testing.nodered.fixtures import Broker
 
 OpenFlow = Callable[..., AbstractAsyncContextManager[Any]]
 

@@ -10,8 +10,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ports import free_port
 
-from vgd_kernel.testing.nodered.fixtures import free_port, make_certificate
+from vgd_kernel.testing.nodered.fixtures import make_certificate
 
 OpenFlow = Callable[..., AbstractAsyncContextManager[Any]]
 

@@ -9,8 +9,9 @@ import time
 from types import SimpleNamespace
 
 import pytest
-from counterparts import free_port, until
+from ports import free_port
 from series_servers import influxdb, influxql, metricsql, victoria
+from waiting import wait_until
 
 from vgd_kernel.model import Node, NodeSpec, installed
 from vgd_kernel.services.telemetry.series.config import SeriesSettings
@@ -124,7 +125,7 @@ async def test_victoria_metrics_takes_points_also_by_the_api_of_version_2(plant,
     now_ms, query = int(time.time() - 5) * 1000, f'm_t{{version="{version}"}}[1h]'
     async with plant(config, asked, WRITE, READ | {"influxdb": "asked"}, WRITTEN) as flow:
         await flow.answer("write", payload=[{"t": 21.5, "time": now_ms}, {"version": version}])
-        await asyncio.to_thread(until, lambda: metricsql(metrics, query))
+        await asyncio.to_thread(wait_until, lambda: metricsql(metrics, query))
         (row,) = (await flow.answer("read", query=query))["payload"]
     assert row == {"__name__": "m_t", "version": version, "time": now_ms, "value": 21.5}
 
@@ -186,5 +187,5 @@ async def test_victoria_metrics_has_the_metrics_under_their_own_names(metrics, t
         recorder.start()
         await recorder.take(snapshot(time.time() - 5))
         query = "vgd_flow_errors_total[1h]"
-        (series,) = await asyncio.to_thread(until, lambda: metricsql(metrics, query))
+        (series,) = await asyncio.to_thread(wait_until, lambda: metricsql(metrics, query))
     assert series["metric"] == {"__name__": "vgd_flow_errors_total", "flow": "plant"}

@@ -5,7 +5,7 @@ import datetime
 import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestServer
-from counterparts import free_port
+from ports import free_port
 
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.testing import VirtualClock

@@ -11,6 +11,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 from model_server import ModelServer
+from patience import PATIENCE_S
 from postgres_server import PASSWORD, postgres, programs
 
 from vgd_kernel import Flow
@@ -25,7 +26,6 @@ from vgd_kernel.nodes.storage.sql import Sql
 from vgd_kernel.services.inspection import choice_questions
 from vgd_kernel.services.vectors.encoders import LocalEmbedder
 
-PATIENCE_S = 120
 EMBEDDED = ("sqlite", "duckdb")
 NUMBERS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {}) "
 _tables = count()

@@ -5,7 +5,7 @@ import subprocess
 import sys
 
 import pytest
-from processes import until
+from waiting import until
 
 from vgd_kernel.model.errors import WorkerLostError
 from vgd_kernel.model.placement import Placement

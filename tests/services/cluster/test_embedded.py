@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 import pytest
-from processes import until
+from waiting import until
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.cluster.config import ClusterSettings

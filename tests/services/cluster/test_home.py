@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 
 import pytest
-from processes import until
+from waiting import until
 
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry
 from vgd_kernel.services.cluster import saved_flow

@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 import pytest_asyncio
 import zmq
-from processes import until
+from waiting import until
 
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, WorkerLostError

@@ -3,7 +3,7 @@
 import asyncio
 
 import pytest
-from processes import until
+from waiting import until
 
 from vgd_kernel.services.cluster import leaders
 from vgd_kernel.services.cluster.leaders import Leaders

@@ -5,7 +5,7 @@ import contextlib
 from typing import ClassVar
 
 import pytest
-from processes import until
+from waiting import until
 
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry, installed
 from vgd_kernel.services.cluster import endpoint, lease, vitals

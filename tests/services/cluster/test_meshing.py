@@ -5,7 +5,9 @@ import socket
 
 import pytest
 from cryptography.hazmat.primitives.hashes import SHA256
-from mesh.members import meshes, two_free_ports, until
+from mesh.members import meshes
+from ports import free_port
+from waiting import until
 
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.services.cluster.belonging import Belonging
@@ -105,7 +107,7 @@ async def test_a_mesh_of_another_name_is_left_alone(tmp_path):
 @pytest.mark.parametrize("below", [0, 1])
 async def test_a_port_that_is_taken_is_named_with_its_setting(tmp_path, below):
     async with meshes(tmp_path) as make:
-        port = two_free_ports() + 1
+        port = free_port(2) + 1
         with socket.create_server((HERE, port)):
             settings = MeshSettings(mesh="on", mdns=False, mesh_port=port - below)
             with pytest.raises(PlatformError, match=r"two free ports in a row\. Set VGD_MESH_PORT"):

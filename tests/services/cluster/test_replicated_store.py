@@ -5,7 +5,7 @@ import sqlite3
 
 import pytest
 import pytest_asyncio
-from processes import until
+from waiting import until
 
 import vgd_kernel as vgd
 from vgd_kernel.app import runtime_services, start_run

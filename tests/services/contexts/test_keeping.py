@@ -6,10 +6,10 @@ import signal
 import sqlite3
 import subprocess
 import sys
-import time
 from contextlib import closing, contextmanager, suppress
 
 import pytest
+from waiting import wait_until
 
 from vgd_kernel.engine.contexts import Contexts
 from vgd_kernel.model.errors import PlatformError
@@ -200,20 +200,12 @@ def held_by(path, node, count):
     return len(kept(path, node, ":held") or ()) == count
 
 
-def until(claim, *, within_s=90.0):
-    """Wait until another process has written what is claimed."""
-    end = time.monotonic() + within_s
-    while not claim():
-        assert time.monotonic() < end, "it was not written in time"
-        time.sleep(0.02)
-
-
 def test_after_kill_9_half_a_group_and_a_delayed_message_are_still_held(tmp_path):
     (tmp_path / "flow.json").write_text(json.dumps(HOLDING))
     state = tmp_path / "kept.sqlite"
     for number, command in enumerate(("run", "serve"), 1):  # each brings a piece, and is killed
         with running(tmp_path, command):
-            until(lambda: held_by(state, "wait", number))  # noqa: B023 - it is asked at once
+            wait_until(lambda: held_by(state, "wait", number))  # noqa: B023 - it is asked at once
             assert held_by(state, "join", 1)
     with closing(sqlite3.connect(state)) as connection, connection:  # an hour is long
         asked = "SELECT value FROM value WHERE scope = ? AND key = ?"
@@ -226,5 +218,5 @@ def test_after_kill_9_half_a_group_and_a_delayed_message_are_still_held(tmp_path
     with running(tmp_path) as third:
         shown = [counts(third.stdout.readline()) for _ in range(3)]
         assert sorted(shown, key=str) == [1, 2, [1, 2, 3]]
-        until(lambda: held_by(state, "wait", 1))
+        wait_until(lambda: held_by(state, "wait", 1))
         assert not held_by(state, "join", 1)

@@ -7,6 +7,8 @@ import socket
 import aiohttp
 import pytest
 import pytest_asyncio
+from ports import free_port
+from waiting import until
 
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import installed
@@ -25,7 +27,6 @@ from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.front import Front
 from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.services.store import Store
-from vgd_kernel.testing.nodered.fixtures import free_port
 
 pytestmark = pytest.mark.asyncio
 
@@ -50,11 +51,6 @@ ECHO_SOCKET = [
     {"id": "in", "type": "websocket in", "z": "tab", "server": "socket", "wires": [["out"]]},
     {"id": "out", "type": "websocket out", "z": "tab", "server": "socket"},
 ]
-
-
-async def until(claim):
-    while not claim():
-        await asyncio.sleep(0.01)
 
 
 class Workers:

@@ -5,18 +5,15 @@ from contextlib import AsyncExitStack
 
 import pytest
 import pytest_asyncio
-from processes import until
+from servers import settings_of
+from waiting import until
 
 from vgd_kernel.app import Platform, runtime_services
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.cluster.errors import DeploymentStateError
 from vgd_kernel.services.cluster.worker import WorkerOptions, host_flows
 from vgd_kernel.services.healing.monitor import ask_copy
-from vgd_kernel.services.store import StoreSettings
-from vgd_kernel.services.telemetry.config import TelemetrySettings
-from vgd_kernel.settings import Settings
 
 pytestmark = pytest.mark.asyncio
 
@@ -83,10 +80,8 @@ class Plant:
         self.folder, self.now_s = folder, 0.0
 
     async def start(self):
-        settings = Settings(
-            store=StoreSettings(state_dir=self.folder),
-            cluster=ClusterSettings(silent_after_s=60),
-            telemetry=TelemetrySettings(metrics_interval_s=300),
+        settings = settings_of(
+            self.folder, telemetry={"metrics_interval_s": 300}, healing={"healing": "on"}
         )
         self.platform = Platform(settings, self.folder, cluster=OwnWorkers())
         self.platform.collector._monotonic = lambda: self.now_s

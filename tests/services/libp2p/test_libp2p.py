@@ -6,6 +6,7 @@ from contextlib import asynccontextmanager, closing
 from pathlib import Path
 
 import pytest
+from waiting import until
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine import RunOptions, start
@@ -63,12 +64,6 @@ class Watched:
 
     async def refusal(self, id, **msg):
         return (await self.ask(id, **msg))["error"]["message"]
-
-
-async def until(holds):
-    while not (value := holds()):
-        await asyncio.sleep(0.02)
-    return value
 
 
 @asynccontextmanager

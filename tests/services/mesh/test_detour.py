@@ -6,7 +6,8 @@ import random
 from types import SimpleNamespace
 
 import pytest
-from mesh.members import Cable, lay, meshes, until
+from mesh.members import Cable, lay, meshes
+from waiting import until
 
 from vgd_kernel.services.mesh import paths
 from vgd_kernel.services.wires import Exchange, Peer

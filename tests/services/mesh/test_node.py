@@ -3,7 +3,9 @@
 import asyncio
 
 import pytest
-from mesh.members import Cable, lay, meshes, names, two_free_ports, until
+from mesh.members import Cable, lay, meshes, names
+from ports import free_port
+from waiting import until
 
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.mesh import node, paths, scout
@@ -115,7 +117,7 @@ async def test_a_member_with_an_old_version_is_named_and_gets_no_key(tmp_path):
 async def test_a_gossip_that_claims_to_be_another_gets_neither_name_nor_requests(tmp_path):
     async with meshes(tmp_path) as make:
         a = await make("a")
-        b = await make("b", via=a, mesh_port=two_free_ports())  # one of them is used again
+        b = await make("b", via=a, mesh_port=free_port(2))  # one of them is used again
         await make.acquainted()
         await make.end(b, leave=True)
         wrong = await make("wrong", via=a)

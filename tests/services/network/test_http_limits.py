@@ -10,7 +10,7 @@ import warnings
 import zlib
 
 import pytest
-from processes import until
+from waiting import until
 
 from vgd_kernel.model.network import HttpRoute
 from vgd_kernel.services.network import http_limits, http_protocol, http_server

@@ -5,7 +5,7 @@ import json
 from contextlib import asynccontextmanager
 
 import pytest
-from processes import a_free_port
+from ports import free_port
 
 from vgd_kernel.community import community_types
 from vgd_kernel.engine import RunOptions, start
@@ -34,7 +34,7 @@ class Palette:
     """A folder of packages."""
 
     def __init__(self, folder, **nodejs):
-        self.port = a_free_port()
+        self.port = free_port()
         self.folder = folder
         self.settings = Settings(
             nodejs={"palette_dir": folder, **nodejs}, network={"http_port": self.port}

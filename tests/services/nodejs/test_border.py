@@ -13,7 +13,7 @@ from multiprocessing.connection import Client, Listener
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from processes import until
+from waiting import until
 
 from vgd_kernel.engine.context_store import NamedStore, ScopeStore
 from vgd_kernel.model.error_value import ErrorValue

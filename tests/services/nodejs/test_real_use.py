@@ -12,7 +12,8 @@ from pathlib import Path
 import aiohttp
 import psutil
 import pytest
-from processes import a_free_port
+from ports import free_port
+from waiting import until
 
 from vgd_kernel.testing.nodered.fixtures import Broker, make_certificate
 
@@ -41,7 +42,7 @@ async def test_traffic_goes_through_the_config_nodes_of_the_core(palette, tmp_pa
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(tmp_path / "cert.pem", tmp_path / "key.pem")
     server = await asyncio.start_server(greet, "127.0.0.1", 0, ssl=context)
-    mqtt_port = a_free_port()
+    mqtt_port = free_port()
     secure = """node.on('input', (msg, send, done) => require('tls')
       .connect(RED.nodes.getNode(config.tls).addTLSOptions({host: '127.0.0.1', port: msg.payload}))
       .on('data', (data) => { send({payload: String(data)}); done(); }).on('error', done));"""
@@ -166,8 +167,7 @@ async def test_a_killed_python_takes_a_busy_node_js_and_its_children_along(tmp_p
         cwd=tmp_path,
     )
     try:
-        while not note.read_text() and python.returncode is None:
-            await asyncio.sleep(0.02)
+        await until(lambda: note.read_text() or python.returncode is not None)
         child = psutil.Process(int(note.read_text()))
         left = [child, child.parent()]
     finally:
@@ -176,5 +176,4 @@ async def test_a_killed_python_takes_a_busy_node_js_and_its_children_along(tmp_p
     async with asyncio.timeout(60):
         for process in left:
             with suppress(psutil.NoSuchProcess):
-                while process.status() != psutil.STATUS_ZOMBIE:
-                    await asyncio.sleep(0.02)
+                await until(lambda process=process: process.status() == psutil.STATUS_ZOMBIE)

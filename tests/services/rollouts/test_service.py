@@ -7,7 +7,7 @@ import time
 import pytest
 import pytest_asyncio
 from operations.numbered import account, handled, numbered_flow
-from processes import until
+from waiting import until
 
 from vgd_kernel.model import installed
 from vgd_kernel.model.placement import Placement
@@ -92,7 +92,7 @@ class Site:
             runs = (plant["state"], plant["running"]) == ("running", plant["revision"])
             return plant["rollout"] is None and runs
 
-        await until(is_over, within_s=90)
+        await until(is_over)
         return self.service.rollouts.history("plant")
 
     async def account(self):

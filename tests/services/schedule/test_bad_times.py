@@ -4,6 +4,7 @@ import asyncio
 import json
 
 import pytest
+from waiting import until
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.schedule.config import ScheduleSettings
@@ -31,9 +32,7 @@ def disk(store, monkeypatch):
 
 
 async def seen(caplog, text):
-    async with asyncio.timeout(30):
-        while text not in caplog.text:
-            await asyncio.sleep(0.001)
+    await until(lambda: text in caplog.text)
 
 
 async def test_while_the_disk_is_full_what_is_due_waits_and_runs_once_then(

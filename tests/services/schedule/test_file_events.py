@@ -3,7 +3,7 @@
 import asyncio
 
 import pytest
-from processes import until
+from waiting import until
 from watchfiles import Change
 
 from vgd_kernel.services.schedule import file_events

@@ -4,6 +4,7 @@ import asyncio
 import os
 
 import pytest
+from waiting import until
 
 from vgd_kernel.services.schedule.config import ScheduleSettings
 from vgd_kernel.services.schedule.files import Look, look, pause_s, settled
@@ -52,9 +53,7 @@ def test_what_runs_leave_in_their_folders_counts_only_when_it_is_meant(tmp_path)
 
 async def baseline(store, job):
     """Wait until the files that are there do not start a job any more."""
-    async with asyncio.timeout(30):
-        while store.job_files.get(job.id, "*.csv") is None:
-            await asyncio.sleep(0.001)
+    await until(lambda: store.job_files.get(job.id, "*.csv") is not None)
 
 
 @pytest.mark.asyncio

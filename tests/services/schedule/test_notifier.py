@@ -6,6 +6,7 @@ import logging
 import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestServer
+from waiting import until
 
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.model.job import Job, JobRun, Keep, Notice
@@ -37,9 +38,7 @@ async def nobody(*_):
 
 
 async def untold(store, count=0):
-    async with asyncio.timeout(30):
-        while len(store.notices.all()) > count:
-            await asyncio.sleep(0.005)
+    await until(lambda: len(store.notices.all()) <= count)
 
 
 MAIL = {

@@ -3,7 +3,7 @@
 import asyncio
 
 import pytest
-from processes import a_free_port
+from ports import free_port
 
 from vgd_kernel.model.mqtt import MqttMessage, MqttOptions
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector, ReconnectingClient
@@ -59,7 +59,7 @@ class Sender:
 async def test_messages_start_jobs_also_those_that_came_while_no_server_ran(
     begin, tmp_path, runner, finished, subscribed
 ):
-    port = a_free_port()
+    port = free_port()
     settings = ScheduleSettings(job_broker=f"mqtt://127.0.0.1:{port}")
     runner.ends.set()
     async with Broker(port, tmp_path):
@@ -86,7 +86,7 @@ async def test_messages_start_jobs_also_those_that_came_while_no_server_ran(
 async def test_a_message_that_comes_again_because_the_server_died_starts_no_second_run(
     begin, tmp_path, runner, finished, subscribed, monkeypatch
 ):
-    port = a_free_port()
+    port = free_port()
     settings = ScheduleSettings(job_broker=f"mqtt://127.0.0.1:{port}")
     runner.ends.set()
     async with Broker(port, tmp_path):

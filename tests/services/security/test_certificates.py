@@ -4,7 +4,7 @@ import shutil
 import subprocess
 
 import pytest
-from processes import a_free_port
+from ports import free_port
 
 from vgd_kernel.services.security import certificates
 from vgd_kernel.services.security.authority import Authority
@@ -33,7 +33,7 @@ def test_a_certificate_with_the_long_oid_is_read_and_due_for_one_with_the_short(
 def test_go_programs_accept_certificates_at_both_ends(authority, tmp_path):
     server = authority.issue("db", "server", tmp_path / "db", hosts=["127.0.0.1"]).folder
     client = authority.issue("ada", "client", tmp_path / "ada").folder
-    url, peers = f"https://127.0.0.1:{a_free_port()}", f"http://127.0.0.1:{a_free_port()}"
+    url, peers = f"https://127.0.0.1:{free_port()}", f"http://127.0.0.1:{free_port()}"
     serve = [
         "etcd", f"--data-dir={tmp_path / 'data'}", "--client-cert-auth",
         f"--listen-client-urls={url}", f"--advertise-client-urls={url}",

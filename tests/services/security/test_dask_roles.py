@@ -1,6 +1,5 @@
 """Dask with identities: real schedulers, workers and clients; who may do what."""
 
-import asyncio
 import contextlib
 
 import cloudpickle
@@ -9,6 +8,7 @@ import distributed
 import pytest
 from distributed.comm.core import connect
 from distributed.protocol.serialize import ToPickle
+from waiting import until
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
@@ -150,9 +150,7 @@ async def test_a_revoked_worker_leaves_at_once_and_is_told_when_it_comes_again(c
         authority = identities["authority"]
         authority.revoke("edge-1")
         identities["hub"].take(revoked=authority.revoked)
-        async with asyncio.timeout(30):
-            while len(scheduler.workers) > 1:
-                await asyncio.sleep(0.01)
+        await until(lambda: len(scheduler.workers) <= 1)
         assert [state.name for state in scheduler.workers.values()] == ["edge-2"]
         arguments = dask_security(identities["edge-1"]).get_connection_args("worker")
         with pytest.raises(OSError, match=r"(?i)revoked") as refused:

@@ -5,15 +5,18 @@ import contextlib
 import math
 import shutil
 import sqlite3
+from functools import partial
 from types import SimpleNamespace
 
 import httpx
 import pytest
 import pytest_asyncio
-from mesh.rig import HOST, LIMIT_S, four_free_ports
+from mesh.rig import HOST, LIMIT_S
+from ports import free_port
 from vgd_server import grouping, leading
 from vgd_server.forwarding import ElsewhereError
 from vgd_server.keeper import PlatformKeeper
+from waiting import until
 
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.placement import Placement
@@ -48,7 +51,7 @@ async def make(tmp_path, monkeypatch):
             "VGD_LISTEN": HOST,
             "VGD_WORKERS": "0",
             "VGD_SERVER_NAME": name,
-            "VGD_SERVER_PORT": str(four_free_ports()),
+            "VGD_SERVER_PORT": str(free_port(4)),
             "VGD_TAKEOVER_S": "3",
             **variables,
         }
@@ -69,16 +72,7 @@ async def make(tmp_path, monkeypatch):
         api.close()
 
 
-async def eventually(call):
-    """Return what a call does, as soon as that is something and nobody refuses."""
-    async with asyncio.timeout(LIMIT_S):
-        while True:
-            try:
-                if answer := await call():
-                    return answer
-            except (ElsewhereError, UnwritableError, httpx.TransportError):
-                pass
-            await asyncio.sleep(0.05)
+eventually = partial(until, despite=(ElsewhereError, UnwritableError, httpx.TransportError))
 
 
 async def names(keeper):

@@ -3,7 +3,7 @@
 import asyncio
 
 import pytest
-from processes import until
+from waiting import until
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.cluster.dask_import import import_distributed

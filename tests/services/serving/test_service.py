@@ -5,8 +5,8 @@ import os
 import numpy as np
 import pandas as pd
 import pytest
-from processes import until
 from serving.graphs import network
+from waiting import until
 
 import vgd_kernel as vgd
 from vgd_kernel.app import runtime_services

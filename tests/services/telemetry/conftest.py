@@ -4,11 +4,10 @@ import asyncio
 from contextlib import AsyncExitStack
 
 import pytest_asyncio
+from servers import run_platform
 
-from vgd_kernel.app import Platform
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.cluster.worker import WorkerOptions, host_flows, settled
-from vgd_kernel.settings import read_settings
 
 
 class FixedCluster:
@@ -34,13 +33,6 @@ class FixedCluster:
 @pytest_asyncio.fixture
 async def platform(tmp_path):
     """Workers ``east`` and ``west``, labelled by ``site``; `collect` makes the snapshots."""
-    variables = {
-        "STATE_DIR": tmp_path,
-        "WORKERS": 0,
-        "METRICS_INTERVAL_S": 300,
-        "SILENT_AFTER_S": 60,
-    }
-    settings = read_settings(tmp_path, {f"VGD_{k}": str(value) for k, value in variables.items()})
     async with AsyncExitStack() as stack:
         cards = []
         for name in ("east", "west"):
@@ -51,6 +43,12 @@ async def platform(tmp_path):
                 settled(options), installed(), {}, {}, on_shutdown=list, on_scheduler=str
             )
             cards.append((await stack.enter_async_context(hosting)).card)
-        platform = await Platform(settings, tmp_path, cluster=FixedCluster(cards)).start()
-        stack.push_async_callback(platform.stop)
-        yield platform
+        async with run_platform(
+            tmp_path,
+            FixedCluster(cards),
+            store={"state_dir": tmp_path},
+            cluster={"workers": 0},
+            telemetry={"metrics_interval_s": 300},
+            healing={"healing": "on"},
+        ) as platform:
+            yield platform

@@ -4,7 +4,7 @@ import pytest
 import pytest_asyncio
 from aiohttp import web
 from aiohttp.test_utils import TestServer
-from processes import until
+from waiting import until
 
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.schedule.config import ScheduleSettings

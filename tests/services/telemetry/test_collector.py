@@ -4,7 +4,7 @@ import math
 import subprocess
 
 import pytest
-from processes import until
+from waiting import until
 
 from vgd_kernel.services.telemetry.collector import Collector
 from vgd_kernel.services.telemetry.exposition import expose

@@ -9,7 +9,7 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
-from processes import until
+from waiting import until
 
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.equipment import make_services

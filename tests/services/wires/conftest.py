@@ -1,6 +1,5 @@
-"""Exchanges on loopback, and a wait for what comes."""
+"""Exchanges on loopback."""
 
-import asyncio
 from contextlib import AsyncExitStack
 
 import pytest
@@ -33,13 +32,6 @@ class Exchanges:
         """Return where an exchange is reached, perhaps through another port."""
         address = exchange.address if port is None else f"tcp://127.0.0.1:{port}"
         return Peer(address, exchange.public_key)
-
-    @staticmethod
-    async def until(condition, limit_s=60):
-        """Wait until a condition holds."""
-        async with asyncio.timeout(limit_s):
-            while not condition():
-                await asyncio.sleep(0.002)
 
 
 class Sink:

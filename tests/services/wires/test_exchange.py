@@ -9,6 +9,7 @@ import numpy as np
 import pandas as pd
 import pytest
 from mesh import members
+from waiting import until
 
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.network import HttpRequest, HttpResponse
@@ -29,11 +30,11 @@ async def test_messages_come_in_order_and_are_settled_when_they_are_handled(exch
     for number in range(1000):
         wire.send({"payload": number})
     assert wire.when_settled(lambda: settled.append(True))
-    await exchanges.until(lambda: len(taken.got) == 1000)
+    await until(lambda: len(taken.got) == 1000)
     assert taken.got == list(range(1000))
     assert settled == []
     taken.acknowledge()
-    await exchanges.until(lambda: settled)
+    await until(lambda: settled)
     assert not wire.when_settled(lambda: None)
 
 
@@ -46,7 +47,7 @@ async def test_the_values_of_node_red_survive(exchanges, sink):
     wire = a.connect("w", [exchanges.peer(b)])
     for value in (*values, math.nan):
         wire.send({"payload": value})
-    await exchanges.until(lambda: len(taken.got) == len(values) + 1)
+    await until(lambda: len(taken.got) == len(values) + 1)
     assert taken.got[:-1] == values
     assert math.isnan(taken.got[-1])
 
@@ -61,7 +62,7 @@ async def test_a_worker_with_an_unknown_key_gets_in_nothing_and_is_told(
     told = []
     wire = stranger.connect("w", [exchanges.peer(b)], refused=told.append)
     wire.send({"payload": 1})
-    await exchanges.until(lambda: told)
+    await until(lambda: told)
     assert told == ["it does not know our key; expected one of its cluster"]
     assert "refuses us" in caplog.text
     assert "its key is not known" in caplog.text
@@ -74,9 +75,9 @@ async def test_a_worker_that_was_refused_gets_in_as_soon_as_its_key_is_known(
     a, b, taken = exchanges("late", known=False), exchanges(), sink()
     b.receive("w", taken)
     a.connect("w", [exchanges.peer(b)]).send({"payload": 1})
-    await exchanges.until(lambda: "refuses us" in caplog.text)
+    await until(lambda: "refuses us" in caplog.text)
     exchanges.names[a.public_key] = "late"
-    await exchanges.until(lambda: taken.got == [1])
+    await until(lambda: taken.got == [1])
 
 
 async def test_a_wire_that_is_cut_while_its_receiver_dies_leaves_the_others_alone(exchanges, sink):
@@ -89,13 +90,13 @@ async def test_a_wire_that_is_cut_while_its_receiver_dies_leaves_the_others_alon
         doomed.receive("w", last)
         cut = a.connect("w", [exchanges.peer(doomed)])
         cut.send({"payload": 0})
-        await exchanges.until(lambda last=last: last.got == [0])
+        await until(lambda last=last: last.got == [0])
         end = asyncio.ensure_future(doomed.close())
         await asyncio.sleep(0)
         cut.close()
         await end
     wire.send({"payload": 1})
-    await exchanges.until(lambda: taken.got == [1])
+    await until(lambda: taken.got == [1])
 
 
 async def test_a_sender_that_was_replaced_is_refused_and_told(exchanges, sink):
@@ -103,14 +104,14 @@ async def test_a_sender_that_was_replaced_is_refused_and_told(exchanges, sink):
     taken, told = sink(), []
     b.receive("w", taken)
     new.connect("w", [exchanges.peer(b)], epoch=2).send({"payload": "new"})
-    await exchanges.until(lambda: taken.got)
+    await until(lambda: taken.got)
     outdated = old.connect("w", [exchanges.peer(b)], epoch=1, refused=told.append)
     outdated.send({"payload": "old"})
-    await exchanges.until(lambda: told)
+    await until(lambda: told)
     assert "the epoch 1, and one with 2 has replaced it" in told[0]
     assert taken.got == ["new"]
     outdated.renew(3)
-    await exchanges.until(lambda: taken.got == ["new", "old"])
+    await until(lambda: taken.got == ["new", "old"])
 
 
 async def test_a_receiver_may_come_later_than_its_sender(exchanges, sink):
@@ -121,10 +122,10 @@ async def test_a_receiver_may_come_later_than_its_sender(exchanges, sink):
     other = sink()
     b.receive("other", other)
     a.connect("other", [exchanges.peer(b)]).send({"payload": 0})
-    await exchanges.until(lambda: other.got)  # so the connection stands
+    await until(lambda: other.got)  # so the connection stands
     taken = sink()
     b.receive("w", taken)
-    await exchanges.until(lambda: taken.got == [1])
+    await until(lambda: taken.got == [1])
 
 
 async def test_two_copies_on_one_worker_share_the_messages_until_one_is_gone(exchanges, sink):
@@ -136,17 +137,17 @@ async def test_two_copies_on_one_worker_share_the_messages_until_one_is_gone(exc
     wire = a.connect("w", copies)
     for number in range(4):
         wire.send({"payload": number})
-    await exchanges.until(lambda: [taken.got for taken in takers] == [[0, 2], [1, 3]])
-    await exchanges.until(lambda: not wire.when_settled(lambda: None))  # else they come again
+    await until(lambda: [taken.got for taken in takers] == [[0, 2], [1, 3]])
+    await until(lambda: not wire.when_settled(lambda: None))  # else they come again
     wire.lead([copies[1]])
     for number in (4, 5):
         wire.send({"payload": number})
-    await exchanges.until(lambda: takers[1].got == [1, 3, 4, 5])
-    await exchanges.until(lambda: not wire.when_settled(lambda: None))
+    await until(lambda: takers[1].got == [1, 3, 4, 5])
+    await until(lambda: not wire.when_settled(lambda: None))
     wire.lead([None, copies[0]])
     for number in (6, 7):
         wire.send({"payload": number})
-    await exchanges.until(lambda: takers[0].got == [0, 2, 7])
+    await until(lambda: takers[0].got == [0, 2, 7])
 
 
 async def test_what_was_not_acknowledged_goes_where_the_receiver_has_moved(exchanges, sink):
@@ -156,14 +157,14 @@ async def test_what_was_not_acknowledged_goes_where_the_receiver_has_moved(excha
     c.receive("w", second)
     wire = a.connect("w", [exchanges.peer(b)])
     wire.send({"payload": 1})
-    await exchanges.until(lambda: first.got)
+    await until(lambda: first.got)
     first.acknowledge()
-    await exchanges.until(lambda: not wire.when_settled(lambda: None))
+    await until(lambda: not wire.when_settled(lambda: None))
     wire.send({"payload": 2})
-    await exchanges.until(lambda: first.got == [1, 2])
+    await until(lambda: first.got == [1, 2])
     wire.lead([exchanges.peer(c)])
     wire.send({"payload": 3})
-    await exchanges.until(lambda: second.got == [2, 3])
+    await until(lambda: second.got == [2, 3])
 
 
 async def test_messages_of_one_key_go_to_one_copy(exchanges, sink):
@@ -173,7 +174,7 @@ async def test_messages_of_one_key_go_to_one_copy(exchanges, sink):
     wire = a.connect("w", [exchanges.peer(exchange) for exchange in copies], key="topic")
     for number in range(300):
         wire.send({"topic": f"sensor {number % 10}", "payload": number})
-    await exchanges.until(lambda: sum(len(taken.got) for taken in sinks) == 300)
+    await until(lambda: sum(len(taken.got) for taken in sinks) == 300)
     assert all(taken.got == sorted(taken.got) for taken in sinks)
     topics = [{number % 10 for number in taken.got} for taken in sinks]
     assert sorted(topic for found in topics for topic in found) == list(range(10))
@@ -187,7 +188,7 @@ async def test_without_a_key_copies_take_turns(exchanges, sink):
     wire = a.connect("w", [exchanges.peer(b), exchanges.peer(c)])
     for number in range(10):
         wire.send({"payload": number})
-    await exchanges.until(lambda: sum(len(taken.got) for taken in sinks) == 10)
+    await until(lambda: sum(len(taken.got) for taken in sinks) == 10)
     assert [taken.got for taken in sinks] == [[0, 2, 4, 6, 8], [1, 3, 5, 7, 9]]
 
 
@@ -198,7 +199,7 @@ async def test_what_is_for_all_comes_to_every_copy(exchanges, sink):
     wire = a.connect("w", [exchanges.peer(exchange) for exchange in copies], key=TO_ALL)
     for number in range(3):
         wire.send({"payload": number})
-    await exchanges.until(lambda: all(taken.got == [0, 1, 2] for taken in sinks))
+    await until(lambda: all(taken.got == [0, 1, 2] for taken in sinks))
 
 
 async def test_an_http_request_is_answered_once_from_another_worker(exchanges):
@@ -213,14 +214,14 @@ async def test_an_http_request_is_answered_once_from_another_worker(exchanges):
     request = HttpRequest({"method": "GET", "query": {"a": "1"}})
     wire = a.connect("w", [exchanges.peer(b)])
     wire.send({"req": request, "res": HttpResponse(request, deliver)})
-    await exchanges.until(lambda: requests)
+    await until(lambda: requests)
     there = requests[0]["res"]
     assert isinstance(requests[0]["req"], HttpRequest)
     assert there.request == request
     there.answer(201, [("X-A", "b")], b"made")
     with pytest.raises(Exception, match="Cannot set headers after they are sent"):
         there.answer(200, [], b"again")
-    await exchanges.until(lambda: answers)
+    await until(lambda: answers)
     assert answers == [(201, [("X-A", "b")], b"made")]
 
 
@@ -230,14 +231,14 @@ async def test_a_streamed_answer_comes_back_part_by_part(exchanges):
     here = HttpResponse(request, lambda *answer: True)
     b.receive("w", lambda messages, done: (requests.extend(messages), done()))
     a.connect("w", [exchanges.peer(b)]).send({"req": request, "res": here})
-    await exchanges.until(lambda: requests)
+    await until(lambda: requests)
     body = StreamedBody()
     requests[0]["res"].answer(200, [], body)
     body.write(b"one")
-    await exchanges.until(lambda: here.stream and here.stream.size_bytes)
+    await until(lambda: here.stream and here.stream.size_bytes)
     assert (here.stream.take(), here.stream.has_ended) == (b"one", False)
     body.write(b"two", is_last=True)
-    await exchanges.until(lambda: here.stream.has_ended)
+    await until(lambda: here.stream.has_ended)
     assert here.stream.take() == b"two"
 
 
@@ -251,13 +252,13 @@ async def test_what_waits_for_an_absent_worker_goes_to_disk_and_comes_back(
         wire.send({"payload": number, "text": "x" * 100})
         if number % 50 == 0:
             await asyncio.sleep(0)
-    await exchanges.until(lambda: len(list((tmp_path / "a").glob("*"))) > 30)
+    await until(lambda: len(list((tmp_path / "a").glob("*"))) > 30)
     taken = sink()
     b.receive("w", taken)
     wire.lead([exchanges.peer(b)])
-    await exchanges.until(lambda: len(taken.got) == 2000)
+    await until(lambda: len(taken.got) == 2000)
     assert taken.got == list(range(2000))
-    await exchanges.until(lambda: not list((tmp_path / "a").glob("*")))
+    await until(lambda: not list((tmp_path / "a").glob("*")))
 
 
 class Cable:
@@ -307,9 +308,9 @@ async def test_a_cable_that_is_cut_again_and_again_loses_and_doubles_nothing(exc
             if number % 100 == 0:
                 await asyncio.sleep(0)
             if number % 4000 == 3999:
-                await exchanges.until(lambda: len(taken.got) > number // 2)  # noqa: B023
+                await until(lambda: len(taken.got) > number // 2)  # noqa: B023
                 cable.cut()
-        await exchanges.until(lambda: not wire.when_settled(lambda: None))
+        await until(lambda: not wire.when_settled(lambda: None))
         assert taken.got == list(range(20_000))
 
 
@@ -325,12 +326,12 @@ async def test_who_is_not_welcome_any_more_is_broken_off_and_others_lose_nothing
     ]
     for wire in wires:
         wire.send({"payload": 1})
-    await exchanges.until(lambda: taken.got == [1, 1])
+    await until(lambda: taken.got == [1, 1])
     del exchanges.names[bad.public_key]
     await b.readmit()
     for wire, payload in zip(wires, ("good", "bad"), strict=True):
         wire.send({"payload": payload})
-    await exchanges.until(lambda: "refuses us" in caplog.text and len(taken.got) > 2)
+    await until(lambda: "refuses us" in caplog.text and len(taken.got) > 2)
     assert taken.got == [1, 1, "good"]
 
 
@@ -348,15 +349,15 @@ async def test_a_table_comes_as_arrow_to_who_knows_it_and_as_columns_to_others(
     c.receive("w", other)
     wire = a.connect("w", [exchanges.peer(b)])
     wire.send({"payload": table})
-    await exchanges.until(lambda: len(knowing.got) == 1)
+    await until(lambda: len(knowing.got) == 1)
     wire.send({"payload": table})
-    await exchanges.until(lambda: len(knowing.got) == 2)
+    await until(lambda: len(knowing.got) == 2)
     assert [any(is_arrow(part) for part in parcel[1:]) for (parcel,) in streams] == [False, True]
     wire.lead([exchanges.peer(c)])
     wire.send({"payload": table})
-    await exchanges.until(lambda: len(other.got) == 3)
+    await until(lambda: len(other.got) == 3)
     wire.send({"payload": table})
-    await exchanges.until(lambda: len(other.got) == 4)
+    await until(lambda: len(other.got) == 4)
     assert [any(is_arrow(part) for part in parcel[1:]) for (parcel,) in streams][-1] is False
     for came in (*knowing.got, *other.got):
         pd.testing.assert_frame_equal(came, table)
@@ -379,5 +380,5 @@ async def test_a_frame_that_outlasts_the_heartbeat_on_a_slow_link_arrives(
     async with members.Cable(b.address) as cable:
         cable.delay_s = 0.02
         a.connect("w", [Peer(f"tcp://{cable.address}", b.public_key)]).send({"payload": payload})
-        await exchanges.until(lambda: taken.got)
+        await until(lambda: taken.got)
     assert taken.got == [payload]

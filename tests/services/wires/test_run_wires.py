@@ -6,7 +6,8 @@ from typing import ClassVar
 
 import pytest
 import pytest_asyncio
-from processes import a_free_port, until
+from ports import free_port
+from waiting import until
 
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument, Node, NodeSpec, installed
@@ -77,9 +78,7 @@ class Cluster:
     async def connect(self, begin, end):
         """Send one message and wait until it has come: then the connection stands."""
         self.send(begin, {"payload": "first"})
-        async with asyncio.timeout(60):
-            while not self.got[end]:
-                await asyncio.sleep(0.001)
+        await until(lambda: self.got[end])
 
     def run_of(self, id):
         return next(run for run in self.runs.values() if run.plan_of(id))
@@ -115,9 +114,7 @@ async def test_a_message_crosses_two_workers_and_is_settled_when_the_last_has_ha
     entries = [node("a", "b"), node("b", "c", at="x"), node("c", at="y", type="hold")]
     await cluster.start(entries, tap=["b", "c"])
     cluster.send("a", {"payload": 1})
-    async with asyncio.timeout(60):
-        while not cluster.got["c"]:
-            await asyncio.sleep(0.001)
+    await until(lambda: cluster.got["c"])
     with pytest.raises(TimeoutError):
         await cluster.until_settled(0.05)
     Hold.gate.set()
@@ -141,7 +138,7 @@ async def test_workers_in_a_circle_do_not_wait_for_each_other(cluster):
 
 
 async def test_a_tcp_connection_is_answered_from_another_worker(cluster):
-    port = a_free_port()
+    port = free_port()
     server = {"server": "server", "port": str(port), "datatype": "utf8", "newline": "\\n"}
     await cluster.start([
         node("in", "upper", at="x", type="tcp in", **server),
@@ -160,7 +157,7 @@ async def test_a_tcp_connection_is_answered_from_another_worker(cluster):
 
 async def test_a_broker_sends_again_what_ended_in_the_hands_of_a_worker(exchanges, tmp_path):
     """1. a message is held behind a wire; 2. both runs end; 3. it comes to the next ones."""
-    port = a_free_port()
+    port = free_port()
     config = {"id": "broker", "type": "mqtt-broker", "broker": "127.0.0.1", "port": port,
               "clientid": "plant", "cleansession": False}  # fmt: skip
     entries = [
@@ -174,9 +171,9 @@ async def test_a_broker_sends_again_what_ended_in_the_hands_of_a_worker(exchange
             cluster = Cluster(exchanges)
             await cluster.start(entries, tap=["far"])
             cluster.send("out", {"payload": payload})
-            async with asyncio.timeout(60):
-                while payload not in [msg["payload"] for msg in cluster.got["far"]]:
-                    await asyncio.sleep(0.001)
+            await until(
+                lambda sent=payload, got=cluster.got: sent in [msg["payload"] for msg in got["far"]]
+            )
             await cluster.close()
         assert [msg["payload"] for msg in cluster.got["far"]] == ["kept", "next"]
 
@@ -262,5 +259,4 @@ async def test_a_wire_that_a_deployment_takes_away_ends_when_all_it_holds_is_han
         assert wires.all() == ()
         Hold.gate.set()
         await run.room("a")
-        while len(cluster.got["b"]) < 101:
-            await asyncio.sleep(0.001)
+        await until(lambda: len(cluster.got["b"]) >= 101)

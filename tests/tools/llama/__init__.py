@@ -21,7 +21,7 @@ from functools import cache
 from pathlib import Path
 
 import pytest
-from processes import a_free_port
+from ports import free_port
 
 MODEL = "HuggingFaceTB/SmolLM2-360M-Instruct"
 CONTEXT_TOKENS = 2048
@@ -49,7 +49,7 @@ def _shared_server():
 def llama_server(*, template=TOOLS_TEMPLATE):
     """Run a server and yield its base URL; without a template it uses the model's own."""
     program, model = _files_or_skip()
-    port = a_free_port()
+    port = free_port()
     command = [program, "-m", model, "--host", "127.0.0.1", "--port", str(port), "--alias", "smol"]
     command += ["-t", "1", "-np", "1", "-c", str(CONTEXT_TOKENS), "--jinja", "--no-webui"]
     command += ["--no-warmup", *(["--chat-template-file", template] if template else [])]

@@ -4,46 +4,25 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import random
 import re
 import shutil
-import socket
-from collections import deque
 from collections.abc import Iterable
 from pathlib import Path
 from urllib.parse import urlsplit
 
 from vgd_kernel.testing.nodered.actions import end_connections
+from vgd_kernel.testing.nodered.ports import free_port
 
 FIXTURES = frozenset({"mqtt", "cert", "proxy"})
 """Names that a case may ask for."""
 
-PORTS = range(10_000, 20_000)
-"""Below those of outgoing connections and of servers that ask for any port (32768 on Linux)."""
-
 _PORT = re.compile(r"@(HTTP|PORT_[A-Z]|MQTT_PORT|PROXY_PORT)@")
 _LARGEST = 65536
-_recent: deque[int] = deque(maxlen=1000)
 
 
 def free_ports(text: str) -> dict[str, str]:
     """Return a free port for each placeholder of a case, and for the HTTP server."""
     return {name: str(free_port()) for name in {"HTTP", *_PORT.findall(text)}}
-
-
-def free_port() -> int:
-    """Return a port that is free and stays so: no system gives those of `PORTS` away by itself.
-
-    Raises:
-        OSError: None was found.
-    """
-    for port in random.sample(PORTS, 100):
-        with socket.socket() as probe, contextlib.suppress(OSError):
-            if port not in _recent:
-                probe.bind(("127.0.0.1", port))
-                _recent.append(port)
-                return port
-    raise OSError(f"no free port from {PORTS.start} to {PORTS.stop - 1}; expected some")
 
 
 class Fixtures:

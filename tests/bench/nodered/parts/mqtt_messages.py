@@ -11,10 +11,12 @@ from contextlib import contextmanager
 from pathlib import Path
 from time import perf_counter
 
+from ports import free_port
+
 from nodered.contest import Contest, Contestant, rows_of
 from nodered.flow_files import Flow, names, read, with_broker
 from nodered.rows import Row
-from nodered.runtimes import HOST, Runtime, RuntimeFailedError, free_port
+from nodered.runtimes import HOST, Runtime, RuntimeFailedError
 
 PAUSE_S = 0.4
 """From the start of the subscriber to the first message: mosquitto's client gives no sign."""

@@ -1,0 +1,71 @@
+"""Polling for what other threads and processes do. Prefer the event itself where there is one."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import time
+from collections.abc import Callable
+from typing import Any
+
+from patience import PATIENCE_S
+
+
+def wait_until(look: Callable[[], Any], what: str = "", **options: Any) -> Any:
+    """Return the first true value of a function. `_Wait` has the options."""
+    wait = _Wait(what, **options)
+    while True:
+        with wait:
+            if seen := look():
+                return seen
+        time.sleep(wait.pause_s())
+
+
+async def until(look: Callable[[], Any], what: str = "", **options: Any) -> Any:
+    """Like `wait_until`, on an event loop; the function may return a coroutine."""
+    wait = _Wait(what, **options)
+    while True:
+        with wait:
+            seen = look()
+            if inspect.iscoroutine(seen):
+                seen = await seen
+            if seen:
+                return seen
+        await asyncio.sleep(wait.pause_s())
+
+
+class _Wait:
+    """The deadline and the pace of a wait; entered for each look.
+
+    Args:
+        what: What is awaited, for the failure's message.
+        within_s: The deadline.
+        every_s: A fixed pause, for measurements. By default a costly look is repeated less often.
+        despite: Errors that mean "not yet". The last one is the cause of the failure.
+    """
+
+    def __init__(
+        self,
+        what: str,
+        *,
+        within_s: float = PATIENCE_S,
+        every_s: float | None = None,
+        despite: type[Exception] | tuple[type[Exception], ...] = (),
+    ) -> None:
+        self._failure = f"waited {within_s:g} s for {what or 'a condition'}"
+        self._deadline_s = time.monotonic() + within_s
+        self._every_s, self._despite = every_s, despite
+        self._error: BaseException | None = None
+
+    def __enter__(self) -> None:
+        self._looked_s = time.monotonic()
+
+    def __exit__(self, kind: object, error: BaseException | None, trace: object) -> bool:
+        self._error = error
+        return isinstance(error, self._despite)
+
+    def pause_s(self) -> float:
+        now_s = time.monotonic()
+        if now_s > self._deadline_s:
+            raise AssertionError(self._failure) from self._error
+        return self._every_s or min(0.005 + 4 * (now_s - self._looked_s), 0.25)

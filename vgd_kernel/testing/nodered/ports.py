@@ -1,0 +1,60 @@
+"""The pool of ports for tests. It is shared by all processes of a user that run side by side."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import itertools
+import os
+import random
+import socket
+import sys
+import tempfile
+
+PORTS = range(10_000, 28_000)
+"""Below those of gateways, and of outgoing connections and servers that ask for any port."""
+
+_ATTEMPTS = 1000
+_next = itertools.count(random.randrange(len(PORTS)))  # noqa: S311 - only spreads the processes
+
+
+def free_port(count: int = 1) -> int:
+    """Return a port that is free and stays so: no system gives those of `PORTS` away by itself.
+
+    Args:
+        count: How many consecutive ports are reserved; the first one is returned.
+
+    Raises:
+        OSError: None was found.
+    """
+    for _ in range(_ATTEMPTS):
+        ports = [PORTS[next(_next) % len(PORTS)] for _ in range(count)]
+        with contextlib.suppress(OSError):
+            for port in ports:
+                _claim(port)
+                with socket.socket() as probe:
+                    probe.bind(("127.0.0.1", port))
+            if ports[-1] - ports[0] == count - 1:
+                return ports[0]
+    raise OSError(f"no free port from {PORTS.start} to {PORTS.stop - 1}; expected some")
+
+
+if sys.platform == "win32":
+
+    def _claim(port: int) -> None:
+        """Rely on the random start alone."""
+
+else:
+    import fcntl
+
+    def _claim(port: int) -> None:
+        """Lock the port's byte of the shared file until this process ends."""
+        fcntl.lockf(_claims(), fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
+
+    @functools.cache
+    def _claims() -> int:
+        path = f"{tempfile.gettempdir()}/vgd-ports-{os.getuid()}"
+        return os.open(path, os.O_CREAT | os.O_RDWR | os.O_NOFOLLOW, 0o600)
+
+
+__all__ = ("PORTS", "free_port")
