@@ -4,6 +4,7 @@ import gc
 import os
 from collections.abc import Iterator
 
+import dialing
 import httpx
 import patience
 import pytest
@@ -11,11 +12,15 @@ from hypothesis import HealthCheck, settings
 
 from vgd_kernel.model.address_grammar import load_addresses_later
 
+pytest_plugins = ["skips"]
+
 # no process of a test announces itself on a real network, or takes a port that another may want
 os.environ.update(VGD_MDNS="false", VGD_MESH_PORT="0")
 
 # else each of hundreds of processes starts threads for NumPy, which spin for a while
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+
+dialing.guard()
 
 load_addresses_later()  # nbformat compiles it at once: 2 s of each of the runs side by side
 
@@ -47,6 +52,13 @@ def _raised_limits(request: pytest.FixtureRequest) -> Iterator[None]:
         if patience.is_raised:
             patience.raise_limits(patch, request.node.nodeid.split("/"))
         yield
+
+
+@pytest.fixture(autouse=True)
+def _only_own_addresses() -> Iterator[None]:
+    yield
+    refused, dialing.refused[:] = set(dialing.refused), []
+    assert not refused, "dialed what no test has set up; use ports.closed_port()"
 
 
 @pytest.fixture(autouse=True, scope="module")

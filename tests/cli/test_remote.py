@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from ports import closed_port
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.cli.pairs import read_pairs
@@ -95,7 +96,13 @@ def test_without_a_server_a_command_says_how_to_name_one(arguments, monkeypatch,
 
 
 def test_a_worker_with_a_wrong_resource_does_not_start(capsys):
-    arguments = ["worker", "--scheduler", "tcp://127.0.0.1:9", "--resources", "cpu=many"]
+    arguments = [
+        "worker",
+        "--scheduler",
+        f"tcp://127.0.0.1:{closed_port()}",
+        "--resources",
+        "cpu=many",
+    ]
     assert main(arguments) == 2
     assert "the resource cpu is 'many'" in capsys.readouterr().err
 

@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 from patience import PATIENCE_S
+from ports import closed_port
 from processes import Processes, is_alive
 from waiting import until
 
@@ -61,7 +62,7 @@ async def test_a_run_goes_to_a_worker_with_its_labels(
     async def scheduler() -> str:
         return f"tcp://127.0.0.1:{port}"
 
-    server = {"VGD_SERVER_URL": "http://127.0.0.1:8888/"}
+    server = {"VGD_SERVER_URL": f"http://127.0.0.1:{closed_port()}/"}
     cluster = ClusterRuns(scheduler, tmp_path / "identity", deliver_here, server)
     runner = Runner(FLOW_COMMAND, os.environ, cluster)
     report = tmp_path / "report.flow.json"

@@ -24,6 +24,7 @@ if [ "$purpose" = bench ]; then
   need etcd-server etcd
 else
   need chromium-headless-shell chromium-headless-shell chromium chromium-browser
+  need etcd-client etcdctl
   need etcd-server etcd
   need influxdb influxd
   need openssl openssl

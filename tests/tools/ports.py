@@ -1,11 +1,9 @@
 """Ports for tests and benchmarks, all from one pool."""
 
-import atexit
-import functools
 import socket
 
 from vgd_kernel.testing.nodered import ports
-from vgd_kernel.testing.nodered.ports import free_port
+from vgd_kernel.testing.nodered.ports import closed_port, free_port
 
 KERNEL_PORTS = f"""
 import runpy
@@ -17,16 +15,10 @@ LocalPortCache.find_available_port = lambda cache, ip: free_port()
 """Code for who starts kernels: the system may give Jupyter's own ports away before they bind."""
 
 
-@functools.cache
-def closed_port() -> int:
-    """Return a port that refuses connections: this process binds it and never listens."""
-    held = socket.socket()
-    atexit.register(held.close)
-    held.bind(("127.0.0.1", free_port()))
-    return held.getsockname()[1]
-
-
 def listens(port: int) -> bool:
     """Tell whether the server that was given a port accepts connections."""
     with socket.socket() as probe:
         return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+__all__ = ("KERNEL_PORTS", "closed_port", "free_port", "listens")

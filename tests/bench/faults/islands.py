@@ -11,6 +11,8 @@ import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+import dialing
+
 
 def _ip(*arguments: str, check: bool = True) -> int:
     done = subprocess.run(("ip", *arguments), capture_output=True, text=True, check=False)
@@ -39,6 +41,7 @@ class Islands:
             _ip("link", "add", self._bridge, "type", "bridge")
             _ip("addr", "add", f"{self.harbour}/24", "dev", self._bridge)
             _ip("link", "set", self._bridge, "up")
+            dialing.own_hosts.update(f"{self._subnet}.{last}" for last in range(256))
             for name in names:
                 self._raise(name)
             yield

@@ -7,7 +7,7 @@ import sqlite3
 import sys
 from functools import partial
 
-from ports import free_port
+from ports import closed_port, free_port
 from waiting import until
 
 from vgd_kernel.model.registry import Registry
@@ -59,7 +59,7 @@ class Server:
 
     async def start(self):
         duties = Duties(
-            ServerPlace("http://127.0.0.1:1/", ""),
+            ServerPlace(f"http://127.0.0.1:{closed_port()}/", ""),
             SecretRecords(self.secrets),
             AuthorityRecords(self.authority, self.identity, self.name),
             schema=len(self.schema),

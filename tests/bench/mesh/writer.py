@@ -17,6 +17,8 @@ import sys
 import time
 from pathlib import Path
 
+from ports import closed_port
+
 from mesh.machines import host_of
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.servers import joining
@@ -44,7 +46,9 @@ async def serve(folder: Path, machine: int) -> None:
     elif is_new:
         token = (folder / f"token-{machine}").read_text()
         await joining.join(token, state, settings, host_of(machine), trusted=[])
-    member = Member(state, settings, Duties(ServerPlace("http://127.0.0.1:1/", ""), schema=1))
+    member = Member(
+        state, settings, Duties(ServerPlace(f"http://127.0.0.1:{closed_port()}/", ""), schema=1)
+    )
     await member.start()
     for other in (1, 2) if is_new and machine == 0 else ():
         token = await asyncio.to_thread(joining.invite, member.etcd, member.keys, lifetime_s=600)

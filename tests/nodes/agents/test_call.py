@@ -11,7 +11,7 @@ from urllib.parse import parse_qs
 import pandas as pd
 import pytest
 from counterparts import calling, error_of, result_of, serving, status_of
-from ports import free_port
+from ports import closed_port, free_port
 from waiting import wait_until
 
 from vgd_kernel import Flow
@@ -125,7 +125,7 @@ def test_an_open_circuit_spares_the_service_until_a_person_sends_again(service):
 
 def test_a_dead_letter_outlives_a_kill_an_edit_and_a_second_failure(service, tmp_path):
     (tmp_path / "live").mkdir()
-    with through(f"http://127.0.0.1:{free_port()}").run(state=tmp_path / "live") as run:
+    with through(f"http://127.0.0.1:{closed_port()}").run(state=tmp_path / "live") as run:
         assert error_of(run, b"bytes", topic="t")["code"] == "ECONNREFUSED"
         shutil.copytree(tmp_path / "live", tmp_path / "killed")
     service.script.append(404)

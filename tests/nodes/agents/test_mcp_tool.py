@@ -17,7 +17,7 @@ from counterparts import calling, error_of, result_of, serving, status_of
 from mcp.server import MCPServer
 from mcp.server.mcpserver import Context
 from model_server import Call, ModelServer
-from ports import free_port
+from ports import closed_port, free_port
 from waiting import wait_until
 
 from vgd_kernel.equipment import runtime_services
@@ -168,7 +168,7 @@ def test_what_goes_wrong_over_http_is_named(shop):
         ({"url": shop, "largest": 1}, "ETOOLARGE"),
         ({"url": shop, "login": "token", "secret": "expired"}, "EAUTH"),
         ({"url": f"{shop}-elsewhere"}, "EPROTO"),
-        ({"url": f"http://127.0.0.1:{free_port()}"}, "ECONNREFUSED"),
+        ({"url": f"http://127.0.0.1:{closed_port()}"}, "ECONNREFUSED"),
     ]:
         with using(**server).run() as run:
             error = error_of(run, {}, tool="huge")

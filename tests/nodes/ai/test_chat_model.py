@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import socket
 
 import pytest
 from model_flows import ModelFlow, until
 from model_server import MODELS, ModelServer, Refuse, Say, Silence
 from patience import PATIENCE_S
+from ports import closed_port
 
 from vgd_kernel.app import secret_store
 from vgd_kernel.engine import RunOptions, start
@@ -24,10 +24,7 @@ KEY = {"credentials": {"key": "sesame-1234"}}
 
 @pytest.fixture
 def closed_url():
-    """The address of a port that this test holds, and on which nothing listens."""
-    with socket.socket() as held:
-        held.bind(("127.0.0.1", 0))
-        yield f"http://127.0.0.1:{held.getsockname()[1]}"
+    return f"http://127.0.0.1:{closed_port()}"
 
 
 def error_of(url, **model):

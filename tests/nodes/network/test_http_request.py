@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-import socket
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
-from functools import partial
 from pathlib import Path
 from typing import Any
 
 import pytest
 import websockets
-from ports import free_port
+from ports import closed_port, free_port
 
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.nodes.network._proxies import is_direct
@@ -107,14 +105,12 @@ async def test_what_is_no_url_is_caught_and_sends_nothing(open_flow: OpenFlow, u
 
 @pytest.mark.asyncio
 @pytest.mark.parametrize(
-    ("host", "code"), [("127.0.0.1", "ECONNREFUSED"), ("nowhere.invalid", "ENOTFOUND")]
+    ("host", "code"), [("127.0.0.1", "ECONNREFUSED"), ("unknown-to-the-stub-resolver", "ENOTFOUND")]
 )
 async def test_a_failure_is_caught_and_goes_on_with_its_code(
-    open_flow: OpenFlow, monkeypatch: pytest.MonkeyPatch, host: str, code: str
+    open_flow: OpenFlow, host: str, code: str
 ) -> None:
-    look_up = partial(socket.getaddrinfo, flags=socket.AI_NUMERICHOST)  # asks no name server
-    monkeypatch.setattr(socket, "getaddrinfo", lambda *address, **_: look_up(*address[:4]))
-    async with open_flow(ask(f"http://{host}:{free_port()}/")) as flow:
+    async with open_flow(ask(f"http://{host}:{closed_port()}/")) as flow:
         flow.run.send("ask", {"payload": 1})
         messages = await flow.received(2)
     caught = next(msg for msg in messages if "error" in msg)

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ports import free_port
+from ports import closed_port, free_port
 
 OpenFlow = Callable[..., AbstractAsyncContextManager[Any]]
 ROOT = Path(__file__).parents[3]
@@ -61,7 +61,7 @@ async def test_the_client_of_redis_works(open_flow: OpenFlow, tmp_path: Path) ->
         "libs": [{"var": "redis", "module": "redis"}],
     }  # fmt: skip
     async with redis_server(tmp_path) as port, open_flow(function, modules=str(ROOT)) as flow:
-        url, none = f"redis://127.0.0.1:{port}", f"redis://127.0.0.1:{free_port()}"
+        url, none = f"redis://127.0.0.1:{port}", f"redis://127.0.0.1:{closed_port()}"
         flow.run.send("f", {"url": url, "none": none})
         msg = (await flow.received())[0]
     wrong = "ERR value is not an integer or out of range"

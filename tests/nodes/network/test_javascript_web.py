@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ports import free_port
+from ports import closed_port
 
 OpenFlow = Callable[..., AbstractAsyncContextManager[Any]]
 ROOT = Path(__file__).parents[3]
@@ -67,7 +67,7 @@ async def test_packages_that_ask_the_web_work(
     open_flow: OpenFlow, code: str, libs: dict[str, str], wanted: list[Any]
 ) -> None:
     async with open_flow(*served(), function(code, **libs), modules=str(ROOT)) as flow:
-        at, none = (f"http://127.0.0.1:{port}" for port in (flow.http_port, free_port()))
+        at, none = (f"http://127.0.0.1:{port}" for port in (flow.http_port, closed_port()))
         flow.run.send("f", {"at": at, "none": none})
         assert (await flow.received())[0]["payload"] == wanted
 

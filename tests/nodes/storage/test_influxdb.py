@@ -9,7 +9,7 @@ import time
 from types import SimpleNamespace
 
 import pytest
-from ports import free_port
+from ports import closed_port
 from series_servers import influxdb, influxql, metricsql, victoria
 from waiting import wait_until
 
@@ -106,7 +106,7 @@ async def test_failures_name_their_cause(plant, influx, database):
 
 async def test_an_outbox_bridges_an_outage_and_points_keep_their_times(plant, influx, tmp_path):
     box = {"id": "box", "type": "outbox", "wires": [["write"]]}
-    async with plant(server(f":{free_port()}", "bridged"), WRITE, box) as flow:
+    async with plant(server(f":{closed_port()}", "bridged"), WRITE, box) as flow:
         for number in range(3):
             flow.run.send("box", {"payload": number})
         await flow.shows("box", "3 waiting: no answer from")
@@ -160,7 +160,7 @@ def snapshot(time_s, flows=("plant",)):
 async def test_metrics_wait_for_a_database_that_is_away_across_a_restart(
     influx, database, tmp_path
 ):
-    async with recording(tmp_path, influx_url=f"http://127.0.0.1:{free_port()}") as recorder:
+    async with recording(tmp_path, influx_url=f"http://127.0.0.1:{closed_port()}") as recorder:
         for time_s in (100, 105, 1e12, 50):  # the clock jumps ahead, out of range, and back
             await recorder.take(snapshot(time_s))
         await recorder.export.send()

@@ -5,7 +5,7 @@ import datetime
 import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestServer
-from ports import free_port
+from ports import closed_port
 
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.testing import VirtualClock
@@ -121,7 +121,7 @@ async def test_http_is_tried_again_unless_the_status_blames_the_message(plant):
 
 
 async def test_mqtt_does_not_drop_for_a_broker_that_is_away_and_attempts_end(plant):
-    broker = {"id": "b", "type": "mqtt-broker", "broker": "127.0.0.1", "port": free_port()}
+    broker = {"id": "b", "type": "mqtt-broker", "broker": "127.0.0.1", "port": closed_port()}
     publish = {"id": "sink", "type": "mqtt out", "broker": "b", "topic": "t"}
     async with plant(outbox(attempts=1, timeout_s=10), publish, broker) as flow:
         published = []

@@ -5,6 +5,7 @@ import subprocess
 import sys
 
 import pytest
+from ports import closed_port
 from waiting import until
 
 from vgd_kernel.model.errors import WorkerLostError
@@ -42,7 +43,9 @@ async def test_a_refused_worker_keeps_a_deployment_until_it_has_ended(tmp_path, 
     command = [sys.executable, "-c", "print(flush=True); input()", "vgd", "worker"]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         process.stdout.readline()  # until it runs, its command line may be empty
-        card = WorkerCard("old", "127.0.0.1", 1, 2, "t", pid=process.pid, protocol=1)
+        card = WorkerCard(
+            "old", "127.0.0.1", closed_port(), closed_port(), "t", pid=process.pid, protocol=1
+        )
         store = Store(tmp_path)
         store.deployments.put(
             "plant", flow=[], placement=Placement(), environment={}, owner="", now=0.0, strict=False
@@ -65,7 +68,7 @@ async def test_a_refused_worker_keeps_a_deployment_until_it_has_ended(tmp_path, 
 @pytest.fixture
 def planted(tmp_path):
     """Give a service whose store has a deployment that was placed, and that worker's card."""
-    card = WorkerCard("edge", "127.0.0.1", 1, 2, "t")
+    card = WorkerCard("edge", "127.0.0.1", closed_port(), closed_port(), "t")
     store = Store(tmp_path)
     store.deployments.put(
         "plant", flow=[], placement=Placement(), environment={}, owner="", now=0.0, strict=False

@@ -5,6 +5,7 @@ import subprocess
 import sys
 
 import pytest
+from ports import closed_port
 
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.ending import has_ended
@@ -30,7 +31,7 @@ def process():
 
 
 def local(pid):
-    return WorkerCard("w", "127.0.0.1", 1, 2, "", pid=pid)
+    return WorkerCard("w", "127.0.0.1", closed_port(), closed_port(), "", pid=pid)
 
 
 async def test_a_worker_of_this_machine_is_ended(process):

@@ -8,6 +8,7 @@ from dataclasses import replace
 import pytest
 import pytest_asyncio
 import zmq
+from ports import closed_port
 from waiting import until
 
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry
@@ -318,7 +319,9 @@ async def test_errors_of_the_worker_come_back_as_themselves(host):
 
 async def test_a_wrong_token_opens_nothing(host):
     async with served(host) as (endpoint, _):
-        card = WorkerCard("w", "127.0.0.1", endpoint.card.port, 1, "guessed", protocol=PROTOCOL)
+        card = WorkerCard(
+            "w", "127.0.0.1", endpoint.card.port, closed_port(), "guessed", protocol=PROTOCOL
+        )
         with pytest.raises(WorkerLostError, match="closed the connection"):
             await Link.connect(card)
 
@@ -358,4 +361,6 @@ async def test_a_pulse_that_is_silent_ends_the_link(host):
 
 async def test_nobody_listening_is_said(host):
     with pytest.raises(WorkerLostError, match="does not answer"):
-        await Link.connect(WorkerCard("w", "127.0.0.1", 1, 1, "", protocol=PROTOCOL))
+        await Link.connect(
+            WorkerCard("w", "127.0.0.1", closed_port(), closed_port(), "", protocol=PROTOCOL)
+        )

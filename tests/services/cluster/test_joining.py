@@ -5,6 +5,7 @@ import base64
 import contextlib
 
 import pytest
+from ports import closed_port
 
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.services.cluster.joining import SCHEDULER, Door, join
@@ -73,10 +74,10 @@ async def test_wrong_invitations_are_refused_with_advice(authority, tmp_path):
         with pytest.raises(PeerError, match="expected TOKEN@HOST:PORT"):
             await join(invitation, tmp_path / "x")
     with pytest.raises(PeerError, match="VGD_LISTEN"):
-        await join(f"{token}@127.0.0.1:9", tmp_path / "x")
+        await join(f"{token}@127.0.0.1:{closed_port()}", tmp_path / "x")
     hub = authority.issue("hub", "server", tmp_path / "hub")
     with pytest.raises(PlatformError, match="holds the identity of the server hub"):
-        await join(f"{token}@127.0.0.1:9", hub.folder)
+        await join(f"{token}@127.0.0.1:{closed_port()}", hub.folder)
 
 
 @pytest.mark.asyncio

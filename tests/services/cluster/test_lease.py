@@ -5,6 +5,7 @@ import contextlib
 from typing import ClassVar
 
 import pytest
+from ports import closed_port
 from waiting import until
 
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry, installed
@@ -151,7 +152,7 @@ async def test_a_worker_behind_a_cut_cable_pauses_what_must_run_once(monkeypatch
 
     ready, stop = asyncio.get_running_loop().create_future(), asyncio.Event()
     registry = Registry({**installed().classes, "seen": Seen})
-    options = WorkerOptions("tcp://127.0.0.1:9", name="w")
+    options = WorkerOptions(f"tcp://127.0.0.1:{closed_port()}", name="w")
     worker = asyncio.ensure_future(
         serve(options, registry, {}, {}, stop=stop, on_ready=ready.set_result)
     )

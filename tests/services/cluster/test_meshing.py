@@ -6,7 +6,7 @@ import socket
 import pytest
 from cryptography.hazmat.primitives.hashes import SHA256
 from mesh.members import meshes
-from ports import free_port
+from ports import closed_port, free_port
 from waiting import until
 
 from vgd_kernel.model.errors import PeerError, PlatformError
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.asyncio
 
 HERE = "127.0.0.1"
 SETTINGS = MeshSettings(mesh="on", mesh_port=0, mesh_pace="wan")
-CARD = WorkerCard("edge", HERE, 1, 2, "token", secure=True)
+CARD = WorkerCard("edge", HERE, closed_port(), closed_port(), "token", secure=True)
 
 
 async def test_a_worker_without_an_address_follows_whichever_server_leads(tmp_path):

@@ -5,6 +5,7 @@ import sqlite3
 
 import pytest
 import pytest_asyncio
+from ports import closed_port
 from waiting import until
 
 import vgd_kernel as vgd
@@ -61,7 +62,7 @@ class OneWorker:
 
 @pytest_asyncio.fixture
 async def deployed(tmp_path):
-    options = WorkerOptions("tcp://127.0.0.1:1", host="127.0.0.1", scratch=tmp_path)
+    options = WorkerOptions(f"tcp://127.0.0.1:{closed_port()}", host="127.0.0.1", scratch=tmp_path)
     hosting = host_flows(
         options, installed(), runtime_services(), {}, on_shutdown=print, on_scheduler=print
     )

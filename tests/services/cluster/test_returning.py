@@ -5,7 +5,7 @@ import contextlib
 import time
 
 import pytest
-from ports import free_port
+from ports import closed_port
 
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.model.registry import Registry
@@ -30,7 +30,7 @@ class Site:
 
     def __init__(self, folder):
         self.folder = folder
-        self.scheduler = f"tls://127.0.0.1:{free_port()}"
+        self.scheduler = f"tls://127.0.0.1:{closed_port()}"
         Authority.create(folder / "authority", clock=lambda: time.time() - 365 * DAY_S)
         self.authority = self.at(0)
         self.server = self.authority.issue("hub", "server", folder / "hub")
@@ -62,7 +62,7 @@ async def test_after_30_days_any_server_that_answers_renews_the_certificate(site
     worker = site.worker(away_days=30)
     assert "expired" in worker.problem
     async with site.door(worker):
-        worker.note_doors([f"127.0.0.1:{free_port()}"])  # one that is down is asked first
+        worker.note_doors([f"127.0.0.1:{closed_port()}"])  # one that is down is asked first
         assert (await knock(worker)).scheduler == site.scheduler
         assert site.server.check(worker.certificate).name == "edge"
         serial = worker.peer.serial
@@ -142,7 +142,7 @@ async def test_certificates_of_a_clock_that_is_ten_minutes_off_are_believed_at_o
     server = authority.issue("hub", "server", tmp_path / "hub")
     worker = authority.issue("edge", "worker", tmp_path / "edge")
     ready, stop = asyncio.get_running_loop().create_future(), asyncio.Event()
-    options = WorkerOptions(f"tls://127.0.0.1:{free_port()}", identity=worker)
+    options = WorkerOptions(f"tls://127.0.0.1:{closed_port()}", identity=worker)
     async with asyncio.TaskGroup() as tasks:
         tasks.create_task(serve(options, Registry(), {}, {}, stop=stop, on_ready=ready.set_result))
         link = await Link.connect(await ready, server)

@@ -6,6 +6,7 @@ import time
 from dataclasses import replace
 
 import pytest
+from ports import closed_port
 
 from vgd_kernel.model.errors import PlatformError, WorkerLostError
 from vgd_kernel.model.registry import Registry
@@ -17,7 +18,7 @@ from vgd_kernel.services.cluster.pulse import listen_to_pulse
 from vgd_kernel.services.cluster.worker import WorkerOptions, serve
 from vgd_kernel.services.security.authority import Authority
 
-NOWHERE = "tls://127.0.0.1:9"
+NOWHERE = f"tls://127.0.0.1:{closed_port()}"
 
 
 @pytest.fixture

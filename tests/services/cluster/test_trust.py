@@ -4,6 +4,7 @@ import asyncio
 import time
 
 import pytest
+from ports import closed_port
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import Registry
@@ -39,7 +40,7 @@ def trust(authority, tmp_path, clock):
 
 async def start(identity):
     ready = asyncio.get_running_loop().create_future()
-    options = WorkerOptions("tls://127.0.0.1:9", identity=identity)
+    options = WorkerOptions(f"tls://127.0.0.1:{closed_port()}", identity=identity)
     working = serve(options, Registry(), {}, {}, stop=asyncio.Event(), on_ready=ready.set_result)
     return asyncio.ensure_future(working), await ready
 

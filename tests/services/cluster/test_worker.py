@@ -6,6 +6,7 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
+from ports import closed_port
 
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.cluster import worker
@@ -15,7 +16,7 @@ from vgd_kernel.services.cluster.errors import WorkerRefusedError
 from vgd_kernel.services.cluster.link import Link
 from vgd_kernel.services.cluster.worker import WorkerOptions, local_address, serve
 
-NOWHERE = "tcp://127.0.0.1:9"
+NOWHERE = f"tcp://127.0.0.1:{closed_port()}"
 
 
 @pytest.mark.asyncio
@@ -48,7 +49,8 @@ async def test_a_worker_with_a_server_stays_and_ends_when_it_is_told_to(monkeypa
 
 @pytest.mark.parametrize(
     ("scheduler", "address"),
-    [("tcp://127.0.0.1:8786", "127.0.0.1"), ("tcp://no.such.host.invalid:1", "127.0.0.1")],
+    [(NOWHERE, "127.0.0.1"), ("tcp://unknown-to-the-stub-resolver:1", "127.0.0.1")],
+    ids=("known", "unknown"),
 )
 def test_a_worker_listens_where_it_reaches_its_scheduler(scheduler, address):
     assert local_address(scheduler) == address

@@ -7,7 +7,7 @@ import socket
 import aiohttp
 import pytest
 import pytest_asyncio
-from ports import free_port
+from ports import closed_port, free_port
 from waiting import until
 
 from vgd_kernel.engine import RunOptions, start
@@ -82,7 +82,11 @@ class Machine:
 
     async def worker(self, name, *, settings=None, **options):
         options = WorkerOptions(
-            "tcp://127.0.0.1:1", name=name, host="127.0.0.1", scratch=self.folder, **options
+            f"tcp://127.0.0.1:{closed_port()}",
+            name=name,
+            host="127.0.0.1",
+            scratch=self.folder,
+            **options,
         )
         services = network_services(settings or self.default, self.holders)
         hosting = host_flows(options, installed(), services, {}, on_shutdown=print, on_scheduler=id)

@@ -6,6 +6,7 @@ import threading
 
 import numpy as np
 import pytest
+from ports import closed_port
 
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.network import HttpRequest, HttpResponse
@@ -104,14 +105,14 @@ async def test_messages_that_wait_for_a_dead_cluster_share_one_attempt(tmp_path,
 
     both_wait = threading.Event()
     monkeypatch.setattr(import_distributed(), "Client", Nobody)
-    tasks = ClusterTasks(lambda: "", tmp_path).of(lambda: "tcp://127.0.0.1:9", None)
+    tasks = ClusterTasks(lambda: "", tmp_path).of(lambda: f"tcp://127.0.0.1:{closed_port()}", None)
     tasks.open()
     calls = [asyncio.ensure_future(tasks.perform(b"", {}, "node", print, n)) for n in (1, 2)]
     await asyncio.sleep(0)
     both_wait.set()
     found = await asyncio.gather(*calls, return_exceptions=True)
     assert [("no answer; expected a scheduler" in str(error)) for error in found] == [True, True]
-    assert attempts == ["tcp://127.0.0.1:9"]
+    assert attempts == [f"tcp://127.0.0.1:{closed_port()}"]
     await tasks.release()
 
 

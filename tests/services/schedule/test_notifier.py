@@ -6,6 +6,7 @@ import logging
 import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestServer
+from ports import closed_port
 from waiting import until
 
 from vgd_kernel.model.errors import PeerError
@@ -92,12 +93,12 @@ async def test_a_web_server_gets_json(store):
 
 async def test_who_cannot_be_told_is_named_in_the_log_after_the_last_try(store, caplog):
     notifier = Notifier(store.notices, ScheduleSettings(), nobody, waits_s=(0, 0))
-    put(store, "http://127.0.0.1:1/", "flow:plant/alarm", "mailto:a@b", "log")
+    put(store, f"http://127.0.0.1:{closed_port()}/", "flow:plant/alarm", "mailto:a@b", "log")
     with caplog.at_level(logging.INFO):
         await notifier.look()
         await untold(store)
     told = caplog.text
-    assert "http://127.0.0.1:1/ was not told" in told
+    assert f"http://127.0.0.1:{closed_port()}/ was not told" in told
     assert "no such deployment" in told
     assert "Set VGD_MAIL_SERVER" in told
     assert "The job daily failed; Due: 1970-01-01 00:00:00 UTC; Run: r, try 1; no network" in told

@@ -5,6 +5,7 @@ import os
 import numpy as np
 import pandas as pd
 import pytest
+from ports import closed_port
 from serving.graphs import network
 from waiting import until
 
@@ -116,7 +117,7 @@ async def test_a_worker_with_a_registry_of_its_own_is_sent_the_model(models, reg
     store.deployments.put(
         "f", flow=flow.entries(), placement=Placement(), environment={}, owner="", now=1.0
     )
-    options = WorkerOptions("tcp://127.0.0.1:1", host="127.0.0.1", scratch=tmp_path)
+    options = WorkerOptions(f"tcp://127.0.0.1:{closed_port()}", host="127.0.0.1", scratch=tmp_path)
     async with host_flows(
         options, installed(), services_of(distant), {}, on_shutdown=print, on_scheduler=print
     ) as endpoint:

@@ -4,6 +4,7 @@ import asyncio
 from contextlib import AsyncExitStack
 
 import pytest_asyncio
+from ports import closed_port
 from servers import run_platform
 
 from vgd_kernel.model.registry import installed
@@ -37,7 +38,11 @@ async def platform(tmp_path):
         cards = []
         for name in ("east", "west"):
             options = WorkerOptions(
-                "tcp://127.0.0.1:0", name, {"site": name}, host="127.0.0.1", scratch=tmp_path
+                f"tcp://127.0.0.1:{closed_port()}",
+                name,
+                {"site": name},
+                host="127.0.0.1",
+                scratch=tmp_path,
             )
             hosting = host_flows(
                 settled(options), installed(), {}, {}, on_shutdown=list, on_scheduler=str

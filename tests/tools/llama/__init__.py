@@ -20,6 +20,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from pathlib import Path
 
+import dialing
 import pytest
 from ports import free_port
 
@@ -100,7 +101,10 @@ def _files():
             from huggingface_hub import snapshot_download
 
             try:
-                folder = snapshot_download(MODEL, allow_patterns=["*.json", "model.safetensors"])
+                with dialing.downloading():
+                    folder = snapshot_download(
+                        MODEL, allow_patterns=["*.json", "model.safetensors"]
+                    )
             except OSError as error:
                 return f"{MODEL} cannot be downloaded: {type(error).__name__}"
             _quantize(Path(folder), program.resolve().with_name("llama-quantize"), model)

@@ -11,7 +11,7 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 from vgd_kernel.testing.nodered.actions import end_connections
-from vgd_kernel.testing.nodered.ports import free_port
+from vgd_kernel.testing.nodered.ports import closed_port, free_port
 
 FIXTURES = frozenset({"mqtt", "cert", "proxy"})
 """Names that a case may ask for."""
@@ -21,8 +21,12 @@ _LARGEST = 65536
 
 
 def free_ports(text: str) -> dict[str, str]:
-    """Return a free port for each placeholder of a case, and for the HTTP server."""
-    return {name: str(free_port()) for name in {"HTTP", *_PORT.findall(text)}}
+    """Return a free port for each placeholder of a case, and for the HTTP server.
+
+    ``@CLOSED_PORT@`` stands for one that refuses connections.
+    """
+    ports = {name: str(free_port()) for name in {"HTTP", *_PORT.findall(text)}}
+    return ports | ({"CLOSED_PORT": str(closed_port())} if "@CLOSED_PORT@" in text else {})
 
 
 class Fixtures:

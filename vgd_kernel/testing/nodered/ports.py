@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import contextlib
 import functools
 import itertools
@@ -39,6 +40,15 @@ def free_port(count: int = 1) -> int:
     raise OSError(f"no free port from {PORTS.start} to {PORTS.stop - 1}; expected some")
 
 
+@functools.cache
+def closed_port() -> int:
+    """Return a port that refuses connections: this process binds it and never listens."""
+    held = socket.socket()
+    atexit.register(held.close)
+    held.bind(("127.0.0.1", free_port()))
+    return int(held.getsockname()[1])
+
+
 if sys.platform == "win32":
 
     def _claim(port: int) -> None:
@@ -57,4 +67,4 @@ else:
         return os.open(path, os.O_CREAT | os.O_RDWR | os.O_NOFOLLOW, 0o600)
 
 
-__all__ = ("PORTS", "free_port")
+__all__ = ("PORTS", "closed_port", "free_port")

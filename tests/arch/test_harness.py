@@ -1,0 +1,69 @@
+"""The rules that all tests run under."""
+
+import errno
+import os
+import socket
+import subprocess
+import sys
+from pathlib import Path
+
+import dialing
+import patience
+import pytest
+from ports import closed_port, free_port
+from waiting import wait_until
+
+from vgd_kernel.testing.nodered import ports
+
+TESTS = Path(__file__).parents[1]
+
+
+def test_another_process_gets_no_port_that_was_handed_out_here():
+    first = free_port(2)
+    code = f"import runpy; runpy.run_path({ports.__file__!r})['_claim']({first + 1})"
+    other = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True)
+    assert other.stderr.splitlines()[-1].startswith(("BlockingIOError", "PermissionError"))
+
+
+def test_the_closed_port_refuses_and_cannot_be_taken():
+    with socket.socket() as client, socket.socket() as rival:
+        assert client.connect_ex(("127.0.0.1", closed_port())) == errno.ECONNREFUSED
+        with pytest.raises(OSError, match="in use"):
+            rival.bind(("127.0.0.1", closed_port()))
+
+
+def test_a_port_below_the_pool_is_not_dialed(monkeypatch):
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        address = server.getsockname()
+        monkeypatch.setattr(dialing, "PORTS", range(address[1] + 1, 65536))
+        with pytest.raises(ConnectionRefusedError, match="no test has set up"):
+            socket.create_connection(address)
+    assert dialing.refused.pop() == f"127.0.0.1:{address[1]}"
+
+
+def test_a_wait_that_runs_out_names_its_goal_and_the_last_error():
+    with pytest.raises(AssertionError, match="for a quotient") as failure:
+        wait_until(lambda: 1 / 0, "a quotient", within_s=0, despite=ZeroDivisionError)
+    assert isinstance(failure.value.__cause__, ZeroDivisionError)
+
+
+def test_limits_are_raised():
+    assert patience.server_variables() == {"VGD_SILENT_AFTER_S": "240", "VGD_HEALING": "off"}
+
+
+@pytest.mark.defaults
+def test_limits_are_not_raised_under_the_mark():
+    assert patience.server_variables() == {}
+
+
+def test_in_ci_only_an_unexpected_skip_fails(tmp_path):
+    (tmp_path / "test_skips.py").write_text(
+        "import pytest\n"
+        "def test_expected(): pytest.skip('needs network namespaces')\n"
+        "def test_unexpected(): pytest.skip('needs etcd')\n"
+    )
+    variables = {"CI": "1", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONPATH": f"{TESTS}/tools"}
+    command = [sys.executable, "-m", "pytest", "-p", "skips"]
+    run = subprocess.run(command, cwd=tmp_path, env=os.environ | variables, capture_output=True)
+    assert b"FAILED test_skips.py::test_unexpected" in run.stdout
+    assert b"1 failed, 1 skipped" in run.stdout

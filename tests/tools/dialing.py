@@ -1,0 +1,70 @@
+"""Keeps the test process from dialing an address that no test has set up.
+
+Tests listen on this machine, on ports of the pool or on those that the system assigns; a
+connection to anything else is refused before it is tried, and fails the test. For an address that
+refuses, use `ports.closed_port`. Names are resolved by a stub that knows only this machine.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import ipaddress
+import socket
+from collections.abc import Iterator
+from typing import Any
+from unittest import mock
+
+from vgd_kernel.testing.nodered.ports import PORTS
+
+own_hosts: set[str] = set()
+"""The addresses of network namespaces that a test has made."""
+
+refused: list[str] = []
+"""What was dialed in spite of the rule; ``conftest.py`` reports and clears it."""
+
+_REAL = {"connect": socket.socket.connect, "connect_ex": socket.socket.connect_ex}
+_resolve = socket.getaddrinfo
+
+
+def guard() -> None:
+    """Put the guard and the stub resolver in place for the rest of the process."""
+    socket.getaddrinfo = _stub_resolver
+    for name, connect in _REAL.items():
+        setattr(socket.socket, name, _guarded(connect))
+
+
+@contextlib.contextmanager
+def downloading() -> Iterator[None]:
+    """Lift both while a test's tool is installed from its registry."""
+    with mock.patch.multiple(socket.socket, **_REAL), mock.patch("socket.getaddrinfo", _resolve):
+        yield
+
+
+def _stub_resolver(host: Any, port: Any, family=0, type=0, proto=0, flags=0) -> Any:
+    name = host.decode() if isinstance(host, bytes) else host
+    if name and name.lower() not in ("localhost", socket.gethostname().lower()):
+        flags |= socket.AI_NUMERICHOST  # asks no name server
+    return _resolve(host, port, family, type, proto, flags)
+
+
+def _guarded(connect: Any) -> Any:
+    def checked(self: socket.socket, address: Any) -> Any:
+        is_tcp = self.type == socket.SOCK_STREAM and isinstance(address, tuple)
+        if is_tcp and not (address[1] >= PORTS.start and _is_own(address[0], self.family)):
+            refused.append(f"{address[0]}:{address[1]}")
+            raise ConnectionRefusedError(f"no test has set up {refused[-1]}")
+        return connect(self, address)
+
+    return checked
+
+
+def _is_own(host: str, family: int) -> bool:
+    if host in own_hosts:
+        return True
+    address = _stub_resolver(host or None, 0, family)[0][4]
+    if ipaddress.ip_address(address[0]).is_loopback:
+        return True
+    with contextlib.suppress(OSError), socket.socket(family) as probe:
+        probe.bind(address)
+        return True
+    return False
