@@ -10,7 +10,7 @@ from patience import PATIENCE_S
 from servers import Served, settings_of, start_platform
 from waiting import until
 
-from vgd_kernel.community import community_types
+from vgd_kernel.features.community.installed import community_types
 from vgd_kernel.model import registry
 from vgd_kernel.model.placement import Placement
 

@@ -9,12 +9,12 @@ from patience import PATIENCE_S
 from servers import host_pid, run_platform, signal_host
 from waiting import until
 
+from vgd_kernel.features.deployments.control import scaling
+from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.services.cluster import scaling
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.services.cluster.directory import read_cards
-from vgd_kernel.services.cluster.errors import DeploymentStateError
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 

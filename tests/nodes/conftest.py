@@ -11,7 +11,7 @@ import pytest
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.model import Node, installed
 from vgd_kernel.model.services import JavaScriptFactory
-from vgd_kernel.services.sandbox import MiniRacerFactory
+from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.testing import NodeOutcome, run_node
 
 Play = Callable[..., NodeOutcome]

@@ -16,8 +16,8 @@ from pytest_jupyter.jupyter_server import *  # noqa: F403 - fixtures and hooks o
 from servers import start_platform
 from tornado.httpclient import HTTPClientError
 
+from vgd_kernel.features.deployments.worker.worker import WorkerOptions, serve
 from vgd_kernel.model import installed
-from vgd_kernel.services.cluster.worker import WorkerOptions, serve
 
 SPEC = yaml.safe_load(Path(vgd_server.__file__).with_name("openapi.yaml").read_text())
 SPEC_URI = "urn:vgd:openapi"

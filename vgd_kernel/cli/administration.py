@@ -10,13 +10,13 @@ import argparse
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from vgd_kernel.cli.archives import hub_in
 from vgd_kernel.cli.remote import server
+from vgd_kernel.features.backup.cli.archives import hub_in
 from vgd_kernel.settings import whole_environment
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.hub.spaces.hub_note import HubNote
     from vgd_kernel.services.client import Client
-    from vgd_kernel.services.spaces.hub_note import HubNote
 
 
 def add_hub(parser: argparse.ArgumentParser, *, default: object = False) -> None:

@@ -19,7 +19,7 @@ from waiting import until
 IMPORTS = """
 import time
 began = time.perf_counter()
-import vgd_kernel.app, vgd_kernel.cli.worker, vgd_kernel.services.cluster.worker
+import vgd_kernel.app, vgd_kernel.features.deployments.cli.worker, vgd_kernel.features.deployments.worker.worker
 from vgd_kernel.services.cluster.dask_import import import_distributed
 import_distributed()
 print(time.perf_counter() - began)

@@ -23,9 +23,9 @@ from faults import stations
 from faults.cables import Cables
 from faults.verdict import Id, Life, complaints
 from vgd_kernel.app import Platform
-from vgd_kernel.services.cluster import machine
-from vgd_kernel.services.cluster.deployments import Deployments
-from vgd_kernel.services.cluster.lease import LEASE_CHECK_S
+from vgd_kernel.features.deployments.control import machine
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.lease import LEASE_CHECK_S
 
 STATIONS = ("source", "middle", "sink")
 WORKERS = 5

@@ -16,7 +16,7 @@ from goals import Row, single
 from servers import run_platform
 
 from vgd_kernel.app import Platform
-from vgd_kernel.model.job import Job
+from vgd_kernel.features.jobs.model import Job
 
 FLOW = [
     {"id": "tab", "type": "tab"},

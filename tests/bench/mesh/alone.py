@@ -25,13 +25,13 @@ from processes import VGD, Processes
 from servers import run_platform, settings_of
 from waiting import until
 
-from vgd_kernel.model.edge_tables import Schema
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.lease import LEASE_S
+from vgd_kernel.features.deployments.worker.self_report import read_reports
+from vgd_kernel.features.edge.table_model import Schema
+from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.services.cluster.deployments import Deployments
-from vgd_kernel.services.cluster.lease import LEASE_S
-from vgd_kernel.services.cluster.self_report import read_reports
 from vgd_kernel.services.contexts.value_file import ValueFile
-from vgd_kernel.services.edge_tables.table_file import TableFile
 from vgd_kernel.services.security.authority import LIFETIME_S, Authority
 from vgd_kernel.services.security.identity import Identity
 from vgd_kernel.settings import identity_folder, security_folder

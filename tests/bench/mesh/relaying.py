@@ -24,8 +24,8 @@ from waiting import until
 
 from mesh.members import Cable
 from vgd_kernel.app import Platform
-from vgd_kernel.services.cluster import wirer
-from vgd_kernel.services.mesh.picture import Connection
+from vgd_kernel.features.deployments.control import wirer
+from vgd_kernel.features.mesh.picture import Connection
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.settings import identity_folder, security_folder
 
