@@ -87,7 +87,7 @@ def server_variables() -> dict[str, str]:
 
 def raise_limits(patch: pytest.MonkeyPatch, folders: Collection[str]) -> None:
     """Raise the limits for a test in some folders; it pays only for importing what it uses."""
-    if {"nodes", "notebook", "server"}.intersection(folders):
+    if {"features", "nodes", "notebook", "server"}.intersection(folders):
         for name in END_LIMITS:
             patch.setattr(name, END_S)
         for method in map(pkgutil.resolve_name, ANSWERS):
@@ -95,9 +95,9 @@ def raise_limits(patch: pytest.MonkeyPatch, folders: Collection[str]) -> None:
                 patch.setitem(method.__kwdefaults__, "timeout_s", PATIENCE_S)
             else:
                 patch.setattr(method, "__defaults__", (PATIENCE_S,))
-    elif {"services", "features"}.intersection(folders):
+    if {"features", "services"}.intersection(folders):
         for name in SERVICE_LIMITS:
             patch.setattr(name, SERVICE_S)
-    elif "integration" in folders:  # for servers that the product starts itself
+    if "integration" in folders:  # for servers that the product starts itself
         for name, value in server_variables().items():
             patch.setenv(name, value)
