@@ -7,7 +7,7 @@ from typing import Literal
 from pydantic import Field
 
 from vgd_kernel.model import Context, Label, Node, NodeSpec, Receive, nodes_field
-from vgd_kernel.nodes.common._forms import CATCH
+from vgd_kernel.model.form import hint
 
 
 class Catch(Node):
@@ -36,7 +36,10 @@ class Catch(Node):
         inputs=0,
         hears="error",
         tags=("error", "exception", "failure"),
-        form=CATCH,
+        form={
+            "scope": hint("Listens to", "", group=True),
+            "uncaught": hint(when={"scope": [None]}),
+        },
         labels=(
             Label("catch: group", {"scope": ["group"]}),
             Label("catch: {scope.length}"),

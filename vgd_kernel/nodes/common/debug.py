@@ -7,13 +7,22 @@ from typing import Annotated, Any, ClassVar
 
 from pydantic import Field, Strict
 
-from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, hidden_field, typed_field
+from vgd_kernel.model import (
+    Context,
+    Label,
+    Message,
+    Node,
+    NodeSpec,
+    Receive,
+    hidden_field,
+    typed_field,
+)
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import AnyChoice, CheckBox, Text, check_input, checked
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import to_text
 from vgd_kernel.nodes.common._debug_status import status_writer
 from vgd_kernel.nodes.common._debug_values import is_about, log_text, shown_value
-from vgd_kernel.nodes.common._forms import DEBUG, DEBUG_LABELS, DEBUG_MARKS
 
 TOGGLE = "__debug_active__"
 """Key of a message that switches a debug node on (true) or off (false) and is not shown."""
@@ -33,11 +42,37 @@ class Debug(Node):
     """
 
     spec = NodeSpec(
-        type="debug", category="common", color="#87A980", icon="debug",
-        outputs=0, button="toggle", align_right=True,
+        type="debug",
+        category="common",
+        color="#87A980",
+        icon="debug",
+        outputs=0,
+        button="toggle",
+        align_right=True,
         tags=("print", "show", "inspect", "sink"),
-        form=DEBUG, labels=DEBUG_LABELS, marks=DEBUG_MARKS,
-    )  # fmt: skip
+        form={
+            "complete": hint(
+                "Output",
+                labels={"full": "complete message"},
+                aliases={"false": "payload", "true": ""},
+                type="msg",
+            ),
+            "tosidebar": hint("To the debug panel", ""),
+            "console": hint("To the log", ""),
+            "tostatus": hint("To the status below the node", ""),
+            "statusVal": hint(
+                labels={"auto": "automatic", "counter": "message count"}, when={"tostatus": [True]}
+            ),
+            "active": hint(widget="hidden"),  # the button of the node switches it
+        },
+        labels=(
+            Label("JSONata", {"targetType": ["jsonata"]}),
+            Label("msg", {"complete": [True, "true"]}),
+            Label("msg.payload", {"complete": [False, "false", "", None]}),
+            Label("msg.{complete}"),
+        ),
+        marks=(Label(" ⇲", {"console": [True, "true"]}),),
+    )
     shows_empty_name: ClassVar[bool] = True
     only_reads: ClassVar[bool] = True
 

@@ -8,7 +8,7 @@ from pydantic import Field
 
 from vgd_kernel.model import Context, Node, NodeSpec, Receive
 from vgd_kernel.model.fields import Item, Text
-from vgd_kernel.nodes.common._forms import GLOBAL_CONFIG
+from vgd_kernel.model.form import hint
 
 
 class GlobalVariable(Item):
@@ -35,7 +35,7 @@ class GlobalConfig(Node):
         outputs=0,
         config=True,
         tags=("environment", "variables", "settings"),
-        form=GLOBAL_CONFIG,
+        form={"env": hint(widget="env")},
     )
 
     env: list[GlobalVariable] = Field(default=[], title="Environment variables")

@@ -20,10 +20,10 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import NumberText, Text, checked, field, has_environment, number
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.message import GIVEN_KEY
 from vgd_kernel.model.node import FiresOn
 from vgd_kernel.nodes.common._calendar import next_time
-from vgd_kernel.nodes.common._forms import INJECT, INJECT_LABELS
 from vgd_kernel.nodes.common._inject_properties import (
     PAYLOAD_GIVES,
     InjectProperty,
@@ -56,11 +56,42 @@ class Inject(Node):
     """
 
     spec = NodeSpec(
-        type="inject", category="common", color="#A6BBCF", icon="inject",
+        type="inject",
+        category="common",
+        color="#A6BBCF",
+        icon="inject",
         tags=("start", "timer", "interval", "cron", "button", "source"),
-        inputs=0, button="press", gives=PAYLOAD_GIVES, form=INJECT, labels=INJECT_LABELS,
+        inputs=0,
+        button="press",
+        gives=PAYLOAD_GIVES,
+        form={
+            "props": hint(
+                "Message",
+                "",
+                rows={"payload": {"v": "payload", "vt": "payloadType"}, "topic": {"v": "topic"}},
+            ),
+            "props.p": hint("msg."),
+            "props.v": hint("=", type="str"),
+            "payload": hint(widget="hidden"),
+            "topic": hint(widget="hidden"),
+            "once": hint("Inject once at start", ""),
+            "onceDelay": hint("After (seconds)", "", when={"once": [True]}),
+            "repeat": hint("Repeat", "", widget="schedule"),
+            "crontab": hint(widget="hidden"),
+        },
+        labels=(
+            *(
+                Label(text, {"payloadType": ["str", "num", "bool", "json"]})
+                for text in ("{topic}:{payload}", "{payload}")
+            ),
+            *(
+                Label(text, {"payloadType": ["date"]})
+                for text in ("{topic}:timestamp", "timestamp")
+            ),
+            Label("{payloadType}.{payload}", {"payloadType": ["flow", "global"]}),
+        ),
         marks=(Label(" ↻{repeat:0}"), Label(" ↻{crontab:0}"), Label(" ¹", {"once": [True]})),
-    )  # fmt: skip
+    )
 
     absent: ClassVar[Mapping[str, Any]] = {"payloadType": ""}
     merges_sent_properties: ClassVar[bool] = True

@@ -8,12 +8,21 @@ from typing import Any, ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Timer, clone, text_field
+from vgd_kernel.model import (
+    Context,
+    Message,
+    Node,
+    NodeSpec,
+    Receive,
+    Timer,
+    clone,
+    text_field,
+)
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.fields import NumberText
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import parse_float
 from vgd_kernel.model.platform_context import platform
-from vgd_kernel.nodes.common._forms import LINK_CALL
 
 _DEFAULT_S = 30.0
 
@@ -37,7 +46,20 @@ class LinkCall(Node):
         color="#DDDDDD",
         icon="link",
         tags=("subroutine", "function", "return", "tab"),
-        form=LINK_CALL,
+        form={
+            "linkType": hint(
+                "Target", "", labels={"static": "Fixed target", "dynamic": "Chosen by msg.target"}
+            ),
+            "links": hint(
+                "Calls",
+                "",
+                widget="links",
+                types=["link in"],
+                single=True,
+                when={"linkType": ["static"]},
+            ),
+            "timeout": hint("Timeout (seconds)", ""),
+        },
     )
     defers_done: ClassVar[bool] = True
 

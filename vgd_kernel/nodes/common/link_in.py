@@ -5,7 +5,7 @@ from __future__ import annotations
 from pydantic import Field
 
 from vgd_kernel.model import Context, Node, NodeSpec, Receive
-from vgd_kernel.nodes.common._forms import LINK_IN
+from vgd_kernel.model.form import hint
 
 
 class LinkIn(Node):
@@ -22,7 +22,7 @@ class LinkIn(Node):
         inputs=0,
         passes_through=True,
         tags=("wire", "tab", "jump"),
-        form=LINK_IN,
+        form={"links": hint("Receives from", "", widget="links", types=["link out"])},
     )
 
     links: list[str] = Field(default=[], title="Links", description="Ids of link out nodes.")

@@ -7,8 +7,8 @@ from typing import Literal
 from pydantic import Field
 
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.platform_context import platform
-from vgd_kernel.nodes.common._forms import LINK_OUT
 
 
 class LinkOut(Node):
@@ -29,7 +29,14 @@ class LinkOut(Node):
         align_right=True,
         passes_through=True,
         tags=("wire", "tab", "jump"),
-        form=LINK_OUT,
+        form={
+            "mode": hint(
+                labels={"link": "Send to link in nodes", "return": "Return to the caller"}
+            ),
+            "links": hint(
+                "Sends to", "", widget="links", types=["link in"], when={"mode": ["link"]}
+            ),
+        },
         labels=(Label("link return", {"mode": ["return"]}),),
     )
 

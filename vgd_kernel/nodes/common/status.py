@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Literal
 
 from vgd_kernel.model import Context, Label, Node, NodeSpec, Receive, nodes_field
-from vgd_kernel.nodes.common._forms import STATUS
+from vgd_kernel.model.form import hint
 
 
 class Status(Node):
@@ -25,7 +25,7 @@ class Status(Node):
         inputs=0,
         hears="status",
         tags=("state", "watch"),
-        form=STATUS,
+        form={"scope": hint("Listens to", "", group=True)},
         labels=(
             Label("status: group", {"scope": ["group"]}),
             Label("status: {scope.length}"),

@@ -10,8 +10,10 @@ from pydantic import Field
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.context import Send
 from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.form import hint
 from vgd_kernel.nodes.function._change_rules import ChangeRule, Step, compile_rule, constant_of
-from vgd_kernel.nodes.function._forms import CHANGE
+
+_ANY = ["msg", "flow", "global"]
 
 
 class Change(Node):
@@ -42,7 +44,20 @@ class Change(Node):
         icon="change",
         forwards=True,
         tags=("set", "replace", "delete", "move", "property"),
-        form=CHANGE,
+        form={
+            "rules": hint(description=""),
+            "rules.t": hint(
+                labels={"set": "Set", "change": "Change", "delete": "Delete", "move": "Move"}
+            ),
+            "rules.from": hint("Search for", type="str", when={"t": ["change"]}),
+            "rules.to": hint(
+                "To",
+                type="str",
+                when={"t": ["set", "change", "move"]},
+                typesBy={"field": "t", "types": {"move": _ANY}},
+            ),
+            "rules.dc": hint("Deep copy", "", when={"t": ["set"], "tot": _ANY}),
+        },
         labels=(
             *(
                 Label(

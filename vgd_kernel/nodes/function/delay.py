@@ -8,14 +8,23 @@ from typing import Annotated, Any, ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.model import Context, Message, Node, NodeSpec, OutputsFrom, Receive, text_field
+from vgd_kernel.model import (
+    Context,
+    Label,
+    Message,
+    Node,
+    NodeSpec,
+    OutputsFrom,
+    Receive,
+    text_field,
+)
 from vgd_kernel.model.fields import AnyChoice, NumberText, checked, has_environment, number
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import parse_float
 from vgd_kernel.nodes.function._delay_pause import Pause
 from vgd_kernel.nodes.function._delay_rate import DropRate, QueueRate
 from vgd_kernel.nodes.function._delay_timing import second_output
 from vgd_kernel.nodes.function._delay_window import Burst, TopicQueue
-from vgd_kernel.nodes.function._forms import DELAY, DELAY_LABELS
 
 _SECONDS = {
     "milliseconds": 0.001, "seconds": 1.0, "minutes": 60.0, "hours": 3600.0, "days": 86400.0,
@@ -25,6 +34,15 @@ _PER = {"second": 1.0, "minute": 60.0, "hour": 3600.0, "day": 86400.0}
 _KINDS = ("delay", "delayv", "random", "rate", "queue", "timed", "burst")
 
 Unit = Annotated[Literal["milliseconds", "seconds", "minutes", "hours", "days"], AnyChoice]
+_UNITS = {
+    "milliseconds": "Milliseconds",
+    "seconds": "Seconds",
+    "minutes": "Minutes",
+    "hours": "Hours",
+    "days": "Days",
+}
+_LIMITS = {"pauseType": ["rate", "queue", "timed", "burst"]}
+_VERBS = {"rate": "limit", "burst": "burst", "timed": "limit topic", "queue": "limit topic"}
 
 
 class Delay(Node):
@@ -51,8 +69,57 @@ class Delay(Node):
         outputs=OutputsFrom("outputs"),
         keeps=True,
         tags=("wait", "pause", "rate", "limit", "throttle", "queue"),
-        form=DELAY,
-        labels=DELAY_LABELS,
+        form={
+            "pauseType": hint(
+                labels={
+                    "delay": "Delay each message",
+                    "delayv": "Delay, msg.delay may override",
+                    "random": "Delay by a random time",
+                    "rate": "Limit the rate of all messages",
+                    "queue": "Limit the rate: one topic after another",
+                    "timed": "Limit the rate: the latest message of every topic",
+                    "burst": "Limit the rate: bursts",
+                }
+            ),
+            "timeout": hint("For", when={"pauseType": ["delay", "delayv"]}, half=True),
+            "timeoutUnits": hint(
+                "Unit", labels=_UNITS, when={"pauseType": ["delay", "delayv"]}, half=True
+            ),
+            "randomFirst": hint("Between", when={"pauseType": ["random"]}, half=True),
+            "randomLast": hint("And", when={"pauseType": ["random"]}, half=True),
+            "randomUnits": hint("Unit", labels=_UNITS, when={"pauseType": ["random"]}),
+            "rate": hint("Messages", when=_LIMITS),
+            "nbRateUnits": hint("Per", when=_LIMITS, half=True),
+            "rateUnits": hint(
+                "Unit",
+                labels={"second": "Seconds", "minute": "Minutes", "hour": "Hours", "day": "Days"},
+                when=_LIMITS,
+                half=True,
+            ),
+            "allowrate": hint("msg.rate may override the rate", when=_LIMITS),
+            "drop": hint("Drop messages in between", when={"pauseType": ["rate"]}),
+            "outputs": hint(
+                "Dropped messages",
+                widget="choice",
+                number=True,
+                labels={"1": "are discarded", "2": "go to a second output"},
+                when={"pauseType": ["rate"], "drop": [True]},
+            ),
+        },
+        labels=(
+            Label("delay {timeout}ms", {"pauseType": ["delay"], "timeoutUnits": ["milliseconds"]}),
+            Label("delay {timeout}{timeoutUnits:1}", {"pauseType": ["delay"]}),
+            Label("variable", {"pauseType": ["delayv"]}),
+            Label("random", {"pauseType": ["random"]}),
+            *(
+                Label(text, {"pauseType": [kind], **when})
+                for kind, verb in _VERBS.items()
+                for text, when in (
+                    (f"{verb} {{rate}} msg/{{rateUnits:1}}", {"nbRateUnits": ["1", "", None]}),
+                    (f"{verb} {{rate}} msg/{{nbRateUnits}}{{rateUnits:1}}", {}),
+                )
+            ),
+        ),
     )
     defers_done: ClassVar[bool] = True
     shows_empty_name: ClassVar[bool] = True

@@ -9,10 +9,10 @@ from pydantic import Field
 
 from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import Flag, NumberText, PathText, Text, number
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import to_text
 from vgd_kernel.model.typed import compile_input
 from vgd_kernel.nodes.function._exec_runs import Commands
-from vgd_kernel.nodes.function._forms import EXEC
 
 
 class Exec(Node):
@@ -41,7 +41,19 @@ class Exec(Node):
         outputs=3,
         output_labels=("stdout", "stderr", "return code"),
         tags=("command", "shell", "process", "spawn", "bash"),
-        form=EXEC,
+        form={
+            "command": hint(),
+            "addpay": hint("Append msg.", "Property whose value is appended; empty: nothing."),
+            "append": hint("Extra input"),
+            "useSpawn": hint(
+                "Output",
+                "",
+                labels={"false": "When the command is complete", "true": "While the command runs"},
+            ),
+            "timer": hint("Timeout (seconds)", "Empty: none."),
+            "winHide": hint(section="For older flows"),
+            "oldrc": hint("Return code as a number", section="For older flows"),
+        },
         labels=(Label("{command}"),),
     )
 

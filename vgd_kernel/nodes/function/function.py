@@ -14,8 +14,8 @@ from vgd_kernel.model.confinement import policy_of, sandbox_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Item, NumberText, Text, checked, doubt, field, number
 from vgd_kernel.model.folders import Input
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import FindService
-from vgd_kernel.nodes.function._forms import FUNCTION
 from vgd_kernel.nodes.function._javascript_ahead import sees_only_message
 from vgd_kernel.nodes.function._javascript_code import unloadable
 from vgd_kernel.nodes.function._javascript_placing import start_javascript
@@ -70,7 +70,17 @@ class Function(Node):
         icon="function",
         outputs=OutputsFrom("outputs"),
         tags=("code", "javascript", "typescript", "python", "script"),
-        form=FUNCTION,
+        form={
+            "language": hint(
+                labels={"javascript": "JavaScript", "typescript": "TypeScript", "python": "Python"}
+            ),
+            "func": hint(),
+            "outputs": hint(),
+            "initialize": hint("On start", section="On start"),
+            "finalize": hint("On stop", section="On stop"),
+            "timeout": hint("Timeout (seconds)", "0: 10 s.", section="Setup"),
+            "libs": hint(section="Setup"),
+        },
     )
     shows_empty_name: ClassVar[bool] = True
 

@@ -10,9 +10,9 @@ from pydantic import Field
 
 from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import Flag, NumberText, PathText
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import to_number, to_text, whole
 from vgd_kernel.model.typed import compile_input, compile_target
-from vgd_kernel.nodes.function._forms import RANGE
 
 _NUMBERS = frozenset({int, float})
 
@@ -38,7 +38,18 @@ class Range(Node):
         gives={"=property": ("number",)},
         keeps=True,
         tags=("scale", "map", "clamp", "limit", "number"),
-        form=RANGE,
+        form={
+            "property": hint("Property msg."),
+            "action": hint(
+                labels={
+                    "scale": "Scale",
+                    "clamp": "Scale and limit to the target range",
+                    "roll": "Scale and wrap within the target range",
+                    "drop": "Scale, but drop what is outside",
+                }
+            ),
+            **{name: hint(half=True) for name in ("minin", "maxin", "minout", "maxout")},
+        },
         labels=(Label("{minout} - {maxout}"),),
     )
 

@@ -20,6 +20,7 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import AnyChoice, PathText, Text, checked, has_environment
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import (
     parse_float,
     strict_equal,
@@ -30,7 +31,6 @@ from vgd_kernel.model.javascript_values import (
 )
 from vgd_kernel.model.typed import compile_input
 from vgd_kernel.nodes.function._compare import gap_of, same
-from vgd_kernel.nodes.function._forms import RBE
 
 
 class Rbe(Node):
@@ -49,12 +49,39 @@ class Rbe(Node):
     """
 
     spec = NodeSpec(
-        type="rbe", category="function", color="#E2D96E", icon="filter",
+        type="rbe",
+        category="function",
+        color="#E2D96E",
+        icon="filter",
         label="filter",
         keeps=True,
         tags=("deadband", "narrowband", "change", "report by exception", "block"),
-        form=RBE,
-    )  # fmt: skip
+        form={
+            "func": hint(
+                labels={
+                    "rbe": "Block unless the value changes",
+                    "rbei": "Block unless it changes, ignore the first value",
+                    "deadband": "Block unless it changes by more than",
+                    "deadbandEq": "Block unless it changes by at least",
+                    "narrowband": "Block if it changes by more than",
+                    "narrowbandEq": "Block if it changes by at least",
+                }
+            ),
+            "gap": hint(
+                "By", when={"func": ["deadband", "deadbandEq", "narrowband", "narrowbandEq"]}
+            ),
+            "inout": hint(
+                "Compared with",
+                "",
+                labels={"out": "the last output", "in": "the last input"},
+                when={"func": ["deadband", "deadbandEq", "narrowband", "narrowbandEq"]},
+            ),
+            "start": hint(when={"func": ["narrowband", "narrowbandEq"]}),
+            "property": hint("Property msg."),
+            "septopics": hint("Each topic separately"),
+            "topi": hint("Topic is msg.", when={"septopics": [True]}),
+        },
+    )
 
     defers_done: ClassVar[bool] = True  # Node-RED: complete nodes never hear a filter
     only_reads: ClassVar[bool] = True

@@ -21,8 +21,8 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import AnyChoice, Text, check_input, checked
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.typed import compile_input
-from vgd_kernel.nodes.function._forms import SWITCH
 from vgd_kernel.nodes.function._switch_matching import (
     Route,
     first,
@@ -34,6 +34,8 @@ from vgd_kernel.nodes.function._switch_matching import (
 )
 from vgd_kernel.nodes.function._switch_rules import SwitchRule, compile_tests
 from vgd_kernel.nodes.function._switch_sequences import Sequences
+
+_COUNTS = ["flow", "global", "num", "jsonata", "env"]
 
 
 class Switch(Node):
@@ -50,12 +52,103 @@ class Switch(Node):
     """
 
     spec = NodeSpec(
-        type="switch", category="function", color="#E2D96E", icon="switch",
+        type="switch",
+        category="function",
+        color="#E2D96E",
+        icon="switch",
         outputs=OutputsFrom("rules", by="length"),
         keeps=True,
         tags=("if", "case", "route", "condition"),
-        form=SWITCH,
-    )  # fmt: skip
+        form={
+            "property": hint(),
+            "rules": hint(description=""),
+            "rules.t": hint(
+                "If",
+                labels={
+                    "eq": "==",
+                    "neq": "!=",
+                    "lt": "<",
+                    "lte": "<=",
+                    "gt": ">",
+                    "gte": ">=",
+                    "hask": "has key",
+                    "btwn": "is between",
+                    "cont": "contains",
+                    "regex": "matches regex",
+                    "true": "is true",
+                    "false": "is false",
+                    "null": "is null",
+                    "nnull": "is not null",
+                    "istype": "is of type",
+                    "empty": "is empty",
+                    "nempty": "is not empty",
+                    "head": "head: first messages",
+                    "index": "index between",
+                    "tail": "tail: last messages",
+                    "jsonata_exp": "JSONata exp",
+                    "else": "otherwise",
+                },
+            ),
+            "rules.v": hint(
+                "Value",
+                type="str",
+                when={
+                    "t": [
+                        "eq",
+                        "neq",
+                        "lt",
+                        "lte",
+                        "gt",
+                        "gte",
+                        "hask",
+                        "btwn",
+                        "cont",
+                        "regex",
+                        "istype",
+                        "head",
+                        "index",
+                        "tail",
+                        "jsonata_exp",
+                    ]
+                },
+                typesBy={
+                    "field": "t",
+                    "types": {
+                        "istype": [
+                            "string",
+                            "number",
+                            "boolean",
+                            "array",
+                            "buffer",
+                            "object",
+                            "json",
+                            "undefined",
+                            "null",
+                        ],
+                        "jsonata_exp": ["jsonata"],
+                        "head": _COUNTS,
+                        "tail": _COUNTS,
+                        "index": _COUNTS,
+                    },
+                },
+                labels={"prev": "previous value"},
+            ),
+            "rules.v2": hint(
+                "And",
+                "",
+                type="str",
+                when={"t": ["btwn", "index"]},
+                typesBy={"field": "t", "types": {"index": _COUNTS}},
+                labels={"prev": "previous value"},
+            ),
+            "rules.case": hint("Ignore case", "", when={"t": ["regex"]}),
+            "checkall": hint(
+                "Check",
+                "",
+                labels={"true": "Check all rules", "false": "Stop after the first match"},
+            ),
+        },  # fmt: skip,
+    )
 
     absent: ClassVar[Mapping[str, Any]] = {"property": "", "rules": []}
     takes_turns: ClassVar[bool] = True

@@ -21,10 +21,10 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import ExpressionError, explained
 from vgd_kernel.model.fields import AnyChoice, Text, check_input, checked, has_environment
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.mustache import compile_template
 from vgd_kernel.model.typed import Put, compile_target, parse_json
 from vgd_kernel.model.yaml_text import yaml_reader
-from vgd_kernel.nodes.function._forms import TEMPLATE
 from vgd_kernel.nodes.function._template_text import plain_errors, renderer
 
 
@@ -52,7 +52,35 @@ class Template(Node):
         gives={"=field": ByField("output", {"str": ("string",)})},
         keeps=True,
         tags=("mustache", "text", "format", "html"),
-        form=TEMPLATE,
+        form={
+            "field": hint("Set the result in"),
+            "format": hint(
+                "Highlight",
+                "",
+                widget="choice",
+                labels={
+                    "handlebars": "Mustache",
+                    "html": "HTML",
+                    "json": "JSON",
+                    "javascript": "JavaScript",
+                    "css": "CSS",
+                    "markdown": "Markdown",
+                    "python": "Python",
+                    "sql": "SQL",
+                    "yaml": "YAML",
+                    "text": "none",
+                },
+            ),
+            "template": hint(language="=format", complete="mustache"),
+            "syntax": hint(
+                "Format", labels={"mustache": "Mustache template", "plain": "Plain text"}
+            ),
+            "output": hint(
+                "Output as",
+                "",
+                labels={"str": "Plain text", "json": "Parsed JSON", "yaml": "Parsed YAML"},
+            ),
+        },
     )
     shows_empty_name: ClassVar[bool] = True
     absent: ClassVar[Mapping[str, Any]] = {"template": ""}

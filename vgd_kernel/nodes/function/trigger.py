@@ -30,15 +30,16 @@ from vgd_kernel.model.fields import (
     check_input,
     checked,
 )
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import parse_float, to_text, truthy
 from vgd_kernel.model.mustache import compile_template
 from vgd_kernel.model.typed import Evaluate, compile_input, raising
-from vgd_kernel.nodes.function._forms import TRIGGER
 from vgd_kernel.nodes.function._trigger_topics import Plan, Topics
 
 _TYPES = ("flow", "global", "str", "num", "bool", "json", "bin", "date", "env", "pay", "nul")
 _UNITS = {"ms": 0.001, "s": 1.0, "min": 60.0, "hr": 3600.0}
 _DEFAULT_MS = 250
+_SENT = {"pay": "the original message", "payl": "the latest message", "nul": "nothing"}
 
 
 class Trigger(Node):
@@ -65,7 +66,34 @@ class Trigger(Node):
         icon="trigger",
         outputs=OutputsFrom("outputs"),
         tags=("timeout", "watchdog", "debounce", "timer", "later"),
-        form=TRIGGER,
+        form={
+            "op1": hint("Send", labels=_SENT),
+            "duration": hint(
+                "Then",
+                "",
+                widget="span",
+                labels={"more": "wait for", "less": "resend it every", "zero": "wait to be reset"},
+            ),
+            "units": hint(
+                labels={"ms": "Milliseconds", "s": "Seconds", "min": "Minutes", "hr": "Hours"}
+            ),
+            "extend": hint("Restart the time when a new message arrives"),
+            "overrideDelay": hint("msg.delay may override the time"),
+            "op2": hint("Then send", labels=_SENT),
+            "outputs": hint(
+                "Second message",
+                widget="choice",
+                number=True,
+                labels={"1": "to the same output", "2": "to a second output"},
+            ),
+            "reset": hint("Reset when msg.payload equals"),
+            "bytopic": hint(
+                "Handling",
+                "",
+                labels={"all": "All messages together", "topic": "Each topic separately"},
+            ),
+            "topic": hint("Topic is msg.", when={"bytopic": ["topic"]}),
+        },
         labels=(
             Label("trigger & block", {"duration": [0, "0", "", None]}),
             Label("resend every {-duration}{units}"),

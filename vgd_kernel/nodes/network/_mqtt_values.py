@@ -30,6 +30,7 @@ _BINARY_TYPES = frozenset(
         "audio/mp4", "audio/ogg", "image/bmp", "image/gif", "image/jpeg", "image/tiff", "image/png",
     }
 )  # fmt: skip
+QOS_LABELS = {"0": "0: at most once", "1": "1: at least once", "2": "2: exactly once"}
 
 
 def can_publish(topic: Any) -> bool:
@@ -176,6 +177,7 @@ def add_properties(msg: Message, message: MqttMessage) -> None:
 
 
 __all__ = (
+    "QOS_LABELS",
     "add_properties",
     "as_sent",
     "can_publish",

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from vgd_kernel.model import Label
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.fields import number
 from vgd_kernel.model.javascript_kinds import ObjectValue
@@ -12,6 +13,9 @@ from vgd_kernel.model.javascript_text import from_base64
 from vgd_kernel.model.javascript_values import is_number, to_text, type_name
 from vgd_kernel.model.typed import to_buffer
 from vgd_kernel.model.well_formed import to_utf8
+
+BYTES_LABELS = {"buffer": "Buffer", "utf8": "Text", "base64": "Base64 text"}
+TCP_LABELS = (Label("tcp:{host}:{port}"), Label("tcp:{port}"))
 
 
 def port_of(text: str) -> int:
@@ -83,6 +87,8 @@ def _items(value: Mapping[str, Any]) -> list[Any] | None:
 
 
 __all__ = (
+    "BYTES_LABELS",
+    "TCP_LABELS",
     "buffer_from",
     "count_text",
     "datagram",

@@ -8,6 +8,7 @@ from typing import Any
 
 from vgd_kernel.model import Context, Message, clone
 from vgd_kernel.model.errors import ExpressionError, RequestError
+from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.network import MessageSocket
 from vgd_kernel.model.typed import parse_json
 
@@ -15,6 +16,13 @@ Open = Callable[[], Awaitable[MessageSocket]]
 
 _NOT_OPEN = (
     "An error occurred while sending:  Error: WebSocket is not open: readyState 0 (CONNECTING)"
+)
+WEBSOCKET_NODE: Form = {
+    "server": hint("Listen on", "A path on this server, or"),
+    "client": hint("Connect to", "A WebSocket on another server."),
+}
+WHOLE_MESSAGE_HINT = hint(
+    "Send and receive", "", labels={"false": "the payload", "true": "the entire message"}
 )
 
 
@@ -166,4 +174,4 @@ class Sockets:
         await asyncio.gather(*(opened.close() for opened in list(self._open.values())))
 
 
-__all__ = ("Open", "Sockets")
+__all__ = ("WEBSOCKET_NODE", "WHOLE_MESSAGE_HINT", "Open", "Sockets")

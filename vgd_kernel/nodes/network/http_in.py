@@ -11,9 +11,9 @@ from pydantic import Field
 from vgd_kernel.model import ByField, Context, Label, Node, NodeSpec, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Flag, Text
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.network import HttpRequest, HttpResponse, HttpRoute, HttpServer
 from vgd_kernel.model.node import hidden_field
-from vgd_kernel.nodes.network._forms import HTTP_IN
 
 _PATTERN = re.compile(r"[:*?+()\[\]{}]")
 """What stands for other texts in a path; Node-RED parses all bodies that come to such paths."""
@@ -46,7 +46,20 @@ class HttpIn(Node):
         inputs=0,
         gives={"payload": ByField("method", {"get": ("object",)})},
         tags=("server", "rest", "api", "webhook", "request"),
-        form=HTTP_IN,
+        form={
+            "method": hint(
+                labels={
+                    "get": "GET",
+                    "post": "POST",
+                    "put": "PUT",
+                    "delete": "DELETE",
+                    "patch": "PATCH",
+                }
+            ),
+            "url": hint(),
+            "upload": hint(when={"method": ["post"]}),
+            "skipBodyParsing": hint(when={"method": ["post", "put", "patch", "delete"]}),
+        },
         labels=(Label("[{method}] {url}"),),
     )
 

@@ -11,7 +11,7 @@ from pydantic import Field
 from vgd_kernel.model import Context, NodeSpec, text_field
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.fields import Text
-from vgd_kernel.nodes.network._forms import HTTP_PROXY
+from vgd_kernel.model.form import hint
 
 
 class HttpProxy(NodeWithCredentials):
@@ -30,7 +30,7 @@ class HttpProxy(NodeWithCredentials):
         inputs=0,
         outputs=0,
         config=True,
-        form=HTTP_PROXY,
+        form={"noproxy": hint("Not for these hosts", widget="texts")},
     )
     credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {
         "username": "text",

@@ -7,12 +7,20 @@ from typing import Any, Literal
 
 from pydantic import Field
 
-from vgd_kernel.model import ByField, Context, Message, NodeSpec, Receive, config_field, text_field
+from vgd_kernel.model import (
+    ByField,
+    Context,
+    Message,
+    NodeSpec,
+    Receive,
+    config_field,
+    text_field,
+)
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.fields import Flag, Text
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.network import HttpClient, NetworkTimes
 from vgd_kernel.model.node import hidden_field
-from vgd_kernel.nodes.network._forms import HTTP_REQUEST
 from vgd_kernel.nodes.network._headers import Header
 from vgd_kernel.nodes.network._http_requester import Requester
 
@@ -41,7 +49,35 @@ class HttpRequestNode(NodeWithCredentials):
         icon="globe",
         gives={"payload": ByField("ret", {"txt": ("string",), "bin": ("buffer",)})},
         tags=("client", "rest", "api", "fetch", "curl", "get", "post"),
-        form=HTTP_REQUEST,
+        form={
+            "method": hint(description="", labels={"use": "- set by msg.method -"}),
+            "url": hint(),
+            "paytoqs": hint(
+                "Payload",
+                "",
+                labels={
+                    "ignore": "Ignore it",
+                    "query": "Append to the query string",
+                    "body": "Send as the body",
+                },
+                when={"method": ["GET"]},
+            ),
+            "ret": hint(
+                "Return",
+                "",
+                labels={"txt": "a text", "bin": "a buffer", "obj": "a parsed JSON object"},
+            ),
+            "headers": hint(),
+            "authType": hint(
+                labels={"": "None", "basic": "Basic", "digest": "Digest", "bearer": "Bearer"},
+                section="Security",
+            ),
+            "tls": hint("TLS", "", section="Security"),
+            "proxy": hint("Proxy", "", section="Security"),
+            "persist": hint(section="More"),
+            "insecureHTTPParser": hint(section="More"),
+            "senderr": hint(section="More"),
+        },
     )
 
     method: Literal["GET", "POST", "PUT", "DELETE", "PATCH", "HEAD", "OPTIONS", "use"] = Field(

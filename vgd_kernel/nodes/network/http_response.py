@@ -11,6 +11,7 @@ from pydantic import Field
 from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.fields import NumberText
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import (
     is_number,
     parse_float,
@@ -20,7 +21,6 @@ from vgd_kernel.model.javascript_values import (
 )
 from vgd_kernel.model.network import HttpResponse
 from vgd_kernel.model.pieces import piece_of
-from vgd_kernel.nodes.network._forms import HTTP_RESPONSE
 from vgd_kernel.nodes.network._headers import drop_unchanged
 from vgd_kernel.nodes.network._http_answer import Answer, set_cookies
 from vgd_kernel.nodes.network._http_events import EventStreams
@@ -56,7 +56,10 @@ class HttpResponseNode(Node):
         outputs=0,
         align_right=True,
         tags=("server", "rest", "api", "answer"),
-        form=HTTP_RESPONSE,
+        form={
+            "statusCode": hint(description="Empty: msg.statusCode, or 200."),
+            "headers": hint(widget="pairs"),
+        },
         labels=(Label("http ({statusCode})"), Label("http")),
     )
 

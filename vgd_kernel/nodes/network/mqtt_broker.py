@@ -9,8 +9,24 @@ from pydantic import Field, PrivateAttr
 from vgd_kernel.model import Context, NodeSpec, config_field, text_field
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.fields import Flag, Text
-from vgd_kernel.nodes.network._forms import MQTT_BROKER
+from vgd_kernel.model.form import Form, hint
 from vgd_kernel.nodes.network._mqtt_broker import Broker
+from vgd_kernel.nodes.network._mqtt_values import QOS_LABELS
+
+_VERSION_5 = {"protocolVersion": ["5"]}
+
+
+def _message_form(moment: str, label: str) -> Form:
+    """Return the hints of one of the messages that a broker connection sends by itself."""
+    section = f"Message {label}"
+    no_yes = {"false": "no", "true": "yes"}
+    return {
+        f"{moment}Topic": hint("Topic", section=section),
+        f"{moment}Payload": hint("Payload", section=section),
+        f"{moment}Qos": hint("QoS", widget="choice", labels=QOS_LABELS, section=section),
+        f"{moment}Retain": hint("Retain", widget="choice", labels=no_yes, section=section),
+        f"{moment}Msg": hint("Properties", when=_VERSION_5, section=section),
+    }
 
 
 def _message(title: str, **kwargs: Any) -> Any:
@@ -44,7 +60,30 @@ class MqttBroker(NodeWithCredentials):
         inputs=0,
         outputs=0,
         config=True,
-        form=MQTT_BROKER,
+        form={
+            "broker": hint(),
+            "port": hint(),
+            "protocolVersion": hint(
+                widget="choice", labels={"3": "MQTT 3.1 (older)", "4": "MQTT 3.1.1", "5": "MQTT 5"}
+            ),
+            "clientid": hint(),
+            "keepalive": hint(),
+            "cleansession": hint(),
+            "autoConnect": hint("Connect at the start", "", widget="checkbox"),
+            "autoUnsubscribe": hint(
+                "Unsubscribe before disconnecting",
+                "Off: with clean session off the broker also keeps what comes while the flow is stopped.",
+            ),
+            "sessionExpiry": hint(when=_VERSION_5),
+            "userProps": hint(when=_VERSION_5),
+            "usetls": hint("Use TLS", section="Security"),
+            "tls": hint("TLS", "", when={"usetls": [True]}, section="Security"),
+            "verifyservercert": hint(widget="hidden"),
+            "compatmode": hint(widget="hidden"),
+            **_message_form("birth", "when connected"),
+            **_message_form("close", "before disconnecting"),
+            **_message_form("will", "when lost"),
+        },
     )
 
     broker: Text = text_field("", title="Server")

@@ -19,16 +19,16 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text, number
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.mqtt import MqttMessage
 from vgd_kernel.model.mqtt_topics import can_subscribe
-from vgd_kernel.nodes.network._forms import MQTT_IN
 from vgd_kernel.nodes.network._mqtt_broker import Broker
 from vgd_kernel.nodes.network._mqtt_subscriptions import (
     Subscriptions,
     refusal_of,
     subscription_of,
 )
-from vgd_kernel.nodes.network._mqtt_values import add_properties, read_payload
+from vgd_kernel.nodes.network._mqtt_values import QOS_LABELS, add_properties, read_payload
 
 
 class MqttIn(Node):
@@ -46,16 +46,51 @@ class MqttIn(Node):
     """
 
     spec = NodeSpec(
-        type="mqtt in", category="network", color="#D8BFD8", icon="bolt",
+        type="mqtt in",
+        category="network",
+        color="#D8BFD8",
+        icon="bolt",
         gives={
             "payload": ByField(
                 "datatype", {"utf8": ("string",), "buffer": ("buffer",), "base64": ("string",)}
             )
         },
         tags=("subscribe", "iot", "mosquitto"),
-        form=MQTT_IN,
+        form={
+            "broker": hint("Server", ""),
+            "inputs": hint(
+                "Action",
+                "",
+                labels={"0": "Subscribe to one topic", "1": "Messages control the subscriptions"},
+            ),
+            "topic": hint(when={"inputs": [0]}),
+            "qos": hint("QoS", "", widget="choice", labels=QOS_LABELS, when={"inputs": [0]}),
+            "datatype": hint(
+                labels={
+                    "auto-detect": "auto-detect (parsed JSON, text or buffer)",
+                    "auto": "auto-detect (text or buffer)",
+                    "utf8": "a text",
+                    "buffer": "a buffer",
+                    "base64": "a Base64 text",
+                    "json": "a parsed JSON object",
+                    "": "text",
+                }
+            ),
+            "nl": hint("Ignore messages from this client", widget="checkbox", section="MQTT 5"),
+            "rap": hint("Keep the retain flag", widget="checkbox", section="MQTT 5"),
+            "rh": hint(
+                "Retained messages",
+                widget="choice",
+                labels={
+                    "0": "send them",
+                    "1": "only for new subscriptions",
+                    "2": "do not send them",
+                },
+                section="MQTT 5",
+            ),
+        },
         labels=(Label("{topic}", {"topicType": ["literal", "", None]}),),
-    )  # fmt: skip
+    )
     defers_done: ClassVar[bool] = True
 
     topic: Text = text_field("", title="Topic")

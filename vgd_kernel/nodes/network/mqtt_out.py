@@ -16,12 +16,13 @@ from vgd_kernel.model import (
     text_field,
 )
 from vgd_kernel.model.fields import Text
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import parse_float, truthy
 from vgd_kernel.model.mqtt import MqttMessage
-from vgd_kernel.nodes.network._forms import MQTT_OUT
 from vgd_kernel.nodes.network._mqtt_actions import act
 from vgd_kernel.nodes.network._mqtt_broker import Broker
 from vgd_kernel.nodes.network._mqtt_values import (
+    QOS_LABELS,
     as_sent,
     can_publish,
     properties_of,
@@ -61,7 +62,21 @@ class MqttOut(Node):
         outputs=0,
         align_right=True,
         tags=("publish", "iot", "mosquitto"),
-        form=MQTT_OUT,
+        form={
+            "broker": hint("Server", ""),
+            "topic": hint(),
+            "qos": hint("QoS", "", widget="choice", labels={"": "set by msg.qos", **QOS_LABELS}),
+            "retain": hint(
+                description="",
+                widget="choice",
+                labels={"": "set by msg.retain", "false": "no", "true": "yes"},
+            ),
+            "respTopic": hint("Response topic", section="MQTT 5"),
+            "correl": hint("Correlation data", section="MQTT 5"),
+            "contentType": hint("Content type", section="MQTT 5"),
+            "userProps": hint("User properties", section="MQTT 5"),
+            "expiry": hint("Expiry (seconds)", section="MQTT 5"),
+        },
         labels=(Label("{topic}"),),
     )
     defers_done: ClassVar[bool] = True

@@ -7,13 +7,27 @@ from typing import Any, Literal
 
 from pydantic import Field
 
-from vgd_kernel.model import ByField, Context, Message, Node, NodeSpec, config_field, text_field
+from vgd_kernel.model import (
+    ByField,
+    Context,
+    Message,
+    Node,
+    NodeSpec,
+    config_field,
+    text_field,
+)
 from vgd_kernel.model.fields import Flag, Text
-from vgd_kernel.nodes.network._forms import TCP_IN, TCP_LABELS
+from vgd_kernel.model.form import hint
 from vgd_kernel.nodes.network._tcp import Connection, Server, pool_of
 from vgd_kernel.nodes.network._tcp_client import TcpClient
 from vgd_kernel.nodes.network._tcp_pieces import Pieces
-from vgd_kernel.nodes.network._tcp_values import count_text, port_of, unescape
+from vgd_kernel.nodes.network._tcp_values import (
+    BYTES_LABELS,
+    TCP_LABELS,
+    count_text,
+    port_of,
+    unescape,
+)
 from vgd_kernel.nodes.network._tls import client_tls, server_tls
 
 
@@ -30,7 +44,10 @@ class TcpIn(Node):
     """
 
     spec = NodeSpec(
-        type="tcp in", category="network", color="#C0C0C0", icon="link",
+        type="tcp in",
+        category="network",
+        color="#C0C0C0",
+        icon="link",
         inputs=0,
         gives={
             "payload": ByField(
@@ -38,9 +55,20 @@ class TcpIn(Node):
             )
         },
         tags=("socket", "server", "client"),
-        form=TCP_IN,
+        form={
+            "server": hint(labels={"server": "Listen on a port", "client": "Connect to a host"}),
+            "host": hint(description="", when={"server": ["client"]}),
+            "port": hint(),
+            "datamode": hint(labels={"stream": "a stream of", "single": "one"}),
+            "datatype": hint(labels=BYTES_LABELS),
+            "newline": hint(when={"datamode": ["stream"], "datatype": ["utf8"]}),
+            "trim": hint(when={"datamode": ["stream"], "datatype": ["utf8"]}),
+            "topic": hint(),
+            "tls": hint("TLS", ""),
+            "base64": hint(widget="hidden"),
+        },
         labels=TCP_LABELS,
-    )  # fmt: skip
+    )
 
     server: Literal["server", "client"] = Field(default="server", title="Type")
     host: Text = text_field("", title="Host", description="For a client.")

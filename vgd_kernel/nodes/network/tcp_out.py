@@ -18,10 +18,15 @@ from vgd_kernel.model import (
     text_field,
 )
 from vgd_kernel.model.fields import Flag, Text
-from vgd_kernel.nodes.network._forms import TCP_LABELS, TCP_OUT
+from vgd_kernel.model.form import hint
 from vgd_kernel.nodes.network._tcp import Connection, Server, ignore, pool_of
 from vgd_kernel.nodes.network._tcp_client import TcpClient
-from vgd_kernel.nodes.network._tcp_values import count_text, port_of, to_text_bytes
+from vgd_kernel.nodes.network._tcp_values import (
+    TCP_LABELS,
+    count_text,
+    port_of,
+    to_text_bytes,
+)
 from vgd_kernel.nodes.network._tls import client_tls, server_tls
 
 
@@ -45,7 +50,20 @@ class TcpOut(Node):
         outputs=0,
         align_right=True,
         tags=("socket", "server", "client"),
-        form=TCP_OUT,
+        form={
+            "beserver": hint(
+                labels={
+                    "client": "Connect to a host",
+                    "server": "Listen on a port",
+                    "reply": "Reply to TCP",
+                }
+            ),
+            "host": hint(description="", when={"beserver": ["client"]}),
+            "port": hint(when={"beserver": ["client", "server"]}),
+            "end": hint(when={"beserver": ["client", "server"]}),
+            "base64": hint(),
+            "tls": hint("TLS", "", when={"beserver": ["client", "server"]}),
+        },
         labels=TCP_LABELS,
     )
     shows_empty_name: ClassVar[bool] = True

@@ -19,9 +19,9 @@ from vgd_kernel.model import (
     text_field,
 )
 from vgd_kernel.model.fields import Flag, Text
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_objects import called_text
 from vgd_kernel.model.javascript_values import parse_float, to_number, to_text
-from vgd_kernel.nodes.network._forms import TCP_REQUEST
 from vgd_kernel.nodes.network._tcp_requests import Choices, Requests
 from vgd_kernel.nodes.network._tcp_values import port_of, unescape
 from vgd_kernel.nodes.network._tls import client_tls
@@ -53,7 +53,24 @@ class TcpRequest(Node):
         color="#C0C0C0",
         icon="link",
         tags=("socket", "client"),
-        form=TCP_REQUEST,
+        form={
+            "server": hint(),
+            "port": hint(),
+            "out": hint(
+                labels={
+                    "time": "after a fixed time",
+                    "char": "when a character arrives",
+                    "count": "after a number of bytes",
+                    "sit": "never: keep the connection open",
+                    "immed": "immediately: do not wait for a response",
+                }
+            ),
+            "splitc": hint(when={"out": ["time", "char", "count"]}),
+            "ret": hint(labels={"buffer": "Buffer", "string": "Text"}),
+            "newline": hint(when={"out": ["sit"], "ret": ["string"]}),
+            "trim": hint(when={"out": ["sit"], "ret": ["string"]}),
+            "tls": hint("TLS", ""),
+        },
         labels=(Label("tcp:{server}:{port}"), Label("tcp:{port}")),
     )
     defers_done: ClassVar[bool] = True

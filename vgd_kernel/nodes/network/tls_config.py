@@ -14,12 +14,14 @@ from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.folders import Input, folder_of, inputs_named
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import to_text
 from vgd_kernel.model.node import hidden_field
 from vgd_kernel.model.system_errors import described
 from vgd_kernel.model.typed import environment_text
-from vgd_kernel.nodes.network._forms import TLS_CONFIG
 from vgd_kernel.nodes.network._tls import Material, from_pkcs12
+
+_FILES = {"certType": ["files"]}
 
 
 class TlsConfig(NodeWithCredentials):
@@ -44,7 +46,22 @@ class TlsConfig(NodeWithCredentials):
         outputs=0,
         config=True,
         tags=("ssl", "certificate", "key"),
-        form=TLS_CONFIG,
+        form={
+            "certType": hint(
+                "Keys from",
+                labels={"files": "files (PEM)", "pfx": "a PKCS#12 file", "env": "the environment"},
+            ),
+            "cert": hint(when=_FILES),
+            "key": hint(when=_FILES),
+            "p12": hint(when={"certType": ["pfx"]}),
+            "certEnv": hint(when={"certType": ["env"]}),
+            "keyEnv": hint(when={"certType": ["env"]}),
+            "caEnv": hint(when={"certType": ["env"]}),
+            "ca": hint(when=_FILES),
+            "verifyservercert": hint(),
+            "servername": hint(),
+            "alpnprotocol": hint(),
+        },
     )
     credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {
         "certdata": "text",

@@ -11,9 +11,9 @@ from pydantic import Field
 
 from vgd_kernel.model import ByField, Context, Label, Message, Node, NodeSpec, text_field
 from vgd_kernel.model.fields import Text
-from vgd_kernel.nodes.network._forms import UDP_IN
+from vgd_kernel.model.form import hint
 from vgd_kernel.nodes.network._listening import keep_binding
-from vgd_kernel.nodes.network._tcp_values import port_of
+from vgd_kernel.nodes.network._tcp_values import BYTES_LABELS, port_of
 from vgd_kernel.nodes.network._udp import UdpSocket, error_name, join_group, sockets_of
 
 
@@ -39,7 +39,14 @@ class UdpIn(Node):
             )
         },
         tags=("datagram", "multicast", "socket"),
-        form=UDP_IN,
+        form={
+            "multicast": hint("Listen for", labels={"false": "UDP messages", "true": "multicasts"}),
+            "group": hint(when={"multicast": ["true"]}),
+            "iface": hint(description="", when={"multicast": ["true"]}),
+            "port": hint(),
+            "ipv": hint(labels={"udp4": "IPv4", "udp6": "IPv6"}),
+            "datatype": hint(labels=BYTES_LABELS),
+        },
         labels=(Label("udp {port}", {"multicast": ["false"]}), Label("udp {group}:{port}")),
     )
 

@@ -12,8 +12,8 @@ from pydantic import Field
 
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import Flag, Text
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import to_number, to_text
-from vgd_kernel.nodes.network._forms import UDP_OUT
 from vgd_kernel.nodes.network._tcp_values import datagram, port_of
 from vgd_kernel.nodes.network._udp import UdpSocket, error_name, join_group, sockets_of
 
@@ -29,13 +29,31 @@ class UdpOut(Node):
     """
 
     spec = NodeSpec(
-        type="udp out", category="network", color="#C0C0C0", icon="link",
+        type="udp out",
+        category="network",
+        color="#C0C0C0",
+        icon="link",
         outputs=0,
         align_right=True,
         tags=("datagram", "multicast", "broadcast", "socket"),
-        form=UDP_OUT,
+        form={
+            "multicast": hint(
+                "Send a",
+                labels={
+                    "false": "UDP message",
+                    "broad": "broadcast message",
+                    "multi": "multicast message",
+                },
+            ),
+            "addr": hint(),
+            "port": hint(),
+            "iface": hint(description="", when={"multicast": ["multi"]}),
+            "ipv": hint(labels={"udp4": "IPv4", "udp6": "IPv6"}),
+            "outport": hint(),
+            "base64": hint(),
+        },
         labels=(Label("udp {addr}:{port}"),),
-    )  # fmt: skip
+    )
     defers_done: ClassVar[bool] = True
 
     addr: Text = text_field("", title="Address", description="Empty: msg.ip.")

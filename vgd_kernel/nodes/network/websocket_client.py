@@ -9,11 +9,11 @@ from pydantic import Field, PrivateAttr
 
 from vgd_kernel.model import Context, Node, NodeSpec, config_field, text_field
 from vgd_kernel.model.fields import NumberText, Text, number
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import to_text
 from vgd_kernel.model.network import HttpClient, MessageSocket, NetworkTimes, SocketCall
-from vgd_kernel.nodes.network._forms import WEBSOCKET_CLIENT
 from vgd_kernel.nodes.network._headers import Header
-from vgd_kernel.nodes.network._websockets import Sockets
+from vgd_kernel.nodes.network._websockets import WHOLE_MESSAGE_HINT, Sockets
 
 
 class WebsocketClient(Node):
@@ -32,7 +32,7 @@ class WebsocketClient(Node):
         inputs=0,
         outputs=0,
         config=True,
-        form=WEBSOCKET_CLIENT,
+        form={"path": hint(), "tls": hint("TLS", ""), "wholemsg": WHOLE_MESSAGE_HINT},
     )
 
     path: Text = text_field("", title="URL", description="ws://host/path")

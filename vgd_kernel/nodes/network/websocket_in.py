@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from vgd_kernel.model import Context, Node, NodeSpec, config_field
 from vgd_kernel.model.fields import Text
-from vgd_kernel.nodes.network._forms import WEBSOCKET_NODE
+from vgd_kernel.nodes.network._websockets import WEBSOCKET_NODE
 
 
 class WebsocketIn(Node):

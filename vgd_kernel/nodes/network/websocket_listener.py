@@ -9,9 +9,9 @@ from pydantic import Field, PrivateAttr
 from vgd_kernel.model import Context, Node, NodeSpec, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.network import HttpServer
-from vgd_kernel.nodes.network._forms import WEBSOCKET_LISTENER
-from vgd_kernel.nodes.network._websockets import Sockets
+from vgd_kernel.nodes.network._websockets import WHOLE_MESSAGE_HINT, Sockets
 
 
 class WebsocketListener(Node):
@@ -29,7 +29,7 @@ class WebsocketListener(Node):
         inputs=0,
         outputs=0,
         config=True,
-        form=WEBSOCKET_LISTENER,
+        form={"path": hint(), "wholemsg": WHOLE_MESSAGE_HINT},
     )
 
     path: Text = text_field("", title="Path")

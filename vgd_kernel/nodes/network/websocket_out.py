@@ -8,8 +8,7 @@ from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receiv
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.javascript_values import to_json_text, to_text, type_name
 from vgd_kernel.model.pieces import piece_of
-from vgd_kernel.nodes.network._forms import WEBSOCKET_NODE
-from vgd_kernel.nodes.network._websockets import Sockets
+from vgd_kernel.nodes.network._websockets import WEBSOCKET_NODE, Sockets
 
 
 class WebsocketOut(Node):

@@ -11,6 +11,7 @@ from pydantic import Field
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, Text
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import parse_float, type_name
 from vgd_kernel.nodes.parser._csv_keeping import keep
 from vgd_kernel.nodes.parser._csv_legacy import LegacyReader
@@ -18,7 +19,6 @@ from vgd_kernel.nodes.parser._csv_names import LegacyNames
 from vgd_kernel.nodes.parser._csv_options import CsvOptions
 from vgd_kernel.nodes.parser._csv_reading import BAD_TEMPLATE, CsvInput, Reader, RfcReader
 from vgd_kernel.nodes.parser._csv_writer import LegacyWriter, RfcWriter, Writer
-from vgd_kernel.nodes.parser._forms import CSV
 
 
 class Csv(Node):
@@ -37,11 +37,49 @@ class Csv(Node):
     """
 
     spec = NodeSpec(
-        type="csv", category="parser", color="#DEBD5C", icon="table",
+        type="csv",
+        category="parser",
+        color="#DEBD5C",
+        icon="table",
         accepts={"payload": ("string", "object", "array", "buffer", "table", "null")},
         tags=("comma", "separated", "parse", "table", "columns"),
-        form=CSV,
-    )  # fmt: skip
+        form={
+            "temp": hint(),
+            "sep": hint(
+                description="",
+                widget="choice",
+                open=True,
+                labels={
+                    ",": "comma",
+                    "\\t": "tab",
+                    " ": "space",
+                    ";": "semicolon",
+                    ":": "colon",
+                    "#": "hash",
+                },
+            ),
+            "spec": hint(description="", labels={"rfc": "RFC 4180", "": "Legacy"}),
+            "skip": hint(section="CSV to object"),
+            "hdrin": hint(section="CSV to object"),
+            "strings": hint(section="CSV to object"),
+            "include_empty_strings": hint(section="CSV to object"),
+            "include_null_values": hint(section="CSV to object"),
+            "multi": hint(
+                description="",
+                labels={"one": "a message per row", "mult": "a single message with a list"},
+                section="CSV to object",
+            ),
+            "hdrout": hint(
+                labels={"none": "never", "once": "once, until msg.reset", "all": "always"},
+                section="Object to CSV",
+            ),
+            "ret": hint(
+                widget="choice",
+                labels={"\\n": "Linux (\\n)", "\\r": "Mac (\\r)", "\\r\\n": "Windows (\\r\\n)"},
+                section="Object to CSV",
+            ),
+        },
+    )
     always_returns: ClassVar[bool] = True
     defers_done: ClassVar[bool] = True
 

@@ -20,10 +20,10 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import PathText, Text
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import to_text, truthy, type_name
 from vgd_kernel.model.typed import compile_input, compile_target
 from vgd_kernel.nodes.parser import _html
-from vgd_kernel.nodes.parser._forms import HTML
 
 
 class Html(Node):
@@ -48,7 +48,29 @@ class Html(Node):
         icon="file",
         accepts={"=property": ("string", "buffer", "object", "array")},
         tags=("scrape", "css", "select", "web", "parse"),
-        form=HTML,
+        form={
+            "property": hint("Property msg."),
+            "tag": hint(),
+            "ret": hint(
+                description="",
+                labels={
+                    "html": "the HTML content of the elements",
+                    "text": "only the text of the elements",
+                    "attr": "an object of the attributes",
+                    "compl": "attributes and HTML content",
+                },
+            ),
+            "chr": hint(when={"ret": ["compl"]}),
+            "as": hint(
+                "",
+                "",
+                labels={
+                    "single": "in one message, as a list",
+                    "multi": "in many messages, one each",
+                },
+            ),
+            "outproperty": hint("Set the result in msg."),
+        },
         labels=(Label("{tag}"),),
     )
     always_returns: ClassVar[bool] = True

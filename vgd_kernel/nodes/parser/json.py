@@ -19,9 +19,9 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Flag, PathText
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import to_json_text, to_text, truthy, type_name
 from vgd_kernel.model.typed import compile_input, compile_target, parse_json
-from vgd_kernel.nodes.parser._forms import JSON
 from vgd_kernel.nodes.parser._schema import Finding, compile_schema, findings_text
 
 _TEXT = (str, bytes, bytearray)
@@ -49,7 +49,18 @@ class Json(Node):
         gives={"=property": ByField("action", {"str": ("string",)})},
         keeps=True,
         tags=("parse", "text", "convert", "schema", "validate"),
-        form=JSON,
+        form={
+            "action": hint(
+                description="",
+                labels={
+                    "": "Convert between text and object",
+                    "str": "Always convert to text",
+                    "obj": "Always convert to an object",
+                },
+            ),
+            "property": hint("Property msg."),
+            "pretty": hint(when={"action": ["", "str"]}),
+        },
     )
     always_returns: ClassVar[bool] = True
 

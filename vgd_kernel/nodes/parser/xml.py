@@ -8,11 +8,11 @@ from typing import Any, ClassVar
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import PathText, Text
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_libraries import library
 from vgd_kernel.model.javascript_values import type_name
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.typed import compile_input, compile_target
-from vgd_kernel.nodes.parser._forms import XML
 from vgd_kernel.nodes.parser._xml_options import READING, WRITING, merged
 from vgd_kernel.nodes.parser._xml_reader import read_xml
 from vgd_kernel.nodes.parser._xml_writer import XmlWriter
@@ -43,7 +43,7 @@ class Xml(Node):
         icon="file",
         accepts={"=property": ("string", "object", "array")},
         tags=("parse", "text", "convert"),
-        form=XML,
+        form={"property": hint("Property msg.")},
     )
     always_returns: ClassVar[bool] = True
 

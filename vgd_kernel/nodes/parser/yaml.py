@@ -8,10 +8,10 @@ from typing import Any, ClassVar
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import PathText
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import type_name
 from vgd_kernel.model.typed import compile_input, compile_target
 from vgd_kernel.model.yaml_text import yaml_reader
-from vgd_kernel.nodes.parser._forms import YAML
 from vgd_kernel.nodes.parser._yaml_writer import dump_yaml
 
 
@@ -32,7 +32,7 @@ class Yaml(Node):
         icon="file",
         accepts={"=property": ("string", "object", "array", "table")},
         tags=("parse", "text", "convert"),
-        form=YAML,
+        form={"property": hint("Property msg.")},
     )
     always_returns: ClassVar[bool] = True
 

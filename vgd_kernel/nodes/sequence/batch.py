@@ -18,9 +18,9 @@ from vgd_kernel.model.fields import (
     has_environment,
     number,
 )
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import to_number
 from vgd_kernel.nodes.sequence._batches import ByCount, ByTime, ByTopic
-from vgd_kernel.nodes.sequence._forms import BATCH
 
 
 class BatchTopic(Item):
@@ -48,7 +48,21 @@ class Batch(Node):
         color="#E2D96E",
         icon="batch",
         tags=("group", "window", "interval", "concatenate", "sequence"),
-        form=BATCH,
+        form={
+            "mode": hint(
+                labels={
+                    "count": "Group by number of messages",
+                    "interval": "Group by time",
+                    "concat": "Join sequences",
+                }
+            ),
+            "count": hint(when={"mode": ["count"]}),
+            "overlap": hint(when={"mode": ["count"]}),
+            "honourParts": hint(when={"mode": ["count"]}),
+            "interval": hint("Interval (seconds)", "", when={"mode": ["interval"]}),
+            "allowEmptySequence": hint(when={"mode": ["interval"]}),
+            "topics": hint(when={"mode": ["concat"]}),
+        },
     )
     always_returns: ClassVar[bool] = True
     defers_done: ClassVar[bool] = True

@@ -19,11 +19,14 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Flag, PathText, Text, check_input, checked, field
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.typed import parse_json, to_buffer
-from vgd_kernel.nodes.sequence._forms import JOIN
 from vgd_kernel.nodes.sequence._joiner import Joiner
 from vgd_kernel.nodes.sequence._parts import unescape
 from vgd_kernel.nodes.sequence._reducer import Reducer
+
+_CUSTOM = {"mode": ["custom"]}
+_REDUCE = {"mode": ["reduce"]}
 
 
 class Join(Node):
@@ -48,7 +51,39 @@ class Join(Node):
         color="#E2D96E",
         icon="join",
         tags=("combine", "merge", "collect", "reduce", "sequence"),
-        form=JOIN,
+        form={
+            "mode": hint(
+                labels={
+                    "auto": "Automatic: reverses a split",
+                    "custom": "Manual",
+                    "reduce": "Reduce a sequence",
+                }
+            ),
+            "property": hint("Combine each", labels={"full": "complete message"}, when=_CUSTOM),
+            "build": hint(
+                "To create",
+                labels={
+                    "string": "a text",
+                    "buffer": "a buffer",
+                    "array": "a list",
+                    "object": "an object of keys and values",
+                    "merged": "a merged object",
+                },
+                when=_CUSTOM,
+            ),
+            "key": hint("With the key msg.", "", when={**_CUSTOM, "build": ["object"]}),
+            "joiner": hint(when={**_CUSTOM, "build": ["string", "buffer"]}),
+            "useparts": hint(when={**_CUSTOM, "build": ["object", "merged", "array"]}),
+            "count": hint("After a number of messages", "", when=_CUSTOM),
+            "accumulate": hint(
+                "And with every later message", when={**_CUSTOM, "build": ["object", "merged"]}
+            ),
+            "timeout": hint("After a timeout from the first message (seconds)", "", when=_CUSTOM),
+            "reduceExp": hint(when=_REDUCE),
+            "reduceInit": hint(when=_REDUCE),
+            "reduceFixup": hint(when=_REDUCE),
+            "reduceRight": hint(when=_REDUCE),
+        },
         marks=(
             Label(" {count}+", {"mode": ["custom"], "accumulate": [True]}),
             Label(" {count}", {"mode": ["custom"]}),

@@ -18,9 +18,9 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, Text, check_input, checked
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.jsonata import compile_jsonata
 from vgd_kernel.model.typed import compile_input, compile_target
-from vgd_kernel.nodes.sequence._forms import SORT
 from vgd_kernel.nodes.sequence._order import INVALID, named, ordered
 from vgd_kernel.nodes.sequence._sequence_sorter import SequenceSorter
 
@@ -43,7 +43,20 @@ class Sort(Node):
         color="#E2D96E",
         icon="sort",
         tags=("order", "array", "sequence", "ascending"),
-        form=SORT,
+        form={
+            "targetType": hint(
+                "Sort",
+                "",
+                labels={"msg": "a list in the message", "seq": "the messages of a sequence"},
+                widget="",
+            ),
+            "target": hint("The list is", when={"targetType": ["msg"]}),
+            "msgKey": hint(
+                "Key", labels={"elem": "the value of an item"}, when={"targetType": ["msg"]}
+            ),
+            "seqKey": hint("Key", when={"targetType": ["seq"]}),
+            "order": hint(labels={"ascending": "Ascending", "descending": "Descending"}),
+        },
     )
     always_returns: ClassVar[bool] = True
     defers_done: ClassVar[bool] = True

@@ -20,10 +20,10 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.fields import NumberText, PathText, Text, checked, has_environment
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import parse_float, type_name
 from vgd_kernel.model.table_values import own_list
 from vgd_kernel.model.typed import compile_input, compile_target, parse_json, to_buffer
-from vgd_kernel.nodes.sequence._forms import SPLIT
 from vgd_kernel.nodes.sequence._parts import unescape
 from vgd_kernel.nodes.sequence._splitter import Separator, Splitter
 
@@ -54,7 +54,13 @@ class Split(Node):
         icon="split",
         accepts={"=property": ("string", "buffer", "object", "array", "table")},
         tags=("array", "lines", "parts", "sequence"),
-        form=SPLIT,
+        form={
+            "property": hint("Property msg."),
+            "splt": hint("Texts and buffers at", labels={"len": "fixed length"}),
+            "stream": hint("As a stream of messages"),
+            "arraySplt": hint("Lists, items per message"),
+            "addname": hint("Objects, key goes to msg."),
+        },
     )
     always_returns: ClassVar[bool] = True
     defers_done: ClassVar[bool] = True

@@ -13,6 +13,7 @@ from vgd_kernel.model import UNDEFINED, Context, Message
 from vgd_kernel.model.errors import FlowError, ThrownError
 from vgd_kernel.model.fields import check_input, field
 from vgd_kernel.model.folders import Access, file_locator
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_text import code_units, from_base64
 from vgd_kernel.model.javascript_values import to_text
 from vgd_kernel.model.system_errors import described
@@ -26,6 +27,25 @@ _CODECS = {
     "none": "utf-8", "native": "utf-8", "ucs2": "utf-16-le", "utf16le": "utf-16-le",
     "binary": "latin-1", "windows31j": "cp932", "euccn": "gb2312", "ksc5601": "cp949",
 }  # fmt: skip
+
+ENCODING_HINT = hint(
+    description="",
+    widget="choice",
+    open=True,
+    labels={
+        "none": "default (UTF-8)",
+        "setbymsg": "set by msg.encoding",
+        "utf8": "UTF-8",
+        "utf16le": "UTF-16 LE",
+        "latin1": "Latin 1",
+        "ascii": "ASCII",
+        "windows-1252": "Windows 1252",
+        "shift_jis": "Shift JIS",
+        "gb18030": "GB 18030",
+        "base64": "Base64",
+        "hex": "Hex",
+    },
+)
 
 
 class FileError(FlowError):
@@ -189,6 +209,7 @@ class Decoder:
 
 
 __all__ = (
+    "ENCODING_HINT",
     "FILENAME_TYPES",
     "Decoder",
     "FileError",

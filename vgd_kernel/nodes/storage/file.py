@@ -12,6 +12,7 @@ from pydantic import Field, model_validator
 from vgd_kernel.model import (
     UNDEFINED,
     Context,
+    Label,
     Message,
     Node,
     NodeSpec,
@@ -22,9 +23,11 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.folders import Input, inputs_named
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.javascript_values import to_json_text, to_text, type_name
 from vgd_kernel.nodes.storage._file_writer import NOT_APPENDED, FileQueue, Task, write
 from vgd_kernel.nodes.storage._files import (
+    ENCODING_HINT,
     FILENAME_TYPES,
     check_filename,
     compile_filename,
@@ -32,7 +35,8 @@ from vgd_kernel.nodes.storage._files import (
     file_error,
     located,
 )
-from vgd_kernel.nodes.storage._forms import FILE, FILE_LABELS
+
+_WRITING = {"overwriteFile": ["false", "true"]}
 
 
 class File(Node):
@@ -58,8 +62,26 @@ class File(Node):
         icon="file",
         label="write file",
         tags=("save", "append", "delete", "disk", "log"),
-        form=FILE,
-        labels=FILE_LABELS,
+        form={
+            "filename": hint(),
+            "overwriteFile": hint(
+                description="",
+                labels={
+                    "false": "Append to the file",
+                    "true": "Overwrite the file",
+                    "delete": "Delete the file",
+                },
+            ),
+            "appendNewline": hint(when=_WRITING),
+            "createDir": hint(when=_WRITING),
+            "encoding": hint(**{**ENCODING_HINT, "when": _WRITING}),
+        },
+        labels=(
+            Label("delete {filename}", {"filenameType": ["str"], "overwriteFile": ["delete"]}),
+            Label("delete env.{filename}", {"filenameType": ["env"], "overwriteFile": ["delete"]}),
+            Label("{filename}", {"filenameType": ["str"]}),
+            Label("env.{filename}", {"filenameType": ["env"]}),
+        ),
     )
     defers_done: ClassVar[bool] = True
 

@@ -13,6 +13,7 @@ from pydantic import Field, model_validator
 
 from vgd_kernel.model import (
     Context,
+    Label,
     Message,
     Node,
     NodeSpec,
@@ -26,8 +27,9 @@ from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.folders import Input, inputs_named
+from vgd_kernel.model.form import hint
 from vgd_kernel.nodes.storage import _files
-from vgd_kernel.nodes.storage._forms import FILE_IN, FILE_IN_LABELS
+from vgd_kernel.nodes.storage._files import ENCODING_HINT
 
 CHUNK_BYTES = 64 * 1024
 """How much is read at a time; Node.js's streams read as much."""
@@ -46,12 +48,32 @@ class FileIn(Node):
     """
 
     spec = NodeSpec(
-        type="file in", category="storage", color="#DEB887", icon="file",
+        type="file in",
+        category="storage",
+        color="#DEB887",
+        icon="file",
         label="read file",
         tags=("load", "lines", "stream", "disk"),
-        form=FILE_IN,
-        labels=FILE_IN_LABELS,
-    )  # fmt: skip
+        form={
+            "filename": hint(),
+            "format": hint(
+                description="",
+                labels={
+                    "utf8": "a single text",
+                    "lines": "a message per line",
+                    "": "a single buffer",
+                    "stream": "a stream of buffers",
+                },
+            ),
+            "encoding": hint(**{**ENCODING_HINT, "when": {"format": ["utf8", "lines"]}}),
+            "sendError": hint(when={"format": ["", "utf8"]}),
+            "allProps": hint(when={"format": ["lines", "stream"]}),
+        },
+        labels=(
+            Label("{filename}", {"filenameType": ["str"]}),
+            Label("env.{filename}", {"filenameType": ["env"]}),
+        ),
+    )
     defers_done: ClassVar[bool] = True
 
     filename: Text = typed_field(
