@@ -1,4 +1,4 @@
-// moment with its zones and languages, for `vgd_kernel/model/moments.py`. Nothing is kept between
+// moment with its zones and languages, for `vgd_kernel/model/js/moments.py`. Nothing is kept between
 // calls: a moment travels as `{moment: state}`, any other value as `{value}`, undefined as `{}`.
 import moment from 'moment-timezone';
 import 'moment/min/locales.js';

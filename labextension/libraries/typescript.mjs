@@ -1,4 +1,4 @@
-// sucrase, for `vgd_kernel/nodes/function/_typescript.py`. It keeps every line where it was.
+// sucrase, for `vgd_kernel/nodes/function/_javascript/typescript.py`. It keeps every line where it was.
 
 // Its source maps ask for a TextDecoder when they are loaded, and do without one.
 globalThis['__parts'] ??= { util: {} };

@@ -1,4 +1,4 @@
-// js-yaml, for `vgd_kernel/model/yaml_text.py`.
+// js-yaml, for `vgd_kernel/model/js/yaml_text.py`.
 import { load } from 'js-yaml';
 
 const isScalar = value =>

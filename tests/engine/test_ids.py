@@ -3,7 +3,7 @@
 import random
 from itertools import islice
 
-from vgd_kernel.engine.ids import new_ids
+from vgd_kernel.engine.run import new_ids
 
 
 def test_ids_are_sixteen_hex_digits_and_differ():

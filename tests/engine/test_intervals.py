@@ -4,8 +4,8 @@ from types import CellType
 
 import pytest
 
-from vgd_kernel.engine.intervals import MOST_AT_ONCE, Interval
 from vgd_kernel.engine.ports import Inbox
+from vgd_kernel.engine.timers import MOST_AT_ONCE, Interval
 from vgd_kernel.testing import VirtualClock
 
 

@@ -5,8 +5,8 @@ from typing import Any
 import pytest
 
 from vgd_kernel.model.errors import ThrownError
-from vgd_kernel.model.javascript_kinds import BigInt, FunctionValue, ObjectValue, SymbolValue
-from vgd_kernel.model.javascript_values import to_json_text, to_text, type_name
+from vgd_kernel.model.js.kinds import BigInt, FunctionValue, ObjectValue, SymbolValue
+from vgd_kernel.model.js.values import to_json_text, to_text, type_name
 from vgd_kernel.model.message import clone
 
 

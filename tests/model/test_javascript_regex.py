@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.model import javascript_regex
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.javascript_regex import compile_regex, replacer
+from vgd_kernel.model.js import regex
+from vgd_kernel.model.js.regex import compile_regex, replacer
 
 
 @pytest.mark.parametrize(
@@ -61,4 +61,4 @@ def test_any_pattern_compiles_or_is_an_expression_error(source: str) -> None:
 
 
 def test_the_examples_of_the_module_hold() -> None:
-    assert doctest.testmod(javascript_regex).failed == 0
+    assert doctest.testmod(regex).failed == 0

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.model import javascript_values, json_text
-from vgd_kernel.model.json_text import MOST_LEVELS, quick_json
+from vgd_kernel.model.js import json_text, values
+from vgd_kernel.model.js.json_text import MOST_LEVELS, quick_json
 
 LEAVES = st.none() | st.booleans() | st.integers() | st.floats() | st.text() | st.binary()
 VALUES = st.recursive(
@@ -19,7 +19,7 @@ VALUES = st.recursive(
 )
 
 
-by_python = javascript_values._careful_json
+by_python = values._careful_json
 
 
 @pytest.mark.parametrize(

@@ -4,9 +4,9 @@ import doctest
 
 import pytest
 
-from vgd_kernel.model import jsonata_errors, jsonata_ranges
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.jsonata import compile_jsonata
+from vgd_kernel.model.js import jsonata_errors, jsonata_rewriting
+from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.testing import FakeContext
 
 
@@ -75,7 +75,7 @@ def test_a_message_of_endless_levels_with_bytes_is_an_error():
 
 
 def test_a_range_stands_between_items_of_a_list() -> None:
-    assert doctest.testmod(jsonata_ranges).failed == 0
+    assert doctest.testmod(jsonata_rewriting).failed == 0
     with pytest.raises(ExpressionError, match=r'Expected "\]", got "\.\."'):
         compile_jsonata("payload[0..1]")
     assert compile_jsonata("payload[[0..1]]")({"payload": [1, 2, 3]}) == [1, 2]

@@ -4,9 +4,9 @@ import doctest
 
 import pytest
 
-from vgd_kernel.model import jsonata_naming
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.jsonata import compile_jsonata
+from vgd_kernel.model.js import jsonata_naming
+from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.message import UNDEFINED
 
 VALUE = {"deep": [1]}

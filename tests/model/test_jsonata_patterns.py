@@ -7,9 +7,10 @@ from typing import Any
 
 import pytest
 
-from vgd_kernel.model import UNDEFINED, jsonata_patterns
+from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.jsonata import compile_jsonata
+from vgd_kernel.model.js import jsonata_rewriting
+from vgd_kernel.model.js.jsonata import compile_jsonata
 
 
 @pytest.mark.parametrize(
@@ -44,4 +45,4 @@ def test_a_wrong_pattern_is_told_when_it_is_written() -> None:
 
 
 def test_the_examples_in_the_docstrings_hold() -> None:
-    assert doctest.testmod(jsonata_patterns).failed == 0
+    assert doctest.testmod(jsonata_rewriting).failed == 0

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from vgd_kernel.model import jsonata_errors, jsonata_rewriting
-from vgd_kernel.model.jsonata import compile_jsonata
+from vgd_kernel.model.js import jsonata_errors, jsonata_rewriting
+from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.testing import FakeContext
 
 LEAP_DAY = '$moment("2024-02-29T13:05:09.123Z")'

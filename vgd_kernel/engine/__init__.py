@@ -12,10 +12,8 @@ from vgd_kernel.engine.counters import NodeCounters
 from vgd_kernel.engine.deployer import PlannedDeployment
 from vgd_kernel.engine.deployment import Deployed
 from vgd_kernel.engine.differences import DeployKind
-from vgd_kernel.engine.launch import start
 from vgd_kernel.engine.metrics import NodeMetrics, PortMetrics
-from vgd_kernel.engine.options import RunOptions
-from vgd_kernel.engine.run import Run
+from vgd_kernel.engine.run import Run, RunOptions, start
 
 __all__ = (
     "Clock",

@@ -7,9 +7,9 @@ from dataclasses import asdict, dataclass
 from typing import Any
 
 from vgd_kernel.engine.load import Load
-from vgd_kernel.engine.node_context import World
 from vgd_kernel.engine.ports import Target
 from vgd_kernel.engine.sizes import estimated_bytes
+from vgd_kernel.engine.world import World
 from vgd_kernel.model.limits import QueuePolicy
 
 _MEASURED = 256

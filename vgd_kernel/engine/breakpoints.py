@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from typing import Any
 
-from vgd_kernel.engine.conditions import Language
+from vgd_kernel.model.expressions import Language, compile_expression
 from vgd_kernel.model.hooks import ReceiveEvent, SendEvent
-from vgd_kernel.model.message import Message
+from vgd_kernel.model.message import UNDEFINED, Message
 
 Place = tuple[str, int, str]
 """Wire: source, port, target; input of a node: empty, 0, node."""
@@ -64,4 +65,29 @@ class Held:
         return self.event.msg
 
 
-__all__ = ("Breakpoint", "Held", "Place")
+# Conditions over messages, as a person writes them at a breakpoint: Python or JSONata.
+
+
+def compile_condition(text: str, language: Language) -> Callable[[Message], bool]:
+    """Return what tells whether a message is meant; one that cannot be judged is not.
+
+    In Python ``msg.payload`` is ``msg["payload"]``, as it stands in function nodes.
+
+    Raises:
+        ExpressionError: The text does not parse, or names what is not there.
+    """
+    if not text:
+        return lambda msg: True
+    evaluate = compile_expression(text, language, role="condition")
+    return lambda msg: _judged(lambda: evaluate(msg))
+
+
+def _judged(evaluate: Callable[[], Any]) -> bool:
+    try:
+        result = evaluate()
+    except Exception:  # noqa: BLE001 - a condition over a message of another shape
+        return False
+    return result is not UNDEFINED and bool(result)
+
+
+__all__ = ("Breakpoint", "Held", "Language", "Place", "compile_condition")

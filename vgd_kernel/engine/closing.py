@@ -10,9 +10,9 @@ import asyncio
 import inspect
 from collections.abc import Awaitable, Collection
 
-from vgd_kernel.engine.node_context import Closer, World
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.watchdog import Interrupted, Watch
+from vgd_kernel.engine.world import Closer, World
 
 STOP_LIMIT_S = 2.0
 """Seconds that all tasks and nodes of a run have to end."""

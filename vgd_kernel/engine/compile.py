@@ -9,7 +9,8 @@ from collections.abc import Collection, Container, Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, cast
 
-from vgd_kernel.engine.configs import Configs
+import msgspec
+
 from vgd_kernel.engine.environment import Environment
 from vgd_kernel.model.errors import NodeConfigError, Problem
 from vgd_kernel.model.expand import STATUS_TYPE, SUBFLOW_PREFIX, Expanded, expand
@@ -17,7 +18,7 @@ from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.graph import missing_target, unknown_type
 from vgd_kernel.model.graphs import GRAPH_TYPE, cut_graphs
 from vgd_kernel.model.limits import check_limits
-from vgd_kernel.model.node import Node
+from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
 from vgd_kernel.model.registry import Registry, has_type
 from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.model.wiring import wires_of
@@ -302,6 +303,57 @@ def _in_start_order(nodes: Mapping[str, NodePlan]) -> dict[str, NodePlan]:
 
 def _is_config(plan: NodePlan) -> bool:
     return plan.config is not None and plan.config.spec.config
+
+
+# Configs read from entries: each once, and one object for all nodes that say the same.
+#
+# Reading a config is what costs most when a flow starts (30 us), and the config is the largest part
+# of a node (1.5 KB). Configs are frozen and hold nothing of the document (no id, no place, no
+# wires), so equal ones are one; and what was read for a document is good for the next one, where
+# the entry is the same object.
+
+
+class Configs:
+    """Reads the configs of one plan."""
+
+    def __init__(self) -> None:
+        """Start without any."""
+        self._read: dict[tuple[type[Node], bytes], Node] = {}
+
+    def read(self, cls: type[Node], entry: Mapping[str, Any], problems: list[Problem]) -> Node:
+        """Return the config that runs.
+
+        Args:
+            cls: Type of the node.
+            entry: With environment values substituted.
+            problems: Gets what an author should mend.
+
+        Raises:
+            NodeConfigError: Nothing can run with it; the reasons are among the problems.
+        """
+        key = None if cls.spec.config else _key(cls, entry)  # users tell config nodes apart
+        found = None if key is None else self._read.get(key)
+        if found is not None:
+            return found
+        try:
+            config = cls.parse(entry)
+        except NodeConfigError as error:
+            problems += error.problems
+            return cls.load(entry)
+        if not cls.absent.keys() <= entry.keys():
+            config = cls.load(entry)
+        if key is not None:
+            self._read[key] = config
+        return config
+
+
+def _key(cls: type[Node], entry: Mapping[str, Any]) -> tuple[type[Node], bytes] | None:
+    """Return what two entries with one config have in common; None: the entry is no plain data."""
+    data = {name: value for name, value in entry.items() if name not in DOCUMENT_FIELDS}
+    try:
+        return cls, msgspec.msgpack.encode(data)  # as in JSON, but 1, 1.0 and true are different
+    except (TypeError, ValueError, OverflowError, RecursionError):
+        return None
 
 
 __all__ = ("NodePlan", "Plan", "compile_flow", "is_stale", "patch_plan")

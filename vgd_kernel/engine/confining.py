@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from vgd_kernel.engine.compile import Plan
 from vgd_kernel.model.confinement import SANDBOX_TYPE, TRUSTED, Policy
-
-if TYPE_CHECKING:
-    from vgd_kernel.engine.compile import Plan
 
 
 def asked_policy(plan: Plan) -> Policy:

@@ -10,9 +10,8 @@ from __future__ import annotations
 import itertools
 from collections.abc import Callable, Mapping
 
-from vgd_kernel.engine.breakpoints import Breakpoint, Held, Place
+from vgd_kernel.engine.breakpoints import Breakpoint, Held, Language, Place, compile_condition
 from vgd_kernel.engine.clock import Clock
-from vgd_kernel.engine.conditions import Language, compile_condition
 from vgd_kernel.engine.hooks import Hooks
 from vgd_kernel.engine.ports import Inbox
 from vgd_kernel.engine.reports import Reports

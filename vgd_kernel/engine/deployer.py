@@ -10,10 +10,10 @@ from vgd_kernel.engine.collector import without_collector
 from vgd_kernel.engine.compile import Plan
 from vgd_kernel.engine.deployment import Change, Deployed, deploy, plan_change, with_known
 from vgd_kernel.engine.differences import DeployKind, differences
-from vgd_kernel.engine.node_context import World
 from vgd_kernel.engine.references import Entries, References
 from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.starting import Starter
+from vgd_kernel.engine.world import World
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.graph import refuse

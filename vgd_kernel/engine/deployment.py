@@ -15,7 +15,6 @@ from vgd_kernel.engine.compile import NodePlan, Plan, compile_flow, is_stale, pa
 from vgd_kernel.engine.confining import asked_policy
 from vgd_kernel.engine.differences import Differences
 from vgd_kernel.engine.links import LINK_IN
-from vgd_kernel.engine.node_context import World
 from vgd_kernel.engine.order import Order
 from vgd_kernel.engine.readers import Readers
 from vgd_kernel.engine.references import Entries, other_entries
@@ -23,6 +22,7 @@ from vgd_kernel.engine.routing import Routing
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.starting import Starter
+from vgd_kernel.engine.world import World
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import Registry
 

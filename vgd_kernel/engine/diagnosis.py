@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from vgd_kernel.engine.readiness import is_source
+from vgd_kernel.engine.world import World
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.guests import Guest
 from vgd_kernel.model.wiring import wires_of
-
-if TYPE_CHECKING:
-    from vgd_kernel.engine.node_context import World
 
 IsEnd = Callable[[Mapping[str, Any]], bool]
 """Tells by the entry of a node whether a message has arrived there."""

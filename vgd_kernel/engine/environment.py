@@ -19,8 +19,8 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.expand import Expanded, environment_pairs
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.javascript_values import to_text
-from vgd_kernel.model.jsonata import compile_jsonata
+from vgd_kernel.model.js.jsonata import compile_jsonata
+from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import UNDEFINED, clone_value
 from vgd_kernel.model.secrecy import conceal
 from vgd_kernel.model.typed import constant_input

@@ -14,21 +14,19 @@ from collections.abc import Callable, Sequence
 from contextvars import Context
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from vgd_kernel.engine.lineage import Ancestor, handling
+from vgd_kernel.engine.lineage import handling
 from vgd_kernel.engine.reports import error_text
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.timers import Soon
+from vgd_kernel.engine.world import World
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.graphs import DONE, GraphShape
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.people import Question
 from vgd_kernel.model.pieces import END, piece_of
 from vgd_kernel.model.registry import canonical_type
-
-if TYPE_CHECKING:
-    from vgd_kernel.engine.node_context import World
 
 _SILENT = frozenset({"batch", "csv", "debug", "join", "rbe", "sort", "split", "switch", "xml"})
 """Types that answer at once, but do not say of every message that they are done with it."""
@@ -75,11 +73,8 @@ class Outcome:
 class GraphSteps:
     """The steps of one ``langgraph`` node; implements `vgd_kernel.model.graphs.StepReports`."""
 
-    def __init__(
-        self, world: World, start: str, lineage: Callable[[str], Sequence[Ancestor]]
-    ) -> None:
-        """Take the run, the id of the node, and what tells where a message id comes from."""
-        self._lineage = lineage
+    def __init__(self, world: World, start: str) -> None:
+        """Take the run and the id of the node."""
         self._world = world
         self._start = world.nodes[start]
         self._open: defaultdict[str, list[Outcome]] = defaultdict(list)
@@ -198,7 +193,7 @@ class GraphSteps:
         node = self._world.nodes.get(step)
         if len(outcomes) == 1 and node is not None and node.plan.builtin_type in _SILENT:
             return outcomes[0]
-        parents = {ancestor.parent for ancestor in self._lineage(msgid)} - {""}
+        parents = {ancestor.parent for ancestor in self._world.lineage(msgid)} - {""}
         if not parents and len(outcomes) == 1:  # made by a timer or a task of the node
             return outcomes[0]
         return next((outcome for outcome in outcomes if outcome.msgids & parents), None)

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Coroutine, Mapping
 from typing import Any
 
-from vgd_kernel.engine.node_context import NodeContext, World
+from vgd_kernel.engine.node_context import NodeContext
+from vgd_kernel.engine.world import World
 from vgd_kernel.model.context import ContextStore, Scope
 from vgd_kernel.model.events import LogLevel
 from vgd_kernel.model.flow import Entry

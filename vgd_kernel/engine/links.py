@@ -13,7 +13,7 @@ from typing import Any
 from vgd_kernel.engine.compile import Plan
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.model.errors import UnknownNodeError
-from vgd_kernel.model.javascript_values import to_text, truthy
+from vgd_kernel.model.js.values import to_text, truthy
 from vgd_kernel.model.message import Message
 
 LINK_IN = "link in"

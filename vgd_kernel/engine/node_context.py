@@ -2,110 +2,45 @@
 
 from __future__ import annotations
 
-import random
 from collections.abc import (
     Awaitable,
     Callable,
     Coroutine,
     Iterable,
-    Iterator,
     Mapping,
     MutableMapping,
 )
-from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, TypeVar
 
-from vgd_kernel.engine.activity import Activity
-from vgd_kernel.engine.clock import Clock
-from vgd_kernel.engine.commons import Commons
-from vgd_kernel.engine.compile import Plan
-from vgd_kernel.engine.contexts import Contexts
+from vgd_kernel.engine import diagnosis
+from vgd_kernel.engine.commons import Commons, Cooperating
+from vgd_kernel.engine.compile import NodePlan
 from vgd_kernel.engine.emit import Emit, make_emit
-from vgd_kernel.engine.limits import Limits
-from vgd_kernel.engine.links import Answer, Links, catches_may_return
-from vgd_kernel.engine.order import Order
-from vgd_kernel.engine.ports import Inbox
-from vgd_kernel.engine.readers import Readers
-from vgd_kernel.engine.reports import Reports, error_text
+from vgd_kernel.engine.graph_steps import GraphSteps
+from vgd_kernel.engine.links import Answer, catches_may_return
+from vgd_kernel.engine.reports import error_text
 from vgd_kernel.engine.running_node import RunningNode
-from vgd_kernel.engine.scheduler import Scheduler
-from vgd_kernel.engine.steps import senders, steps_before
-from vgd_kernel.engine.timers import Soon, Timers
-from vgd_kernel.engine.witnesses import Witnessing
+from vgd_kernel.engine.timers import Soon
+from vgd_kernel.engine.world import Closer, World
 from vgd_kernel.model.context import ContextStore, Scope, Send, Timer
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.events import DebugMessage, Displayed, LogLevel, StatusFill, StatusShape
+from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.message import READ_FROM, Message, clone, clone_value
 from vgd_kernel.model.node import Node
+from vgd_kernel.model.pieces import Pieces
 from vgd_kernel.model.placement import placement_of
 from vgd_kernel.model.witness import Witness
 
 ServiceT = TypeVar("ServiceT")
-Closer = Callable[[], Awaitable[None] | None]
-
-
-@dataclass(slots=True)
-class World:
-    """What all nodes of a run share; a deployment changes the plan, and what follows from it.
-
-    Attributes:
-        run_id: Id of the run.
-        plan: What runs.
-        readers: Ids of the nodes by which no message is changed.
-        order: Which nodes need not take turns.
-        nodes: The running nodes, by id.
-        clock: The run's time.
-        rng: The run's random numbers.
-        activity: Tasks.
-        timers: Timers.
-        reports: Events, statuses, errors.
-        contexts: Context stores and node states.
-        links: Calls of link in nodes.
-        limits: How much may wait in each flow.
-        services: Protocol to implementation.
-        new_id: Returns a fresh id, 16 hex digits.
-        new_ids: Returns what makes so many of them, for what is handled now.
-        source_id: Returns the id of a message that a node sends on its own.
-        send_all: Sends messages to port 0 of a node, each when its turn comes.
-        fire: Returns what takes due timers of a node.
-        queue: What is handled next.
-        run_name: Name of the run.
-        closers: What nodes want called at stop, in order of registration.
-        commons: What nodes share and offer.
-        witnesses: Id of a message to who waits for what becomes of it.
-    """
-
-    run_id: str
-    plan: Plan
-    readers: Readers
-    order: Order
-    nodes: dict[str, RunningNode]
-    clock: Clock
-    rng: random.Random
-    activity: Activity
-    timers: Timers
-    reports: Reports
-    contexts: Contexts
-    links: Links
-    limits: Limits
-    services: Mapping[type, Any]
-    new_id: Callable[[], str]
-    new_ids: Callable[[], Callable[[int], list[str]]]
-    source_id: Callable[[RunningNode], str]
-    send_all: Callable[[RunningNode, Iterator[Message]], None]
-    fire: Callable[[RunningNode], Inbox]
-    queue: Scheduler
-    run_name: str = ""
-    closers: list[tuple[RunningNode, Closer]] = field(default_factory=list)
-    commons: Commons = field(default_factory=Commons)
-    witnesses: dict[str, Witness] = field(default_factory=dict)
 
 
 def _drop(msg: Message) -> None:
     """Take a message that has nowhere to go."""
 
 
-class NodeContext(Witnessing):
+class NodeContext(Cooperating):
     """What one node may use; see `vgd_kernel.model.context.Context` for every method."""
 
     __slots__ = (
@@ -400,5 +335,90 @@ class NodeContext(Witnessing):
             )
         return found
 
+    def graph_steps(self) -> GraphSteps:
+        """Return what runs the steps behind this ``langgraph`` node."""
+        return GraphSteps(self._world, self.id)
 
-__all__ = ("Closer", "NodeContext", "World")
+    # `vgd_kernel.model.witness.WitnessContext`
+
+    def configs(self) -> Mapping[str, Node]:
+        """Return the config of each node that runs here."""
+        plans = {id: node.plan.config for id, node in self._world.nodes.items()}
+        return {id: config for id, config in plans.items() if config is not None}
+
+    def failure(self, node: str) -> str:
+        """Return why a node did not start; empty when it did."""
+        return " ".join(map(str, self.commons.left_out.get(node, ())))
+
+    def obstacle(self, is_end: diagnosis.IsEnd) -> Fault | None:
+        """Return a left-out node that keeps this node's messages from arriving."""
+        return diagnosis.obstacle(self._world, self.id, is_end)
+
+    def offered(self, name: str) -> Mapping[str, Callable[..., Any]]:
+        """Return what answers a question, by id of the nodes that do."""
+        offers = self.commons.offers
+        return {id: own[name].answer for id, own in offers.items() if name in own}
+
+    def witness(self, msgid: str, witness: Witness) -> Callable[[], None]:
+        """Make somebody the witness of a message; return what ends that."""
+        witnesses = self._world.witnesses
+        witnesses[msgid] = witness
+
+        def forget() -> None:
+            witnesses.pop(msgid, None)
+
+        return forget
+
+    def pieces(self, msg: Message, *, send: bool = True) -> Pieces:
+        """Begin the answer to a message as a stream; its witness hears of both ends."""
+        pieces = super().pieces(msg, send=send)
+        witness = self._world.witnesses.get(str(msg.get("_msgid", "")))
+        if witness is not None:
+            witness.began(self.id, msg)
+            pieces.on_end = partial(witness.ended, self.id)
+        return pieces
+
+
+# Which nodes, and which steps of a workflow, lead to a node.
+
+
+def steps_before(nodes: Mapping[str, NodePlan], id: str) -> tuple[str, ...]:
+    """Return the ids of the nearest steps whose messages come to a node, sorted.
+
+    What stands between two steps (a switch, a link, a subflow) is looked through. Costs a look at
+    all wires, so it is for nodes that work for a while.
+    """
+    sources: dict[str, list[str]] = {}
+    for node in nodes.values():
+        for port in node.wires:
+            for target in port:
+                sources.setdefault(target, []).append(node.id)
+    seen = {id}
+    waiting = [*sources.get(id, ())]
+    found = set()
+    while waiting:
+        source = waiting.pop()
+        if source in seen:
+            continue
+        seen.add(source)
+        config = nodes[source].config
+        if config is not None and config.spec.step:
+            found.add(source)
+        else:
+            waiting += sources.get(source, ())
+    return tuple(sorted(found))
+
+
+def senders(nodes: Mapping[str, NodePlan], id: str) -> list[tuple[str, str]]:
+    """Return id and name of the sender of each wire into a node, from the top of the canvas."""
+    plans = [node for node in nodes.values() for port in node.wires if id in port]
+    plans.sort(key=lambda node: (_place(node, "y"), _place(node, "x")))
+    return [(node.id, node.name) for node in plans]
+
+
+def _place(node: NodePlan, axis: str) -> float:
+    place = node.entry.get(axis)
+    return place if isinstance(place, int | float) else 0
+
+
+__all__ = ("NodeContext", "senders", "steps_before")

@@ -12,7 +12,7 @@ for whatever two nodes can share, since no node has to be known for it. Three sh
   before it takes up the next one. It need not where `Order.free` says so: there the others do the
   same things in the same order.
 * JavaScript that sees nothing but values of its message and the clock may run before its turn
-  (`nodes/function/_javascript_ahead`); what comes of it waits for the turn, and is dropped when
+  (`nodes/function/_javascript/ahead`); what comes of it waits for the turn, and is dropped when
   these values, or the time, are others then.
 
 `Order.free` is the second shortcut's proof, from the wires alone. Call a node *plain* when what it

@@ -19,14 +19,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
+from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.model.faults import START_LIMIT_S, Fault, FaultKind
 from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.status_texts import shown_status
-
-if TYPE_CHECKING:
-    from vgd_kernel.engine.running_node import RunningNode
 
 GRACE_S = 1.0
 """Time for a source that does not report its readiness to fail; a refusal takes milliseconds."""

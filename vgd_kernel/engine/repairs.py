@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import cached_property
 from typing import Any
 
 from vgd_kernel.engine.clock import TimerHandle
 from vgd_kernel.engine.deployer import Deployer
 from vgd_kernel.engine.deployment import Change, deploy
 from vgd_kernel.engine.load import Load
-from vgd_kernel.engine.node_context import World
-from vgd_kernel.engine.observed import Observed
 from vgd_kernel.engine.reports import OnError
 from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.starting import Starter
+from vgd_kernel.engine.world import World
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 
 
@@ -119,15 +117,4 @@ class Repairs:
             ease()
 
 
-class Repairable(Observed):
-    """The part of a `Run` that healing uses."""
-
-    _deployer: Deployer
-
-    @cached_property
-    def repairs(self) -> Repairs:
-        """What can be done to it without another document."""
-        return Repairs(self._world, self._starter, self._scheduler, self._deployer)
-
-
-__all__ = ("Repairable", "Repairs")
+__all__ = ("Repairs",)

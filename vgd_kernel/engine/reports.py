@@ -6,7 +6,7 @@ import logging
 import traceback
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from vgd_kernel.engine.clock import Clock
 from vgd_kernel.engine.readiness import Readiness
@@ -25,9 +25,6 @@ from vgd_kernel.model.events import (
 )
 from vgd_kernel.model.message import Message
 
-if TYPE_CHECKING:
-    from vgd_kernel.engine.tracer import Tracer
-
 logger = logging.getLogger(__name__)
 
 CODE = "<node"
@@ -44,6 +41,16 @@ Completed = Callable[[RunningNode, Message, str | BaseException | None], None]
 OnError = Callable[[str, str, str | BaseException, Message, bool], None]
 """Told the id of the node that failed, that of the node which it belongs to (`Routing.author`), the
 error, the message, and whether a catch node took it."""
+
+
+class Spans(Protocol):
+    """Where errors and counts go while a run is traced; `tracer.Tracer` implements it."""
+
+    def fail(self, node: RunningNode, text: str, msg: Message | None) -> None:
+        """Note an error of a node."""
+
+    def count(self, node: RunningNode, amounts: Mapping[str, float]) -> None:
+        """Note what a node has counted."""
 
 
 class Reports:
@@ -80,7 +87,7 @@ class Reports:
         self.started = False  # status nodes hear nothing of the start, as in Node-RED
         self.routing = routing
         self.readiness = Readiness(clock.now)
-        self.tracer: Tracer | None = None
+        self.tracer: Spans | None = None
         self.handled: Callable[[], Message | None] = lambda: None
 
     @property

@@ -5,55 +5,80 @@ from __future__ import annotations
 import asyncio
 import random
 import uuid
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from itertools import chain
 from typing import Any
 
+from vgd_kernel.engine import diagnosis
+from vgd_kernel.engine.accounting import FlowAccount, account
 from vgd_kernel.engine.activity import Activity
+from vgd_kernel.engine.barrier import AfterHandled, Barriers
 from vgd_kernel.engine.clock import Clock, LoopClock
 from vgd_kernel.engine.closing import close_nodes
-from vgd_kernel.engine.compile import Plan
+from vgd_kernel.engine.collector import without_collector
+from vgd_kernel.engine.commons import Commons
+from vgd_kernel.engine.compile import NodePlan, Plan, compile_flow
 from vgd_kernel.engine.contexts import Contexts
+from vgd_kernel.engine.counters import NodeCounters
 from vgd_kernel.engine.debugger import Debugger
 from vgd_kernel.engine.deployer import Deployer, PlannedDeployment
 from vgd_kernel.engine.deployment import Deployed
 from vgd_kernel.engine.differences import DeployKind
-from vgd_kernel.engine.feeding import Feeding
+from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.folder_use import FolderUse
-from vgd_kernel.engine.graph_steps import GraphSteps
 from vgd_kernel.engine.hooks import Hooks
-from vgd_kernel.engine.ids import new_ids
 from vgd_kernel.engine.interception import Interception
+from vgd_kernel.engine.ledger import Keeper
 from vgd_kernel.engine.limits import Limits
-from vgd_kernel.engine.lineage import Lineage
+from vgd_kernel.engine.lineage import Ancestor, Lineage
 from vgd_kernel.engine.links import Answer, Links
+from vgd_kernel.engine.load import Load
 from vgd_kernel.engine.meter import Meter
-from vgd_kernel.engine.metrics import Metrics
-from vgd_kernel.engine.node_context import World
-from vgd_kernel.engine.options import RunOptions
+from vgd_kernel.engine.metrics import Metrics, NodeMetrics
 from vgd_kernel.engine.order import Order
 from vgd_kernel.engine.readers import Readers
-from vgd_kernel.engine.repairs import Repairable
-from vgd_kernel.engine.reports import Reports
+from vgd_kernel.engine.recorder import Recorder
+from vgd_kernel.engine.repairs import Repairs
+from vgd_kernel.engine.reports import Observer, Reports
 from vgd_kernel.engine.routing import Routing
 from vgd_kernel.engine.running_node import RunningNode, Tap
 from vgd_kernel.engine.sampling import Sampler
 from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.starting import Starter
+from vgd_kernel.engine.tally import Tally
 from vgd_kernel.engine.timers import Timers
 from vgd_kernel.engine.tracer import Tracer
 from vgd_kernel.engine.watchdog import Watch
+from vgd_kernel.engine.world import World
 from vgd_kernel.model.confinement import TRUSTED, Policy
-from vgd_kernel.model.errors import PlatformError, QueueFullError
+from vgd_kernel.model.context_backend import ContextBackend
+from vgd_kernel.model.errors import (
+    FlowInvalidError,
+    PlatformError,
+    Problem,
+    QueueFullError,
+    UnknownNodeError,
+)
+from vgd_kernel.model.events import Event, StatusChanged
+from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.folders import FlowFolder
-from vgd_kernel.model.hooks import installed_hooks
-from vgd_kernel.model.limits import QueueLimit
-from vgd_kernel.model.message import Message
+from vgd_kernel.model.graph import refuse
+from vgd_kernel.model.hooks import Hook, installed_hooks
+from vgd_kernel.model.limits import QueueLimit, QueuePolicy
+from vgd_kernel.model.message import GIVEN_KEY, Message
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.tracing import Tracing
 
+_LOOK_S = 0.02
 
-class Run(Feeding, Repairable):
+_BATCH = 256
+"""Ids that are drawn at once: 30 ns each, against 250 ns one by one."""
+
+
+class Run:
     """A flow that runs in this process; made by `start`. All methods on the loop that started it.
 
     Attributes:
@@ -90,7 +115,6 @@ class Run(Feeding, Repairable):
         )
         activity = Activity(loop, self._scheduler, self._folder)
         self._world = self._make_world(plan, clock, rng, activity)
-        self.commons.graph_steps = lambda id: GraphSteps(self._world, id, self.lineage)
         self._let_look_in(clock)
         self._starter.attach(self._world, self._scheduler, self._interception)
         inner = self._world, self._starter, self._scheduler
@@ -170,6 +194,7 @@ class Run(Feeding, Repairable):
             send_all=self._starter.send_all,
             fire=self._starter.fire,
             queue=self._scheduler,
+            lineage=self._lineage.of,
         )
 
     def _let_look_in(self, clock: Clock) -> None:
@@ -306,6 +331,248 @@ class Run(Feeding, Repairable):
         """The context stores and node states, for what shows or changes them from outside."""
         return self._world.contexts
 
+    @cached_property
+    def repairs(self) -> Repairs:
+        """What can be done to it without another document."""
+        return Repairs(self._world, self._starter, self._scheduler, self._deployer)
+
+    # taking messages from outside
+
+    def _node(self, id: str) -> RunningNode:
+        node = self._nodes.get(id)
+        if node is None:
+            known = ", ".join(f'"{known}"' for known in list(self._nodes)[:8]) or "none"
+            raise UnknownNodeError(
+                f'no node "{id}" runs here; expected one of the running nodes ({known}). '
+                "Use the id of a node that is not disabled and has no problem."
+            )
+        return node
+
+    def send(self, node_id: str, msg: Message) -> None:
+        """Hand a message to a node's input; ``{}`` presses an inject node.
+
+        Args:
+            node_id: Id of the node.
+            msg: Owned by the node from now on; gets a ``_msgid`` when it has none.
+
+        Raises:
+            UnknownNodeError: No such node runs.
+        """
+        node = self._nodes.get(node_id) or self._node(node_id)
+        if not msg.get("_msgid"):
+            msg["_msgid"] = self._new_id()
+        if self.tracer.is_on:
+            self.tracer.offer(node, msg)
+        node.extra += 1
+        node.inbox.deliver(msg)
+
+    def send_all(self, node_id: str, msgs: Sequence[Message]) -> None:
+        """Hand messages to a node's input, for a fraction of the price of `send`.
+
+        Args:
+            node_id: Id of the node.
+            msgs: Each has a ``_msgid``, as messages have that a node has sent.
+
+        Raises:
+            UnknownNodeError: No such node runs.
+        """
+        node = self._node(node_id)
+        node.extra += len(msgs)
+        self._scheduler.deliver_all(node.inbox, msgs)
+
+    def inject(self, node_id: str, msg: Message) -> None:
+        """Hand a message to a node as a person does.
+
+        An inject node sends its own message, overridden by the properties of ``msg``. Every other
+        node, with or without a button, receives ``msg`` as it would over a wire.
+
+        Raises:
+            UnknownNodeError: No such node runs.
+        """
+        config = self._node(node_id).plan.config
+        if msg and config is not None and config.merges_sent_properties:
+            msg = {"_msgid": msg.get("_msgid"), GIVEN_KEY: msg}
+        self.send(node_id, msg)
+
+    def uncount(self, node_id: str) -> None:
+        """Take back that a node received a message: a hook held it back, and it never came.
+
+        Raises:
+            UnknownNodeError: No such node runs.
+        """
+        self._node(node_id).extra -= 1
+
+    async def room(self, node_id: str) -> None:
+        """Wait until the flow of a node can take more messages; for senders of many.
+
+        Raises:
+            UnknownNodeError: No such node runs.
+        """
+        await self._limits.room(self._node(node_id).plan.container)
+
+    def load(self, node_id: str) -> Load:
+        """Return what waits in the flow of a node, and who must know when that is too much.
+
+        Raises:
+            UnknownNodeError: No such node runs.
+        """
+        return self._limits.of(self._node(node_id).plan.container)
+
+    # looking, which changes nothing
+
+    @property
+    def problems(self) -> tuple[Problem, ...]:
+        """What was left out, and why; and which input files are missing."""
+        left_out = (p for problems in self._starter.left_out.values() for p in problems)
+        return (*self._world.plan.problems, *left_out, *self._folder.problems)
+
+    def reasons(self, node_id: str) -> tuple[Problem, ...]:
+        """Return why a node did not start and drops its messages; nothing when it takes them."""
+        if node_id in self._nodes:
+            return self._starter.left_out.get(node_id, ())
+        return diagnosis.left_out(self._world).get(node_id, ())
+
+    def faults(self) -> tuple[Fault, ...]:
+        """Return the nodes that do not work now: left out, failed, or still starting."""
+        return (*self._folder.faults(), *diagnosis.faults(self._world))
+
+    def start_failures(self) -> list[Fault]:
+        """Return the nodes that were left out or could not start; ask before the run stops.
+
+        A run with any has not done all of its work. See `wait_started` for those still starting.
+        """
+        return [fault for fault in self.faults() if fault.kind in ("left-out", "not-started")]
+
+    async def wait_started(self) -> None:
+        """Wait until every node is ready or has failed; at most `START_LIMIT_S`."""
+        while any(fault.kind == "starting" for fault in self.faults()):  # noqa: ASYNC110
+            await asyncio.sleep(_LOOK_S)  # a first message ends a start too, and has no event
+
+    def obstacle(
+        self, node_id: str, is_end: diagnosis.IsEnd, *, is_certain: bool = True
+    ) -> Fault | None:
+        """Return a left-out node between a node and its ends; see `diagnosis.obstacle`."""
+        return diagnosis.obstacle(self._world, node_id, is_end, is_certain=is_certain)
+
+    @property
+    def node_count(self) -> int:
+        """How many nodes run."""
+        return len(self._nodes)
+
+    @property
+    def queued(self) -> int:
+        """How many messages (and due timers) wait in the queue."""
+        return self._scheduler.pending
+
+    @cached_property
+    def _barriers(self) -> Barriers:
+        world = self._world
+        return Barriers(self._scheduler, world.activity, world.clock, lambda: self.node_count)
+
+    @property
+    def after_handled(self) -> AfterHandled:
+        """Call when messages, and all that came of them, are handled; see `Barriers.after`."""
+        return self._barriers.after
+
+    @property
+    def handled(self) -> int:
+        """How many messages (and due timers) were handled in all."""
+        return self._scheduler.handled - self._barriers.passed
+
+    @property
+    def commons(self) -> Commons:
+        """What nodes share and offer, the streams that they write, and work to give up."""
+        return self._world.commons
+
+    def observe(self, observer: Observer) -> Callable[[], None]:
+        """Hand every event of the run to an observer; return what ends that."""
+        return self._world.reports.observe(observer)
+
+    def plan_of(self, node_id: str) -> NodePlan | None:
+        """Return what was planned for a node, None when it does not run."""
+        node = self._nodes.get(node_id)
+        return None if node is None else node.plan
+
+    def counters(self) -> dict[str, NodeCounters]:
+        """Return the counts of all running nodes, by id."""
+        received = {id: node.extra for id, node in self._nodes.items()}
+        for node in self._nodes.values():
+            for wires, port in zip(node.plan.wires, node.ports, strict=False):
+                for id in wires:
+                    received[id] += port.sent_since_wired
+        return {
+            id: NodeCounters(received[id], node.sent, node.errors)
+            for id, node in self._nodes.items()
+        }
+
+    def seen_by(self, id: str) -> Any:
+        """Return a preview of a message that came to a node lately; None when there is none."""
+        return self._metrics.seen_by(id)
+
+    def tally(self) -> Tally:
+        """Return counts for who looks at them again and again, until it is closed."""
+        return Tally(self._world, self._scheduler, self._starter.owner)
+
+    def metrics(
+        self,
+        ids: Iterable[str] | None = None,
+        counts: Mapping[str, NodeCounters] | None = None,
+    ) -> dict[str, NodeMetrics]:
+        """Return counts, rates, durations, sizes and shares of time of nodes (all), by id.
+
+        Args:
+            ids: Of which nodes; all when absent.
+            counts: The counts of now, of who has them; looked up when absent.
+        """
+        return self._metrics.of_nodes(ids, counts)
+
+    def snapshot(self) -> dict[str, Any]:
+        """Return node states and context stores: plain data, for `RunOptions.snapshot`."""
+        return self._world.contexts.snapshot()
+
+    def accounting(self) -> dict[str, FlowAccount]:
+        """Return what each tab takes of memory and time, by id."""
+        return account(self._world, self._scheduler.waiting())
+
+    def record(self, *, limit: int = 10_000) -> Recorder:
+        """Record every delivery from now on, the newest ``limit``, until the recorder stops."""
+        return Recorder(self.hooks, self._nodes, self._world.contexts, self._world.clock, limit)
+
+    def lineage(self, msgid: str) -> tuple[Ancestor, ...]:
+        """Return from which messages and nodes an id comes: itself, its parent, and so on."""
+        return self._lineage.of(msgid)
+
+    def statuses(self) -> dict[str, StatusChanged]:
+        """Return the last status of each node that has set one, by id."""
+        return dict(self._world.reports.statuses)
+
+    async def idle(self, timeout_s: float | None = None) -> bool:
+        """Wait until nothing goes on any more without somebody who does something.
+
+        What is queued or running counts, and what a node holds for a time (delay, rate limit,
+        trigger, a join with a timeout): it is due. What is held until other messages come (half a
+        group of a join) or until a person lets it go (a breakpoint) does not count, nor does what
+        is repeated for ever (an inject interval) or comes from outside.
+
+        Args:
+            timeout_s: Longest wait; None: as long as it takes.
+
+        Returns:
+            False when the time was over first.
+        """
+        return await self._world.activity.wait_idle(timeout_s)
+
+    async def settled(self, timeout_s: float | None = None) -> bool:
+        """Wait until nothing is queued or running; timers may be due (virtual time stands still).
+
+        Args:
+            timeout_s: Longest wait; None: as long as it takes.
+
+        Returns:
+            False when the time was over first.
+        """
+        return await self._world.activity.wait_settled(timeout_s)
+
     # stopping
 
     def halt(self) -> None:
@@ -352,4 +619,103 @@ class Run(Feeding, Repairable):
                 await self.options.on_stopped()
 
 
-__all__ = ("Run",)
+@dataclass(frozen=True, slots=True)
+class RunOptions:
+    """Choices of one run.
+
+    Attributes:
+        name: Name of the run in logs, may be empty.
+        strict: Refuse to start anything when a type is unknown or a config is bad.
+        services: Protocol of `vgd_kernel.model.services` to its implementation.
+        environment: The process environment that nodes see.
+        global_context: First values of the global context.
+        node_time_limit_s: Seconds after which a synchronous handler is interrupted; None: never.
+        queue_limit: Messages that may wait in each flow (tab) that does not say so itself.
+        queue_policy: What happens to a flow with more; see `vgd_kernel.model.limits`.
+        most_queued: Messages that may wait in all flows together. When there are more, the flow
+            with the most is given up, and its node with the longest queue fails.
+        lineage: Message ids whose origin is remembered (`Run.lineage`), the newest.
+        hooks: ``NAME`` or ``NAME.LABEL`` to a function; see `vgd_kernel.model.hooks`.
+        clock: The loop's own clock when absent; a virtual one in tests.
+        seed: Seed of ids and random numbers; None: unpredictable.
+        context_stores: Names of context stores and what keeps them; None keeps one in memory
+            alone. Without any there is one, in memory.
+        default_store: Name of the store that is used where none is named; the first when empty.
+        snapshot: Result of `Run.snapshot` to go on from.
+        keeper: Keeps states and memory contexts beyond the run; what it kept before is gone on
+            from, in place of ``snapshot``.
+        observer: Gets every event of the run, those of the start included.
+        one_by_one: Take none of the shortcuts of `vgd_kernel.engine.order`: the same, but slower.
+        counts_by_deploy: The meter notes all counts at each deployment: 10 ms for 1,000 nodes.
+        prepare: Called with the run before its nodes start, to look at it from the beginning.
+        on_stopped: Awaited when the run has stopped: closes what was opened for it.
+        folder: Where relative paths start; the process's working directory when absent.
+    """
+
+    name: str = ""
+    strict: bool = False
+    services: Mapping[type, Any] = field(default_factory=dict)
+    environment: Mapping[str, str] = field(default_factory=dict)
+    global_context: Mapping[str, Any] = field(default_factory=dict)
+    node_time_limit_s: float | None = 30.0
+    queue_limit: int = 100_000
+    queue_policy: QueuePolicy = "wait"
+    most_queued: int = 1_000_000
+    lineage: int = 4096
+    hooks: Mapping[str, Hook] = field(default_factory=dict)
+    clock: Clock | None = None
+    seed: int | None = None
+    context_stores: Mapping[str, ContextBackend | None] = field(default_factory=dict)
+    default_store: str = ""
+    snapshot: Mapping[str, Any] | None = None
+    keeper: Keeper | None = None
+    observer: Callable[[Event], None] | None = None
+    one_by_one: bool = False
+    counts_by_deploy: bool = True
+    prepare: Callable[[Run], None] | None = None
+    on_stopped: Callable[[], Awaitable[None]] | None = None
+    folder: RunFolder | None = None
+
+
+async def start(
+    document: FlowDocument, registry: Registry, options: RunOptions | None = None
+) -> Run:
+    """Start a flow.
+
+    Args:
+        document: Read once; later changes of it do not reach the run.
+        registry: The node types.
+        options: How to run it; the defaults when absent.
+
+    Returns:
+        The run; its ``problems`` name what was left out.
+
+    Raises:
+        FlowInvalidError: With ``options.strict``, there is an error; nothing runs.
+    """
+    options = options or RunOptions()
+    with without_collector():
+        document = FlowDocument.adopt(document.by_id())  # it may change while the flow runs
+        plan = compile_flow(document, registry, options.environment)
+        if options.strict:
+            refuse(plan.problems, strict=True)
+        run = Run(plan, document, registry, options)
+        run.commons.keeper = options.keeper
+        if options.prepare is not None:
+            options.prepare(run)
+        run.start_nodes()
+    if options.strict:
+        try:
+            refuse(run.problems, strict=True)
+        except FlowInvalidError:
+            await run.stop()
+            raise
+    return run
+
+
+def new_ids(rng: random.Random) -> Iterator[str]:
+    """Return endless ids of 16 hex digits, as in Node-RED; the same ones for the same seed."""
+    return chain.from_iterable(iter(lambda: rng.randbytes(8 * _BATCH).hex(" ", 8).split(" "), None))
+
+
+__all__ = ("Run", "RunOptions", "start")

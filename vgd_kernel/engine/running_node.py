@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import lru_cache
+from types import CellType
 from typing import Any
 
 from vgd_kernel.engine.compile import NodePlan
 from vgd_kernel.engine.ports import Inbox, Port, Target
 from vgd_kernel.engine.sampling import Samples
 from vgd_kernel.engine.scheduler import Scheduler
-from vgd_kernel.engine.signing import SignedInbox
-from vgd_kernel.model.message import Message
+from vgd_kernel.model.message import SENDER, Message
 
 Tap = Callable[[Message], None]
 
@@ -142,6 +142,37 @@ class RunningNode:
     def __str__(self) -> str:
         """Return the node as error texts name it."""
         return f'node "{self.name or self.id}" ({self.type})'
+
+
+# Wires that tell who sent a message, for nodes whose wires mean different things: a join.
+#
+# A node type asks for it by ``knows_senders: ClassVar[bool] = True``. Other wires pay nothing.
+
+
+class SignedInbox(Inbox):
+    """The end of one wire: hands messages to a node's inbox with the sender's id in them."""
+
+    __slots__ = ("_inbox", "_sender")
+
+    def __init__(self, inbox: Inbox, sender: str) -> None:
+        """Take the node's inbox, and the id of the node at the other end of the wire."""
+        self._inbox = inbox
+        self._sender = sender
+
+    @property
+    def cell(self) -> CellType:  # type: ignore[override]  # it is only read
+        """A cell that no port shares, so that none takes the short cut past `deliver`."""
+        return CellType()
+
+    @property
+    def deliver(self) -> Callable[[Any], None]:
+        """What queues one message for the node."""
+        return lambda msg: self._inbox.deliver({**msg, SENDER: self._sender})
+
+    @property
+    def target(self) -> Target:
+        """What hands one message to the node at once."""
+        return lambda msg: self._inbox.target({**msg, SENDER: self._sender})
 
 
 __all__ = ("Nodes", "RunningNode", "Tap")

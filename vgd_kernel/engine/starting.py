@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import ChainMap
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from functools import partial
 from typing import Any, cast
 
@@ -11,37 +11,44 @@ from vgd_kernel.engine.closing import close_some
 from vgd_kernel.engine.confining import asked_policy
 from vgd_kernel.engine.hosts import Hosts
 from vgd_kernel.engine.interception import Interception
-from vgd_kernel.engine.node_context import NodeContext, World
-from vgd_kernel.engine.pipelines import pipelined
+from vgd_kernel.engine.node_context import NodeContext
 from vgd_kernel.engine.ports import Inbox, Target
 from vgd_kernel.engine.reports import error_text
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.sampling import Samples
 from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.streams import Stream
-from vgd_kernel.engine.subflow_status import subflow_status
 from vgd_kernel.engine.targets import (
     asynchronous,
     completing,
     ignore,
+    in_turns,
     is_asynchronous,
     owned,
+    pipelined,
     tapped,
 )
 from vgd_kernel.engine.timers import run_timer
-from vgd_kernel.engine.turns import in_turns
 from vgd_kernel.engine.watchdog import Interrupted, Watch
+from vgd_kernel.engine.world import World
 from vgd_kernel.model.confinement import TRUSTED, Policy
 from vgd_kernel.model.confinement_rules import refuse_overstep
+from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import NodeConfigError, NodeTimeoutError, Problem, QueueFullError
 from vgd_kernel.model.expand import STATUS_TYPE
 from vgd_kernel.model.guests import Guest
+from vgd_kernel.model.inspection import inspect
 from vgd_kernel.model.libraries import need_libraries
-from vgd_kernel.model.message import Message
+from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.pipeline import Pipeline
+from vgd_kernel.model.status_texts import status_arguments
 
 MOST_APART = 2
 """With more wires than that, one clone may do for several nodes."""
+
+_FIELDS = ("fill", "shape", "text")
+LONGEST_TEXT = 32
+"""Characters of a value that is shown as it is; Node-RED's number."""
 
 
 class _Late:
@@ -363,6 +370,33 @@ def _not_started(node: RunningNode, error: BaseException) -> Problem:
         action="It is left out while the rest runs; change its configuration or provide what it "
         "needs.",
     )
+
+
+# The status output of a subflow: a message there becomes the status of the instance.
+#
+# Source: Node-RED, ``start`` of ``flows/Subflow.js``.
+
+
+def subflow_status(instance: Context) -> Callable[[Message], None]:
+    """Return what takes the messages of an instance's status output."""
+
+    def receive(msg: Message) -> None:
+        payload, status = msg.get("payload", UNDEFINED), msg.get("status")
+        if isinstance(payload, str):
+            shown = {"text": payload}
+        elif isinstance(payload, dict) and (not payload or any(f in payload for f in _FIELDS)):
+            shown = payload
+        elif payload is not UNDEFINED:
+            text = inspect(payload)
+            cut = len(text) > LONGEST_TEXT
+            shown = {"text": f"{text[:LONGEST_TEXT]}..." if cut else text}
+        elif isinstance(status, dict):
+            shown = status
+        else:
+            return
+        instance.status(**status_arguments(shown))
+
+    return receive
 
 
 __all__ = ("Starter",)

@@ -13,10 +13,10 @@ from itertools import chain, islice
 from typing import Any
 
 from vgd_kernel.engine.counters import NodeCounters
-from vgd_kernel.engine.node_context import World
 from vgd_kernel.engine.ports import Target
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.scheduler import Scheduler
+from vgd_kernel.engine.world import World
 
 LOOKS_A_ROUND = 20
 """Looks in which every node is looked at once, whatever happened: a second of live frames."""

@@ -2,20 +2,30 @@
 
 from __future__ import annotations
 
+import asyncio
 import inspect
 import logging
-from collections.abc import Callable
+from collections import deque
+from collections.abc import Callable, Iterator
+from contextvars import copy_context
 from time import perf_counter
 from types import FunctionType
 from typing import Any
 
 from vgd_kernel.engine.lineage import handling
-from vgd_kernel.engine.node_context import World
 from vgd_kernel.engine.ports import Target
 from vgd_kernel.engine.running_node import RunningNode, Tap
+from vgd_kernel.engine.timers import Soon
+from vgd_kernel.engine.world import World
+from vgd_kernel.model.errors import QueueFullError
+from vgd_kernel.model.events import StatusChanged, StatusFill
 from vgd_kernel.model.message import Message
+from vgd_kernel.model.pipeline import Pipeline
 
 logger = logging.getLogger(__name__)
+
+Steps = Iterator[None]
+"""What is left of a handler that takes several turns: each step is one."""
 
 
 def ignore(item: Any) -> None:
@@ -112,4 +122,174 @@ def asynchronous(
     return begin
 
 
-__all__ = ("asynchronous", "completing", "ignore", "is_asynchronous", "owned", "tapped")
+def pipelined(
+    node: RunningNode, pipeline: Pipeline, world: World, done: Callable[[Message], None] | None
+) -> Target:
+    """Return a target that does for each message what `targets.asynchronous` does."""
+    activity, reports = world.activity, world.reports
+    samples, load = node.measured(), world.limits.of(node.plan.container)
+    samples.waits = True
+    filling: Batch | None = None
+
+    class Batch:
+        """The messages of one turn of the loop, and the task that lasts as long as they do."""
+
+        __slots__ = ("began_s", "emptied", "open", "task")
+
+        def __init__(self) -> None:
+            self.open = 0
+            self.began_s = perf_counter()
+            self.emptied: asyncio.Future[None] | None = None
+
+        def last(self) -> None:
+            """Keep the run busy until all its messages have ended."""
+            self.task = activity.spawn(self._last(), owner=node)
+            if self.task is not None:
+                self.task.add_done_callback(self._drop)
+
+        async def _last(self) -> None:
+            nonlocal filling
+            filling = None
+            if self.open:
+                pipeline.flush()
+                self.emptied = asyncio.get_running_loop().create_future()
+                await self.emptied
+
+        def _drop(self, task: object) -> None:
+            """Let go of what is open when the node stops."""
+            for _ in range(self.open):
+                load.end()
+            self.open = 0
+
+        def resume(self, msg: Message) -> None:
+            handling.set((node, msg))
+
+        def finish(self, msg: Message, outcome: Any) -> None:
+            if not self.open:
+                return
+            if isinstance(outcome, Exception):
+                reports.error(node, outcome, msg)
+            elif done is not None:
+                done(msg)
+            elif reports.completed is not None:
+                reports.completed(node, msg, None)
+            samples.times.add(perf_counter() - self.began_s)
+            if reports.tracer is not None:
+                reports.tracer.finish(node, msg)
+            self.open -= 1
+            load.end()
+            if not self.open and self.emptied is not None and not self.emptied.done():
+                self.emptied.set_result(None)
+
+    def begin(msg: Message) -> None:
+        nonlocal filling
+        if activity.closed or not load.begin():
+            return
+        if (batch := filling) is None:
+            batch = Batch()
+            batch.open = 1
+            pipeline.submit(msg, batch)
+            pipeline.flush()
+            if not world.queue.behind():  # a quick answer saves the task, and turns of the loop
+                copy_context().run(pipeline.expect)
+            if batch.open:
+                filling = batch
+                batch.last()
+        else:
+            activity.renew(batch.task)
+            batch.open += 1
+            pipeline.submit(msg, batch)
+
+    def show(fill: StatusFill, text: str) -> None:
+        status = StatusChanged(node.id, fill, "ring", text, world.clock.time(), {})
+        reports.statuses[node.id] = status
+        reports.tell(status)
+
+    pipeline.show = show  # type: ignore[method-assign]  # as its docstring says
+    return begin
+
+
+# The turns of a node that takes up one message after the other.
+#
+# Node-RED's switch does so (``processMessageQueue`` in ``10-switch.js``): it handles a message,
+# puts itself behind what that caused, and only then looks whether others came meanwhile. So of
+# messages that come together the first is past the next node before the second is routed.
+
+
+def in_turns(node: RunningNode, receive: Target, world: World, most: int) -> Target:
+    """Return a target that lets what a message caused go on before it takes up the next one.
+
+    Args:
+        node: Who takes turns.
+        receive: Handles one message. What may take several turns for it has a method ``steps``,
+            which returns them.
+        world: What the nodes share.
+        most: So many messages may wait here, outside of the queue.
+    """
+    begin: Callable[[Message], Steps | None] = getattr(receive, "steps", receive)
+    waiting: deque[Message] = deque()
+    load = world.limits.of(node.plan.container)
+    steps: Steps | None = None
+    busy = False
+
+    def handle(msg: Message) -> None:
+        nonlocal steps
+        try:
+            steps = begin(msg)
+            if steps is not None:
+                step(steps)
+        finally:
+            world.fire(node).deliver(turn)
+
+    def step(left: Steps) -> None:
+        nonlocal steps
+        steps = None  # so it is when the step raises
+        for _ in left:
+            steps = left
+            return
+
+    def go_on() -> None:
+        nonlocal busy
+        if steps is not None:
+            try:
+                step(steps)
+            finally:
+                world.fire(node).deliver(turn)
+        elif waiting:
+            msg = waiting.popleft()
+            load.end()
+            try:
+                handle(msg)
+            except (Exception, SystemExit) as error:  # noqa: BLE001 - the boundary of a node
+                world.reports.error(node, error, msg)
+        else:
+            busy = False
+
+    turn = Soon(go_on, ())
+
+    def take(msg: Any) -> None:
+        nonlocal busy
+        if not busy:
+            busy = True
+            handle(msg)
+        elif len(waiting) >= most:
+            raise QueueFullError(
+                f"{most:,} messages wait for their turn at {node}; expected fewer. Look for a loop "
+                "that makes more messages than it takes."
+            )
+        elif load.begin():
+            waiting.append(msg)
+
+    return take
+
+
+__all__ = (
+    "asynchronous",
+    "completing",
+    "ignore",
+    "in_turns",
+    "is_asynchronous",
+    "owned",
+    "pipelined",
+    "tapped",
+)

@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Literal
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.jsonata import compile_jsonata
+from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.message import Message
 
 Language = Literal["python", "jsonata"]

@@ -13,7 +13,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from vgd_kernel.model.javascript_values import is_number, number_text, to_iso
+from vgd_kernel.model.js.values import is_number, number_text, to_iso
 from vgd_kernel.model.message import UNDEFINED
 
 LINE = 80

@@ -14,7 +14,7 @@ from functools import lru_cache
 from typing import Any
 
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.javascript_values import to_text
+from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import UNDEFINED
 
 MOST_NS = 2**63 - 2

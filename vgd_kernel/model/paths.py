@@ -19,8 +19,8 @@ from math import isfinite
 from typing import Any
 
 from vgd_kernel.model.errors import ThrownError
-from vgd_kernel.model.javascript_text import code_units
-from vgd_kernel.model.javascript_values import number_text, to_number, to_text
+from vgd_kernel.model.js.text import code_units
+from vgd_kernel.model.js.values import number_text, to_number, to_text
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.path_parser import Key, Path, Reference, parse_path
 

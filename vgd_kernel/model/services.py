@@ -168,7 +168,7 @@ class JavaScriptFactory(Protocol):
         """Return the isolate of a key (the flow's id), made when it is not there yet."""
 
     def library(self, name: str) -> Callable[[bytes], bytes]:
-        """Return what calls a bundled library; see `vgd_kernel.model.javascript_libraries`."""
+        """Return what calls a bundled library; see `vgd_kernel.model.js.libraries`."""
 
 
 @runtime_checkable

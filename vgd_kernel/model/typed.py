@@ -22,12 +22,12 @@ from vgd_kernel.model import paths
 from vgd_kernel.model.context import DEFAULT_STORE, Context
 from vgd_kernel.model.copies import copier
 from vgd_kernel.model.errors import ExpressionError, NodeConfigError, ThrownError, field_problem
-from vgd_kernel.model.javascript_regex import compile_regex
-from vgd_kernel.model.javascript_values import to_iso, to_number, to_text
-from vgd_kernel.model.json_errors import json_error
-from vgd_kernel.model.jsonata import compile_jsonata
+from vgd_kernel.model.js.json_errors import json_error
+from vgd_kernel.model.js.jsonata import compile_jsonata
+from vgd_kernel.model.js.moments import MomentLibrary
+from vgd_kernel.model.js.regex import compile_regex
+from vgd_kernel.model.js.values import to_iso, to_number, to_text
 from vgd_kernel.model.message import UNDEFINED, Message
-from vgd_kernel.model.moments import MomentLibrary
 
 Evaluate = Callable[[Message], Any]
 """Give the value for a message; may raise ExpressionError."""

@@ -19,7 +19,7 @@ from typing import Any
 
 from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.javascript_kinds import BigInt
+from vgd_kernel.model.js.kinds import BigInt
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.serialise import MAX_DEPTH

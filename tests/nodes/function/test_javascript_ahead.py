@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from tests.nodes.function.test_function_runs import running
-from vgd_kernel.nodes.function._javascript_ahead import Ahead, ahead_of
-from vgd_kernel.nodes.function._javascript_message import use_of_msg
+from vgd_kernel.nodes.function._javascript.ahead import Ahead, ahead_of
+from vgd_kernel.nodes.function._javascript.needs import use_of_msg
 from vgd_kernel.nodes.function.function import Function
 
 

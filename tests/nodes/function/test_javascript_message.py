@@ -14,8 +14,8 @@ from tests.nodes.function.outcomes import outcome, told
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.model.network import HttpRequest
 from vgd_kernel.model.services import JavaScriptFactory
-from vgd_kernel.nodes.function import _javascript, _javascript_simple
-from vgd_kernel.nodes.function._javascript_message import use_of_msg
+from vgd_kernel.nodes.function._javascript import isolate, simple
+from vgd_kernel.nodes.function._javascript.needs import use_of_msg
 from vgd_kernel.nodes.function.function import Function
 from vgd_kernel.services.sandbox import MiniRacerFactory
 from vgd_kernel.testing import run_node
@@ -25,7 +25,7 @@ from vgd_kernel.testing import run_node
 def no_translation() -> Iterator[None]:
     """Have V8 run simple bodies, too."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(_javascript_simple, "translated", lambda *given: None)
+        patch.setattr(simple, "translated", lambda *given: None)
         yield
 
 
@@ -175,7 +175,7 @@ def test_a_part_of_a_message_does_what_the_whole_message_does(
         if shared and isinstance(msg.get("other"), (dict, list)):
             msg["a"] = msg["other"]
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(_javascript, "use_of_msg", lambda *given: None)
+        patch.setattr(isolate, "use_of_msg", lambda *given: None)
         expected = told(outcome(body, msgs))
     assert told(outcome(body, msgs)) == expected
 

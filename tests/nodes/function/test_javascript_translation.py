@@ -12,9 +12,9 @@ from hypothesis import strategies as st
 
 from tests.nodes.function.outcomes import outcome, told
 from vgd_kernel.engine import RunOptions
-from vgd_kernel.nodes.function import _javascript_simple
-from vgd_kernel.nodes.function._javascript_operators import UNCERTAIN
-from vgd_kernel.nodes.function._javascript_translation import Body, translated
+from vgd_kernel.nodes.function._javascript import simple
+from vgd_kernel.nodes.function._javascript.operators import UNCERTAIN
+from vgd_kernel.nodes.function._javascript.translation import Body, translated
 from vgd_kernel.nodes.function.function import Function
 from vgd_kernel.testing import run_node
 
@@ -133,9 +133,9 @@ MESSAGES = st.fixed_dictionaries(
 def test_a_translation_does_what_v8_does(body: str, msgs: list[dict[str, Any]]) -> None:
     msgs = [copy.deepcopy(msg) | {"_msgid": str(number)} for number, msg in enumerate(msgs)]
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(_javascript_simple, "AWAY", 0)  # the translation takes over again at once
+        patch.setattr(simple, "AWAY", 0)  # the translation takes over again at once
         found = told(outcome(body, msgs))
-        patch.setattr(_javascript_simple, "translated", lambda *given: None)
+        patch.setattr(simple, "translated", lambda *given: None)
         assert found == told(outcome(body, msgs))
 
 

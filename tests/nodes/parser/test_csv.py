@@ -11,12 +11,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.model.javascript_values import to_number
-from vgd_kernel.nodes.parser._csv_legacy import LegacyReader
-from vgd_kernel.nodes.parser._csv_names import LegacyNames
-from vgd_kernel.nodes.parser._csv_options import CsvOptions
-from vgd_kernel.nodes.parser._csv_reading import RfcReader
-from vgd_kernel.nodes.parser._csv_rfc import parse_cells, read_rows
+from vgd_kernel.model.js.values import to_number
+from vgd_kernel.nodes.parser._csv_reading import (
+    CsvOptions,
+    LegacyNames,
+    LegacyReader,
+    RfcReader,
+    parse_cells,
+    read_rows,
+)
 from vgd_kernel.nodes.parser._csv_writer import RfcWriter
 from vgd_kernel.nodes.parser.csv import Csv
 from vgd_kernel.testing import FakeContext, NodeOutcome, run_node

@@ -10,8 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from vgd_kernel.model.errors import NodeConfigError
-from vgd_kernel.nodes.sequence._order import ordered
-from vgd_kernel.nodes.sequence.sort import Sort
+from vgd_kernel.nodes.sequence.sort import Sort, ordered
 from vgd_kernel.testing import run_node
 
 

@@ -18,7 +18,7 @@ from processes import until
 from vgd_kernel.engine.context_store import NamedStore, ScopeStore
 from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import ThrownError
-from vgd_kernel.model.javascript_kinds import BigInt, FunctionValue, ObjectValue
+from vgd_kernel.model.js.kinds import BigInt, FunctionValue, ObjectValue
 from vgd_kernel.model.message import UNDEFINED, clone_value
 from vgd_kernel.model.network import HttpRequest
 from vgd_kernel.services.nodejs.channel import join

@@ -10,7 +10,7 @@ from pydantic import Field
 from vgd_kernel.model import UNDEFINED, Context, Message
 from vgd_kernel.model.fields import field
 from vgd_kernel.model.form import Form, hint
-from vgd_kernel.model.mustache import compile_template
+from vgd_kernel.model.js.mustache import compile_template
 
 MOST_FIELDS = 100
 """Of a form; further arguments can come with the message."""

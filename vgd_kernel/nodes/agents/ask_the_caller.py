@@ -9,7 +9,7 @@ from pydantic import Field
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.fields import Item, checked, field
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.mustache import compile_template
+from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.offers import REQUESTS
 from vgd_kernel.model.people import Question
 from vgd_kernel.model.schemas import parse_schema

@@ -9,7 +9,7 @@ from pydantic import Field
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import field
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.mustache import compile_template
+from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.offers import CHANGED, LOG, PROGRESS
 from vgd_kernel.nodes.agents._calling import COLOR
 

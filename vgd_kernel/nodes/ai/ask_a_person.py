@@ -11,7 +11,7 @@ from vgd_kernel.model import UNDEFINED, Context, Message, NodeSpec, Receive, pat
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.fields import field
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.mustache import compile_template
+from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.people import Question
 from vgd_kernel.nodes.ai._question_routes import serve_questions, url_field
 

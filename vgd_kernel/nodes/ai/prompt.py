@@ -7,7 +7,7 @@ from typing import Any, Self
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive, code_field
 from vgd_kernel.model.errors import ExpressionError, FlowError, explained
 from vgd_kernel.model.fields import checked, field
-from vgd_kernel.model.mustache import compile_template
+from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.nodes.ai._model_forms import COLOR
 from vgd_kernel.nodes.ai._model_nodes import is_whole
 from vgd_kernel.nodes.ai._turns import as_text, is_untrusted

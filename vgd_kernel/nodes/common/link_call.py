@@ -21,7 +21,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.fields import NumberText
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.javascript_values import parse_float
+from vgd_kernel.model.js.values import parse_float
 from vgd_kernel.model.platform_context import platform
 
 _DEFAULT_S = 30.0

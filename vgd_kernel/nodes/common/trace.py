@@ -9,7 +9,7 @@ from pydantic import Field
 from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text, field
-from vgd_kernel.model.jsonata import compile_jsonata
+from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.trace_context import TRACE_KEY
 
 

@@ -16,7 +16,7 @@ from vgd_kernel.model import UNDEFINED, Context, Message, Node, Receive, text_fi
 from vgd_kernel.model.errors import ExpressionError, MessageError
 from vgd_kernel.model.fields import PathText, checked
 from vgd_kernel.model.form import Form, hint
-from vgd_kernel.model.javascript_values import to_json_text, truthy
+from vgd_kernel.model.js.values import to_json_text, truthy
 from vgd_kernel.model.typed import compile_input
 from vgd_kernel.nodes.data._series import FEWEST, Series
 

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.javascript_text import readable
+from vgd_kernel.model.js.text import readable
 from vgd_kernel.model.well_formed import well_formed
 
 MOST_BYTES = 10_000_000

@@ -18,6 +18,7 @@ from typing import Any, Literal
 
 from vgd_kernel.model import UNDEFINED, Context, Message, Receive, Send
 from vgd_kernel.model.code_paths import python_paths
+from vgd_kernel.model.confinement import NodeCode, Policy, Sandboxes
 from vgd_kernel.model.context import DEFAULT_STORE, Emitted, Scope
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.folders import NO_FOLDER, folder_of
@@ -360,6 +361,20 @@ def _with_id(result: Any, msgid: Any) -> Any:
     return result
 
 
+def start_confined(
+    ctx: Context, policy: Policy, source: str, on_start: str = "", on_stop: str = ""
+) -> Receive:
+    """Return the handler of code that runs in a worker; none of it runs in this process.
+
+    Raises:
+        ExpressionError: A syntax error; names the line.
+        SandboxError: This machine has no sandbox.
+    """
+    compile_code(source)
+    sandboxes = ctx.service(Sandboxes)  # type: ignore[type-abstract]  # asked for by protocol
+    return sandboxes.handler(ctx, policy, NodeCode(source, on_start, on_stop))
+
+
 __all__ = (
     "PythonNode",
     "PythonStore",
@@ -371,4 +386,5 @@ __all__ = (
     "names",
     "receiver",
     "router",
+    "start_confined",
 )

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping
 from typing import Annotated, Any, ClassVar, Literal
 
 from pydantic import Field
 
 from vgd_kernel.model import (
+    UNDEFINED,
     Context,
     Label,
     Message,
@@ -16,15 +18,24 @@ from vgd_kernel.model import (
     NodeSpec,
     OutputsFrom,
     Receive,
+    Send,
+    Timer,
+    clone,
     text_field,
 )
+from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.fields import AnyChoice, NumberText, checked, has_environment, number
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.javascript_values import parse_float
-from vgd_kernel.nodes.function._delay_pause import Pause
-from vgd_kernel.nodes.function._delay_rate import DropRate, QueueRate
-from vgd_kernel.nodes.function._delay_timing import second_output
-from vgd_kernel.nodes.function._delay_window import Burst, TopicQueue
+from vgd_kernel.model.js.values import parse_float
+from vgd_kernel.model.services import limits_of
+from vgd_kernel.nodes.function._delay_timing import (
+    DepthReport,
+    Interval,
+    flush_count,
+    is_only,
+    quietly_after,
+    second_output,
+)
 
 _SECONDS = {
     "milliseconds": 0.001, "seconds": 1.0, "minutes": 60.0, "hours": 3600.0, "days": 86400.0,
@@ -43,6 +54,10 @@ _UNITS = {
 }
 _LIMITS = {"pauseType": ["rate", "queue", "timed", "burst"]}
 _VERBS = {"rate": "limit", "burst": "burst", "timed": "limit topic", "queue": "limit topic"}
+
+
+_NO_TEXT = {"text": ""}
+"""Node-RED gives these statuses an empty text, which status nodes see."""
 
 
 class Delay(Node):
@@ -207,3 +222,384 @@ class Delay(Node):
             return None
         asked = parse_float(msg["rate"])
         return None if math.isnan(asked) else max(asked / 1000, 0.001)
+
+
+# Messages that each wait their own time: fixed, random, or set by the message.
+
+
+class Pause:
+    """Holds every message for a time."""
+
+    def __init__(
+        self, ctx: Context, wait: Callable[[Message], float], *, shows: bool, variable: bool = False
+    ) -> None:
+        """Start with nothing waiting.
+
+        Args:
+            ctx: The node.
+            wait: Gives the seconds that a message waits.
+            shows: Show the number of waiting messages as status.
+            variable: Messages set their time; Node-RED shows more statuses then.
+        """
+        self._ctx = ctx
+        self._wait = wait
+        self._shows = shows
+        self._variable = variable
+        self._waiting: dict[int, tuple[Message, Timer, float]] = {}
+        self._next = 0
+        kept = ctx.keep(self._held)
+        for piece in kept:
+            self._hold(piece["msg"], piece["due"] - ctx.time())
+        if kept and shows:
+            self._show()
+
+    def _held(self) -> Iterator[dict[str, Any]]:
+        return ({"msg": msg, "due": due} for msg, _, due in self._waiting.values())
+
+    def _hold(self, msg: Message, wait_s: float) -> None:
+        key = self._next
+        self._next += 1
+        timer = self._ctx.after(max(0.0, wait_s), self._release, key)
+        self._waiting[key] = (msg, timer, self._ctx.time() + wait_s)
+
+    def receive(self, msg: Message) -> None:
+        """Take a message, or a command to flush or reset."""
+        if is_only(msg, "flush"):
+            self._ctx.done(msg)  # Node-RED: once as a message, once as a command
+        else:
+            self._hold(msg, self._wait(msg))
+        if "reset" in msg:
+            self._reset()
+        elif "flush" in msg:
+            self._flush(msg)
+            self._ctx.done(msg)
+        elif self._shows:
+            self._show()
+            return
+        if self._variable:
+            self._show()
+
+    def _release(self, key: int) -> None:
+        msg, timer, _ = self._waiting.pop(key)
+        timer.cancel()
+        if self._variable:
+            if not self._waiting:
+                self._ctx.status()
+            self._ctx.send(msg)
+            self._show()
+        else:
+            if self._shows:
+                self._show()
+            self._ctx.send(msg)
+        self._ctx.done(msg)
+
+    def _flush(self, msg: Message) -> None:
+        for key in list(self._waiting)[: flush_count(msg, len(self._waiting))]:
+            self._release(key)
+        self._show()
+
+    def _reset(self) -> None:
+        dropped, self._waiting = self._waiting, {}
+        for msg, timer, _ in dropped.values():
+            timer.cancel()
+            self._ctx.done(msg)
+        self._ctx.status("blue", "ring", "0")
+
+    def _show(self) -> None:
+        self._ctx.status("blue", "dot", str(len(self._waiting)))
+
+
+# Rate limits over all messages: queue what is too much, or drop it.
+
+
+class QueueRate:
+    """Sends the first message at once and queues the others, one per interval."""
+
+    def __init__(self, config: Delay, ctx: Context) -> None:
+        """Start with an empty queue."""
+        self._config = config
+        self._ctx = ctx
+        self._queue: deque[tuple[Message, Message]] = deque()  # what is sent, what came
+        self._interval = Interval(ctx, self._tick)
+        self._limits = limits_of(ctx.service)
+        self._rate_s = config.interval_s()
+        self._depth = DepthReport(ctx, lambda: len(self._queue))
+        for piece in ctx.keep(self._held):
+            self._rate_s = piece["rate"]
+            if not self._interval.running:
+                self._interval.start(self._rate_s, piece["due"] - ctx.time())
+            if "held" in piece:
+                self._queue.append((piece["held"], piece["came"]))
+        if self._queue:
+            self._interval.set_busy(True)
+            self._depth.later()
+
+    def _held(self) -> Iterator[dict[str, Any]]:
+        if self._interval.running:
+            pace = {"rate": self._rate_s, "due": self._interval.due_time}
+            yield pace
+            yield from ({**pace, "held": held, "came": came} for held, came in self._queue)
+
+    def receive(self, msg: Message) -> None:
+        """Take a message, or a command to flush or reset."""
+        held = clone(msg)
+        held.pop("flush", None)
+        if len(held) > 1:
+            self._take(held, msg)
+        if "flush" in msg:
+            self._flush(msg)
+        if "reset" in msg:
+            self._reset(msg)
+        self._interval.set_busy(bool(self._queue))
+
+    def _take(self, held: Message, msg: Message) -> None:
+        asked = self._config.rate_of(held)
+        if self._interval.running:
+            if asked is not None and asked != self._rate_s:
+                self._rate_s = asked
+                self._interval.start(asked)
+            if not self._limits.has_room(len(self._queue) + 1):
+                self._queue.clear()
+                self._ctx.error("too many pending messages in delay node", held)
+            elif msg.get("toFront") is True:
+                self._queue.appendleft((held, msg))
+            else:
+                self._queue.append((held, msg))
+        else:
+            self._rate_s = self._rate_s if asked is None else asked
+            if "reset" not in msg:
+                self._ctx.send(held)
+            elif "flush" in msg:
+                self._queue.append((held, msg))
+            self._interval.start(self._rate_s)
+            self._ctx.done(msg)
+        self._depth.later()
+
+    def _tick(self) -> None:
+        if not self._queue:
+            self._interval.stop()
+        else:
+            self._send(*self._queue.popleft())
+        self._interval.set_busy(bool(self._queue))
+        self._depth.later()
+
+    def _send(self, held: Message, msg: Message) -> None:
+        if len(held) > 1:
+            self._ctx.send(held)
+            self._ctx.done(msg)
+
+    def _flush(self, msg: Message) -> None:
+        count = flush_count(msg, len(self._queue))
+        if count == 0:
+            self._interval.stop()
+        for _ in range(count):
+            held, came = self._queue.popleft()
+            held.pop("flush", None)
+            held.pop("reset", None)
+            self._send(held, came)
+        if count:
+            self._interval.start(self._rate_s)
+        self._depth.now()
+        self._ctx.done(msg)
+
+    def _reset(self, msg: Message) -> None:
+        if "flush" not in msg:
+            self._interval.stop()
+        self._queue.clear()
+        self._rate_s = self._config.interval_s()
+        self._ctx.status("blue", "ring", "0")
+        self._ctx.done(msg)
+
+
+class DropRate:
+    """Lets a message pass when one interval has gone since the last; others are dropped."""
+
+    def __init__(self, config: Delay, ctx: Context) -> None:
+        """Let the first message pass."""
+        self._config = config
+        self._ctx = ctx
+        self._rate_s = config.interval_s()
+        self._last: float | None = None
+        self._last_time = 0.0
+        self._dropped = second_output(ctx, config.outputs)
+        for piece in ctx.keep(self._held):
+            self._rate_s, self._last_time = piece["rate"], piece["last"]
+            self._last = ctx.now() - max(0.0, ctx.time() - self._last_time)
+
+    def _held(self) -> list[dict[str, Any]]:
+        if self._last is None:
+            return []
+        return [{"rate": self._rate_s, "last": self._last_time}]
+
+    def receive(self, msg: Message) -> None:
+        """Take a message; ``msg.reset`` lets the next one pass."""
+        ctx = self._ctx
+        if "reset" in msg:
+            if "flush" not in msg:
+                self._last = None
+            self._rate_s = self._config.interval_s()
+            ctx.status("blue", "ring", "0")
+            ctx.done(msg)
+            return
+        asked = self._config.rate_of(msg)
+        if asked is not None:
+            self._rate_s = asked
+        now = ctx.now()
+        if self._last is None or now - self._last > self._rate_s:
+            self._last, self._last_time = now, ctx.time()
+            ctx.send(msg)
+        elif self._dropped is not None:
+            self._dropped(msg)
+        ctx.done(msg)
+
+
+# Rate limits with a window: bursts, and the last message of each topic.
+
+
+class Burst:
+    """Lets so many messages pass in each window; each one frees its place after the window."""
+
+    def __init__(self, ctx: Context, most: float, window_s: float, rest: Send | None) -> None:
+        """Start with all places free.
+
+        Args:
+            ctx: The node.
+            most: Messages per window.
+            window_s: Length of the window in seconds.
+            rest: Takes what is too much.
+        """
+        self._ctx = ctx
+        self._most = most
+        self._window_s = window_s
+        self._rest = rest
+        self._timers: dict[Timer, float] = {}
+        ctx.status("green", "ring", details=_NO_TEXT)
+        for free_at in ctx.keep(lambda: self._timers.values()):
+            self._occupy(free_at - ctx.time())
+
+    def receive(self, msg: Message) -> None:
+        """Take a message; ``msg.reset`` frees all places."""
+        if "reset" in msg:
+            for timer in self._timers:
+                timer.cancel()
+            self._timers.clear()
+            self._ctx.status("green", "ring", details=_NO_TEXT)
+        elif len(self._timers) < self._most:
+            self._ctx.send(msg)
+            self._occupy(self._window_s)
+        else:
+            if self._rest is not None:
+                self._rest(msg)
+            self._ctx.status("red", "dot", details=_NO_TEXT)
+        self._ctx.done(msg)
+
+    def _occupy(self, wait_s: float) -> None:
+        def free() -> None:
+            if len(self._timers) >= self._most:
+                self._ctx.status("green", "ring", details=_NO_TEXT)
+            self._timers.pop(timer, None)
+
+        timer = quietly_after(self._ctx, max(wait_s, 0.001), free)
+        self._timers[timer] = self._ctx.time() + wait_s
+
+
+class TopicQueue:
+    """Keeps the last message of each topic; each interval sends the oldest one, or all.
+
+    Where a message sets another rate, Node-RED goes on with the interval of the plain rate limit:
+    it sends one message at a time, ends when none is left, and begins with the next other rate.
+    """
+
+    def __init__(self, config: Delay, ctx: Context, *, all_at_once: bool) -> None:
+        """Start the interval."""
+        self._config = config
+        self._ctx = ctx
+        self._all = all_at_once
+        self._ends = False
+        self._rate_s = config.interval_s()
+        self._queue: dict[Any, Message] = {}
+        self._replaced = second_output(ctx, config.outputs)
+        self._interval = Interval(ctx, self._tick)
+        self._depth = DepthReport(ctx, lambda: len(self._queue))
+        self._resume(ctx.keep(self._held))
+
+    def _resume(self, kept: list[dict[str, Any]]) -> None:
+        """Go on with what was kept, where it was; else begin."""
+        for piece in kept:
+            self._queue[_key(piece["msg"]["topic"])] = piece["msg"]
+        if kept:
+            self._ends = kept[0]["ends"]
+            self._interval.start(kept[0]["rate"], kept[0]["due"] - self._ctx.time())
+            self._interval.set_busy(True)
+            self._depth.later()
+        else:
+            self._interval.start(self._rate_s)
+
+    def _held(self) -> Iterator[dict[str, Any]]:
+        interval = self._interval
+        pace = {"rate": interval.period_s, "due": interval.due_time, "ends": self._ends}
+        return ({**pace, "msg": msg} for msg in self._queue.values())
+
+    def receive(self, msg: Message) -> None:
+        """Take a message, or a command to flush or reset."""
+        asked = self._config.rate_of(msg)
+        if asked is not None and asked != self._rate_s:
+            self._rate_s, self._ends = asked, True
+            self._interval.start(asked)
+        topic = _key(msg.setdefault("topic", "_none_"))
+        before = self._queue.get(topic)
+        self._queue[topic] = msg
+        if before is None:
+            self._depth.later()
+        else:
+            if self._replaced is not None:
+                self._replaced(before)
+            self._ctx.done(before)
+        if "flush" in msg:
+            self._flush(msg)
+        if "reset" in msg:
+            for held in self._queue.values():
+                self._ctx.done(held)
+            self._queue.clear()
+            self._rate_s = self._config.interval_s()  # the interval goes on as it is
+            self._ctx.status("", "", "reset")
+            self._ctx.done(msg)
+        self._interval.set_busy(bool(self._queue))
+
+    def _take(self) -> Message:
+        return self._queue.pop(next(iter(self._queue)))
+
+    def _tick(self) -> None:
+        if self._ends and not self._queue:
+            self._interval.stop()
+        at_once = len(self._queue) if self._all and not self._ends else 1
+        for _ in range(min(at_once, len(self._queue))):
+            held = self._take()
+            self._ctx.send(held)
+            self._ctx.done(held)
+        self._interval.set_busy(bool(self._queue))
+        self._depth.later()
+
+    def _flush(self, msg: Message) -> None:
+        """Send what waits; a message of only id and topic was a command and is dropped."""
+        flush = msg["flush"]
+        is_count = type(flush) in (int, float) and math.isfinite(flush)
+        for _ in range(math.floor(flush) if is_count else flush_count(msg, len(self._queue))):
+            if not self._queue:  # Node-RED takes one that is not there
+                said = "Cannot read properties of undefined (reading 'msg')"
+                raise ThrownError(said, kind="TypeError")
+            held = self._take()
+            held.pop("flush", None)
+            held.pop("reset", None)
+            if len(held) > 2:
+                self._ctx.send(held)
+                self._ctx.done(held)
+        self._ctx.status()
+        self._ctx.done(msg)
+
+
+def _key(topic: Any) -> Any:
+    """Return a topic as a key; two equal objects are different topics, as in JavaScript."""
+    if topic is UNDEFINED or isinstance(topic, (str, int, float, bool)) or topic is None:
+        return (type(topic) is bool, topic)
+    return ("object", id(topic))

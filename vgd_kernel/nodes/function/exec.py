@@ -10,7 +10,7 @@ from pydantic import Field
 from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import Flag, NumberText, PathText, Text, number
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.javascript_values import to_text
+from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.typed import compile_input
 from vgd_kernel.nodes.function._exec_runs import Commands
 

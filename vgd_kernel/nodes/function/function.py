@@ -16,10 +16,20 @@ from vgd_kernel.model.fields import Item, NumberText, Text, checked, doubt, fiel
 from vgd_kernel.model.folders import Input
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import FindService
-from vgd_kernel.nodes.function._javascript_ahead import sees_only_message
-from vgd_kernel.nodes.function._javascript_code import unloadable
-from vgd_kernel.nodes.function._javascript_placing import start_javascript
-from vgd_kernel.nodes.function._javascript_simple import only_reads, simple
+from vgd_kernel.nodes.function._javascript.ahead import sees_only_message
+from vgd_kernel.nodes.function._javascript.border import border_of
+from vgd_kernel.nodes.function._javascript.code import (
+    check_modules,
+    modules_to_load,
+    runs_in_nodejs,
+    unloadable,
+)
+from vgd_kernel.nodes.function._javascript.companion import CompanionFunction
+from vgd_kernel.nodes.function._javascript.confined import ConfinedFunction
+from vgd_kernel.nodes.function._javascript.isolate import FileFunction, JavaScriptFunction
+from vgd_kernel.nodes.function._javascript.needs import Needs, without_comments
+from vgd_kernel.nodes.function._javascript.simple import SimpleFunction, only_reads, simple
+from vgd_kernel.nodes.function._javascript.typescript import script_findings, without_types
 from vgd_kernel.nodes.function._python_code import (
     compile_code,
     is_body,
@@ -27,9 +37,8 @@ from vgd_kernel.nodes.function._python_code import (
     mentions_files,
     names,
     receiver,
+    start_confined,
 )
-from vgd_kernel.nodes.function._python_confined import start_confined
-from vgd_kernel.nodes.function._typescript import script_findings
 
 Language = Literal["javascript", "typescript", "python"]
 
@@ -185,3 +194,29 @@ class Function(Node):
         if end is not None:
             ctx.on_close(partial(end, {}))
         return receiver(function, ctx)
+
+
+# Where the JavaScript of a function runs: as Python, in the isolate, companion or a sandbox.
+
+
+def start_javascript(config: Function, ctx: Context) -> Receive:
+    """Load the code where it runs fastest with all that it needs, and return its handler."""
+    config = without_types(config, ctx.service)
+    check_modules(config.libs, ctx)
+    if (policy := policy_of(ctx, config.sandbox)).confined:
+        return ConfinedFunction(config, ctx, policy).receive
+    if _starts_with_companion(config, ctx):
+        return CompanionFunction(config, ctx).receive
+    if (translation := simple(config)) is not None:
+        return SimpleFunction(config, ctx, translation).receive
+    if not {"fs", "fs/promises"}.isdisjoint(modules_to_load(config.libs)):
+        return FileFunction(config, ctx).receive
+    return JavaScriptFunction(config, ctx).receive
+
+
+def _starts_with_companion(config: Function, ctx: Context) -> bool:
+    """Tell whether its modules load there, or it reads at its start a context value from there."""
+    if runs_in_nodejs(config.libs, ctx.service, confined=False):
+        return True
+    keys = border_of(ctx).companion_keys if config.initialize else ()
+    return bool(keys) and Needs(without_comments(config.initialize), ctx).reads(keys)

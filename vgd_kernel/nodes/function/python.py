@@ -31,8 +31,8 @@ from vgd_kernel.nodes.function._python_code import (
     names,
     receiver,
     router,
+    start_confined,
 )
-from vgd_kernel.nodes.function._python_confined import start_confined
 from vgd_kernel.nodes.function._python_display import display_from_threads
 from vgd_kernel.nodes.function._python_work import PythonWork, bound_to_loop, loading_first
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
 from typing import Annotated, Any, ClassVar, Literal
 
@@ -19,13 +20,18 @@ from vgd_kernel.model import (
     hidden_field,
     typed_field,
 )
-from vgd_kernel.model.errors import ExpressionError, explained
+from vgd_kernel.model.context import DEFAULT_STORE
+from vgd_kernel.model.errors import ExpressionError, ThrownError, explained
 from vgd_kernel.model.fields import AnyChoice, Text, check_input, checked, has_environment
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.mustache import compile_template
-from vgd_kernel.model.typed import Put, compile_target, parse_json
-from vgd_kernel.model.yaml_text import yaml_reader
-from vgd_kernel.nodes.function._template_text import plain_errors, renderer
+from vgd_kernel.model.js.mustache import LookUp, compile_template
+from vgd_kernel.model.js.values import truthy, type_name
+from vgd_kernel.model.js.yaml_text import yaml_reader
+from vgd_kernel.model.typed import Put, compile_target, environment_text, parse_json, raising
+
+_CONTEXT = re.compile(r"(flow|global)(\[(\w+)\])?\.(.+)")
+
+Render = Callable[[Message], Any]
 
 
 class Template(Node):
@@ -172,3 +178,59 @@ class Template(Node):
             put = plain_errors(put)
         goes_on = self.fieldType in ("msg", "flow", "global")  # else, as in Node-RED, it ends here
         return lambda msg, value: (put(msg, value) or True) if goes_on else False
+
+
+# The text of a template node: rendered, read as JSON or YAML.
+
+
+def renderer(template: Any, ctx: Context, *, json: bool, plain: bool) -> Render:
+    """Return what gives the text of a template; one that is wrong raises for every message.
+
+    Args:
+        template: Normally a text; a message may bring anything.
+        ctx: The node.
+        json: The text will be read as JSON.
+        plain: The template is the text.
+    """
+    if plain:
+        return lambda msg: template
+    if not isinstance(template, str):
+        if truthy(template):
+            return raising(ExpressionError("this.tail.search is not a function"))
+        return raising(
+            ExpressionError(
+                f'Invalid template! Template should be a "string" but "{type_name(template)}" was '
+                "given as the first argument for mustache#render(template, view, partials)"
+            )
+        )
+    try:
+        return compile_template(template, _look_up(ctx), json=json)
+    except ExpressionError as error:
+        return raising(error)
+
+
+def plain_errors(call: Callable[..., Any]) -> Callable[..., Any]:
+    """Return a call whose errors come without the name of their class, as in Node-RED."""
+
+    def plain(*arguments: Any) -> Any:
+        try:
+            return call(*arguments)
+        except ThrownError as error:
+            raise ExpressionError(str(error)) from None
+
+    return plain
+
+
+def _look_up(ctx: Context) -> LookUp:
+    """Return what finds ``env.NAME``, ``flow.path`` and ``global[store].path``."""
+
+    def look_up(name: str) -> Any:
+        if name.startswith("env.") and len(name) > 4:
+            return environment_text(name[4:], ctx)
+        match = _CONTEXT.match(name)
+        if match is None:
+            return ""
+        store = ctx.context("flow" if match[1] == "flow" else "global")
+        return store.get(match[4], match[3] or DEFAULT_STORE)
+
+    return look_up

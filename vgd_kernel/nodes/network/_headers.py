@@ -9,7 +9,7 @@ from typing import Any
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Item, Text
-from vgd_kernel.model.javascript_values import to_json_text, truthy
+from vgd_kernel.model.js.values import to_json_text, truthy
 from vgd_kernel.model.node import hidden_field, typed_field
 from vgd_kernel.model.typed import compile_input
 

@@ -15,8 +15,8 @@ from vgd_kernel.model.circuits import Circuits
 from vgd_kernel.model.credentials import Credentials
 from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import ExpressionError, FlowError, RequestError, ThrownError
-from vgd_kernel.model.javascript_values import to_number, to_text, truthy
-from vgd_kernel.model.mustache import compile_template
+from vgd_kernel.model.js.mustache import compile_template
+from vgd_kernel.model.js.values import to_number, to_text, truthy
 from vgd_kernel.model.network import HttpAnswer, HttpCall, HttpSession
 from vgd_kernel.model.trace_context import TraceContext
 from vgd_kernel.model.typed import parse_json

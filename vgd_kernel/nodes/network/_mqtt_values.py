@@ -8,8 +8,8 @@ from typing import Any
 
 from vgd_kernel.model import UNDEFINED, Message
 from vgd_kernel.model.errors import ExpressionError, FlowError
-from vgd_kernel.model.javascript_text import readable
-from vgd_kernel.model.javascript_values import parse_float, to_json_text, to_text, type_name
+from vgd_kernel.model.js.text import readable
+from vgd_kernel.model.js.values import parse_float, to_json_text, to_text, type_name
 from vgd_kernel.model.mqtt import MqttMessage
 from vgd_kernel.model.trace_context import TraceContext
 from vgd_kernel.model.typed import parse_json

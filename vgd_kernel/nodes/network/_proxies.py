@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from urllib.parse import urlsplit
 
 from vgd_kernel.model import Context
-from vgd_kernel.model.javascript_values import to_text
+from vgd_kernel.model.js.values import to_text
 
 _PORTS = {"http": 80, "https": 443, "ws": 80, "wss": 443}
 _WITH_PORT = re.compile(r"(.+):(\d+)\Z")

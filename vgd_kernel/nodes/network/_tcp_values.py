@@ -8,9 +8,9 @@ from typing import Any
 from vgd_kernel.model import Label
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.fields import number
-from vgd_kernel.model.javascript_kinds import ObjectValue
-from vgd_kernel.model.javascript_text import from_base64
-from vgd_kernel.model.javascript_values import is_number, to_text, type_name
+from vgd_kernel.model.js.kinds import ObjectValue
+from vgd_kernel.model.js.text import from_base64
+from vgd_kernel.model.js.values import is_number, to_text, type_name
 from vgd_kernel.model.typed import to_buffer
 from vgd_kernel.model.well_formed import to_utf8
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+import re
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from pydantic import Field
@@ -12,24 +13,32 @@ from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec,
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.fields import NumberText
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.javascript_values import (
+from vgd_kernel.model.js.values import (
     is_number,
     parse_float,
+    to_json_text,
     to_text,
     truthy,
     type_name,
 )
 from vgd_kernel.model.network import HttpResponse
-from vgd_kernel.model.pieces import piece_of
+from vgd_kernel.model.pieces import END, ERROR, TEXT, Piece, piece_of
+from vgd_kernel.model.streamed_body import StreamedBody
+from vgd_kernel.model.well_formed import to_utf8
 from vgd_kernel.nodes.network._headers import drop_unchanged
 from vgd_kernel.nodes.network._http_answer import Answer, set_cookies
-from vgd_kernel.nodes.network._http_events import EventStreams
 
 LAST_ANSWER_S = 5.0
 """How long a flow has after an error to answer by its catch nodes, before the client gets a 500.
 
 Node-RED leaves the client waiting.
 """
+
+HEADERS = {
+    "Content-Type": "text/event-stream; charset=utf-8",
+    "Cache-Control": "no-store",
+    "X-Accel-Buffering": "no",  # else nginx holds events back
+}
 
 
 class HttpResponseNode(Node):
@@ -141,6 +150,61 @@ def _first_called(msg: Message, *, own: bool) -> str:
         gone = value is None or (isinstance(value, dict) and value.get("value", "") is None)
         return "clearCookie" if gone else "cookie"
     return "status" if type_name(payload) == "object" else "get"
+
+
+# Pieces of an answer as server-sent events (WHATWG HTML, 9.2).
+#
+# The data of every event is JSON, so a line break in a text cannot end it. Text pieces are unnamed
+# events, which ``EventSource.onmessage`` gets; all others are named by their kind.
+
+
+class EventStreams:
+    """The open streams of one http response node."""
+
+    def __init__(self, ctx: Context) -> None:
+        """End them with an error event when the node stops."""
+        self._ctx = ctx
+        self._open: set[StreamedBody] = set()
+        ctx.on_close(self._close)
+
+    def begin(
+        self, msg: Message, response: HttpResponse, status: int, headers: Sequence[tuple[str, str]]
+    ) -> None:
+        """Send the head; when the client leaves, the work on its message is given up."""
+        own = {name.lower() for name in HEADERS} | {"content-length"}
+        others = [pair for pair in headers if pair[0].lower() not in own]
+        body, msgid = StreamedBody(), str(msg.get("_msgid", ""))
+
+        def abandoned() -> None:
+            self._open.discard(body)
+            self._ctx.cancel(msgid)
+
+        body.on_abandon = abandoned
+        response.answer(status, [*others, *HEADERS.items()], body)
+        if not body.has_ended:
+            self._open.add(body)
+
+    def write(self, body: StreamedBody, piece: Piece | None, payload: Any) -> None:
+        """Send a piece; a message that is none, such as that of a catch node, ends the stream."""
+        is_last = piece is None or piece.is_last
+        body.write(event(piece.kind if piece else END, payload), is_last=is_last)
+        if is_last:
+            self._open.discard(body)
+
+    def _close(self) -> None:
+        while self._open:
+            self._open.pop().write(event(ERROR, "the flow was stopped"), is_last=True)
+
+
+def event(kind: str, payload: Any) -> bytes:
+    r"""Return one event.
+
+    >>> event("text", "a\nb"), event("end", {"n": 1})
+    (b'data: "a\\nb"\n\n', b'event: end\ndata: {"n":1}\n\n')
+    """
+    name = "" if kind == TEXT else "event: " + re.sub(r"[\r\n]", " ", kind) + "\n"
+    data = to_json_text(None if payload is UNDEFINED else payload)
+    return to_utf8(f"{name}data: {data}\n\n")
 
 
 __all__ = ("HttpResponseNode",)

@@ -72,7 +72,8 @@ class MqttBroker(NodeWithCredentials):
             "autoConnect": hint("Connect at the start", "", widget="checkbox"),
             "autoUnsubscribe": hint(
                 "Unsubscribe before disconnecting",
-                "Off: with clean session off the broker also keeps what comes while the flow is stopped.",
+                "Off: with clean session off the broker also keeps what comes while the flow is "
+                "stopped.",
             ),
             "sessionExpiry": hint(when=_VERSION_5),
             "userProps": hint(when=_VERSION_5),

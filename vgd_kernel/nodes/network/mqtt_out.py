@@ -17,10 +17,9 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.javascript_values import parse_float, truthy
+from vgd_kernel.model.js.values import parse_float, truthy
 from vgd_kernel.model.mqtt import MqttMessage
-from vgd_kernel.nodes.network._mqtt_actions import act
-from vgd_kernel.nodes.network._mqtt_broker import Broker
+from vgd_kernel.nodes.network._mqtt_broker import Broker, act
 from vgd_kernel.nodes.network._mqtt_values import (
     QOS_LABELS,
     as_sent,

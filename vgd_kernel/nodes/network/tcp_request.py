@@ -20,8 +20,7 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.javascript_objects import called_text
-from vgd_kernel.model.javascript_values import parse_float, to_number, to_text
+from vgd_kernel.model.js.values import called_text, parse_float, to_number, to_text
 from vgd_kernel.nodes.network._tcp_requests import Choices, Requests
 from vgd_kernel.nodes.network._tcp_values import port_of, unescape
 from vgd_kernel.nodes.network._tls import client_tls

@@ -15,9 +15,9 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.folders import Input, folder_of, inputs_named
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.javascript_values import to_text
+from vgd_kernel.model.js.system_errors import described
+from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.node import hidden_field
-from vgd_kernel.model.system_errors import described
 from vgd_kernel.model.typed import environment_text
 from vgd_kernel.nodes.network._tls import Material, from_pkcs12
 

@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
 from typing import Any, Protocol
 
 from vgd_kernel.model import UNDEFINED, Context, Message, clone
-from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.javascript_values import to_number
-from vgd_kernel.nodes.parser._csv_legacy import LegacyReader
-from vgd_kernel.nodes.parser._csv_options import CsvOptions, Rows
-from vgd_kernel.nodes.parser._csv_rfc import Cell, parse_cells, read_names, read_rows
+from vgd_kernel.model.errors import ExpressionError, ThrownError
+from vgd_kernel.model.js.values import parse_float, to_number, whole
 
 MARK = "\ufeff"
 """What Excel and others begin a file with: it says how the bytes are to be read."""
@@ -20,6 +19,18 @@ _LINE_BREAK = re.compile(r"[\r\n]")
 
 BAD_TEMPLATE = "Malformed columns template."
 """Status of a node whose column names cannot be read."""
+
+_QUOTE = '"'
+
+_NUMBER = re.compile(
+    r"-?(?!0[0-9])(?:(?:[0-9]*\.)?[0-9]+|(?:[0-9]+\.?[0-9]*|\.[0-9]*)[eE]-?\+?[0-9]+)\Z"
+)
+
+Cell = str | None
+"""The text of a cell; None when nothing stands there, not even quotes."""
+
+_NO_NUMBER = re.compile(r" *(\+|-0[0-9]|0[0-9])")
+_LINE_END = re.compile(r"\r\n|\r|\n")
 
 
 class Reader(Protocol):
@@ -175,4 +186,394 @@ def _numbered(msg: Message, found: Rows) -> Iterator[Message]:
         }
 
 
-__all__ = ("BAD_TEMPLATE", "CsvInput", "Reader", "RfcReader")
+# What a csv node is set to, and what its readers give.
+
+
+@dataclass(frozen=True, slots=True)
+class CsvOptions:
+    """How CSV is read and written.
+
+    Attributes:
+        template: Line of column names, separated by commas.
+        separator: Between the cells, usually one character.
+        line_end: What ends a written line.
+        skip: Lines to leave out at the start.
+        header_in: The first line holds the column names.
+        numbers: Cells that are numbers become numbers.
+        empty_texts: Keep empty texts.
+        nulls: Keep cells that hold nothing, as null.
+    """
+
+    template: str
+    separator: str
+    line_end: str
+    skip: int
+    header_in: bool
+    numbers: bool
+    empty_texts: bool
+    nulls: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Rows:
+    """What was read.
+
+    Attributes:
+        rows: One object per line that is not empty.
+        columns: The column names as a line.
+        damaged: A quote was not closed, so the rows are probably wrong.
+        kept: What is kept of a text that is one line of a sequence; of old, as in Node-RED, what
+            ends with a line break is not.
+    """
+
+    rows: list[dict[str, Any]]
+    columns: str
+    damaged: bool = False
+    kept: list[dict[str, Any]] = field(default_factory=list)
+
+
+# The column names of a csv node in Node-RED's older mode.
+
+
+def split_names(text: str, separator: str) -> list[str]:
+    """Return the column names of a line, without quotes and outer spaces."""
+    found, current = [], ""
+    left = text.count(_QUOTE)
+    position, text = 0, text.strip(JAVASCRIPT_SPACE)
+    while position < len(text):
+        if left % 2 == 0 and text.startswith(separator, position):
+            found.append(current)
+            current = ""
+            position += len(separator)
+            continue
+        left -= text[position] == _QUOTE
+        current += text[position]
+        position += 1
+    return [name.replace(_QUOTE, "").strip(JAVASCRIPT_SPACE) for name in (*found, current)]
+
+
+JAVASCRIPT_SPACE = "\t\n\v\f\r \u00a0\u1680\u2028\u2029\u202f\u205f\u3000\ufeff" + "".join(
+    map(chr, range(0x2000, 0x200B))
+)
+"""What ``trim`` takes off; other than Python's, the byte order mark is among it."""
+
+
+class LegacyNames:
+    """The names that hold now; what is read and what is written share them.
+
+    Attributes:
+        current: The names; empty ones leave their column out.
+        made: No names are known, so that columns are called ``col1`` and so on.
+    """
+
+    def __init__(self, template: str) -> None:
+        """Take the names of the config, separated by commas."""
+        self._template = template
+        self._separator = ","
+        self.current: list[str] = []
+        self.made = False
+        self.reset()
+
+    def take(self, line: str, separator: str) -> None:
+        """Take the names of a line; the separator holds for the config's names too from now on."""
+        self._separator = separator
+        self.current = split_names(line, separator)
+        self.made = self.current == [""]
+
+    def reset(self) -> None:
+        """Go back to the names of the config."""
+        self.take(self._template, self._separator)
+
+    def make(self, column: int) -> None:
+        """Name a column when no names are known."""
+        if self.made:
+            self.current.extend([""] * (column + 1 - len(self.current)))
+            self.current[column] = f"col{column + 1}"
+
+    @property
+    def line(self) -> str:
+        """The names of the columns that are read, as a line."""
+        return ",".join(f'"{name}"' if "," in name else name for name in self.current if name)
+
+
+# CSV as Node-RED has always read it: lenient, number by number, cell by cell.
+
+
+class LegacyReader:
+    """Reads texts; the column names of a header line stay for the texts after it."""
+
+    def __init__(self, options: CsvOptions, names: LegacyNames) -> None:
+        """Take the column names of the config."""
+        self._options = options
+        self._names = names
+
+    @property
+    def names(self) -> list[str | None]:
+        """The column names that hold now; one empty name: columns are numbered."""
+        return [""] if self._names.made else list(self._names.current)
+
+    @names.setter
+    def names(self, names: list[str | None]) -> None:
+        self._names.current = [name or "" for name in names]
+        self._names.made = names == [""]
+
+    def begin(self, text: str, skipped: int) -> int:
+        """Return 0: the lines to leave out count as well."""
+        return 0
+
+    def read(self, text: str, *, skipped: int, first: bool) -> Rows:
+        """Return the rows of a text.
+
+        Args:
+            text: One line or many.
+            skipped: How many lines of the stream have come before it.
+            first: It may begin with lines to skip and a header.
+        """
+        before, whole_text = "\n", text
+        if first:
+            text = self._without_skipped(text, skipped)
+        if first and text and self._options.header_in:
+            head = re.match(r"[^\r\n]*", text)
+            line = head[0] if head else ""
+            self._names.take(line, self._options.separator)
+            before, text = text[len(line) : len(line) + 1], text[len(line) + 1 :]
+        names, rows = self._names, list[dict[str, Any]]()
+        if text is whole_text and text.startswith(self._options.separator):
+            names.make(0)
+            if names.current[0]:  # Node-RED looks at the character before the first one
+                missing = "Cannot read properties of undefined (reading 'includes')"
+                raise ThrownError(missing, kind="TypeError")
+        row: dict[str, Any] = {}
+        column = 0
+        closed = True
+        ended = 0
+        for cell, end, outside in self._cells(text, before):
+            closed = outside
+            names.make(column)
+            if column < len(names.current) and names.current[column]:
+                self._put(row, names.current[column], cell)
+            column += 1
+            if end != self._options.separator:
+                if end:
+                    ended = len(rows) + bool(row)
+                if row:
+                    rows.append(row)
+                row, column = {}, 0
+        return Rows(rows, names.line, damaged=not closed, kept=rows[ended:])
+
+    def _without_skipped(self, text: str, skipped: int) -> str:
+        for _ in range(max(self._options.skip - skipped, 0)):
+            _, _, text = text.partition("\n")
+        return text
+
+    def _cells(self, text: str, before: str) -> Iterator[tuple[str | None, str, bool]]:
+        """Yield each cell (None: nothing between separators), what ends it, and if quotes match.
+
+        ``before`` is the character before the text.
+        """
+        separator = self._options.separator
+        special = re.compile(f'["\r\n{re.escape(separator) if len(separator) == 1 else ""}]')
+        cell, start, outside = "", 0, True
+        for match in special.finditer(text):
+            position, character = match.start(), match[0]
+            if position > start:
+                cell += text[start:position]
+                before = text[position - 1]
+            start = position + 1
+            if character == _QUOTE:
+                outside = not outside
+                if before == _QUOTE and not outside:
+                    cell += _QUOTE
+            elif outside:
+                empty = before == separator or (character == separator and before == "\n")
+                yield None if empty else cell, character, True
+                cell = ""
+            else:
+                cell += character
+            before = character
+        cell += text[start:]
+        nothing = start == len(text) and before == separator and outside and text != ""
+        yield None if nothing else cell, "", outside
+
+    def _put(self, row: dict[str, Any], name: str, cell: str | None) -> None:
+        options = self._options
+        if cell is None:
+            if options.nulls:
+                row[name] = None
+        elif options.numbers and _NUMBER.match(cell.strip(JAVASCRIPT_SPACE)):
+            row[name] = whole(parse_float(cell.strip(JAVASCRIPT_SPACE)))
+        elif cell or options.empty_texts:
+            row[name] = cell
+
+
+def parse_cells(
+    text: str, separator: str, *, start: int = 0, strict: bool = False, one_line: bool = False
+) -> tuple[list[list[Cell]], int]:
+    """Return the cells of all lines that are not empty, and where reading ended.
+
+    Args:
+        text: The CSV.
+        separator: One character.
+        start: Where to begin.
+        strict: Refuse quotes at wrong places.
+        one_line: Stop behind the first line.
+
+    Raises:
+        ExpressionError: A quote stands where it must not (``strict``).
+    """
+    if not one_line and len(separator) == 1 and separator not in "\r\n" and _QUOTE not in text:
+        return _unquoted_cells(text[start:], separator), len(text)
+    special = re.compile(f'["\r\n{re.escape(separator) if len(separator) == 1 else ""}]')
+    lines: list[list[Cell]] = []
+    row: list[Cell] = []
+    pieces: list[str] = []
+    position, fresh, end = start, True, len(text)
+
+    def finish_row() -> None:
+        nonlocal row
+        if "".join(pieces):
+            row.append("".join(pieces))
+        pieces.clear()
+        if row:
+            lines.append(row)
+            row = []
+
+    while position < end:
+        match = special.search(text, position)
+        stop = match.start() if match else end
+        if stop > position:
+            pieces.append(text[position:stop])
+            position, fresh = stop, False
+            continue
+        character = text[position]
+        position += 1
+        if character == separator:
+            row.append("".join(pieces) or (None if fresh else ""))
+            pieces.clear()
+            fresh = True
+        elif character == _QUOTE and fresh:
+            fresh = False
+            position = _quoted(text, position, pieces, strict=strict)
+            if position < end and text[position] not in f"{separator}\r\n{_QUOTE}":
+                if strict:
+                    raise ThrownError("Data found after closing quote", kind="DataAfterCloseError")
+                pieces.append(_QUOTE)
+        elif character == _QUOTE:
+            if strict:
+                raise ThrownError(
+                    "Quote found in the middle of an unquoted field", kind="UnquotedQuoteError"
+                )
+            if position < end and text[position] not in f"{separator}\r\n":
+                pieces.append(_QUOTE)
+                position += text[position] == _QUOTE
+        else:
+            position += text[position : position + 1] == "\n"
+            finish_row()
+            fresh = True
+            if one_line:
+                break
+    finish_row()
+    return lines, position
+
+
+def _unquoted_cells(text: str, separator: str) -> list[list[Cell]]:
+    """Return the cells of a text without quotes: the same, by two splits."""
+    lines: list[list[Cell]] = []
+    for line in _LINE_END.split(text):
+        cells: list[Cell] = [cell or None for cell in line.split(separator)]
+        if cells[-1] is None:
+            cells.pop()
+        if cells:
+            lines.append(cells)
+    return lines
+
+
+# CSV by RFC 4180, lenient in the data, strict in lines of column names.
+#
+# Any character separates; a carriage return, a line feed or both end a line.
+
+
+def _quoted(text: str, position: int, pieces: list[str], *, strict: bool) -> int:
+    """Take what stands between quotes; return the position behind the closing one."""
+    while True:
+        close = text.find(_QUOTE, position)
+        if close < 0:
+            if strict:
+                raise ThrownError("Missing quote, unclosed cell", kind="ParseError")
+            pieces.append(text[position:])
+            return len(text)
+        pieces.append(text[position:close])
+        if text[close + 1 : close + 2] != _QUOTE:
+            return close + 1
+        pieces.append(_QUOTE)
+        position = close + 2
+
+
+def quoted(cell: str, separator: str) -> str:
+    """Return a cell in quotes where it needs them."""
+    if not (separator in cell or _QUOTE in cell or "\r" in cell or "\n" in cell):
+        return cell
+    return _QUOTE + cell.replace(_QUOTE, '""') + _QUOTE
+
+
+def join_names(names: list[Cell]) -> str:
+    """Return column names as a line; those that are empty are left out."""
+    return ",".join(quoted(name, ",") for name in names if name)
+
+
+def read_names(line: str) -> list[Cell]:
+    """Return the column names of a line that is separated by commas; ``[""]`` when there are none.
+
+    Raises:
+        ExpressionError: It is not one line of CSV.
+    """
+    lines, _ = parse_cells(line, ",", strict=True)
+    return lines[0] if len(lines) == 1 else [""]
+
+
+def read_rows(text: str, names: list[Cell], options: CsvOptions, *, start: int) -> Rows:
+    """Return the rows of a text; without names the columns are called ``col1`` and so on."""
+    lines, _ = parse_cells(text, options.separator, start=start)
+    if names in ([], [""]) and lines:
+        names = [f"col{number}" for number in range(1, len(lines[0]) + 1)]
+    rows = [row for line in lines if (row := _row(line, names, options))]
+    return Rows(rows, join_names(names), kept=rows)
+
+
+def _row(line: list[Cell], names: list[Cell], options: CsvOptions) -> dict[str, Any]:
+    row: dict[str, Any] = {}
+    for index, name in enumerate(names):
+        cell = line[index] if index < len(line) else None
+        if not name or (cell is None and not options.nulls):
+            continue
+        if cell == "" and not options.empty_texts:
+            continue
+        row[name] = _value(cell) if options.numbers and cell else cell
+    return row
+
+
+def _value(cell: str) -> Any:
+    first = cell[0]
+    if first.isalpha() and first != "I":  # Infinity is a number
+        return cell
+    if cell.isdigit() and cell.isascii() and len(cell) < 16 and (first != "0" or len(cell) == 1):
+        return int(cell)
+    if _NO_NUMBER.match(cell):
+        return cell
+    number = to_number(cell)
+    return cell if math.isnan(number) else whole(number)
+
+
+__all__ = (
+    "BAD_TEMPLATE",
+    "Cell",
+    "CsvInput",
+    "CsvOptions",
+    "LegacyNames",
+    "LegacyReader",
+    "Reader",
+    "RfcReader",
+    "join_names",
+    "quoted",
+    "read_names",
+)

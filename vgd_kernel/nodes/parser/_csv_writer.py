@@ -7,14 +7,18 @@ from typing import Any, Protocol
 
 from vgd_kernel.model import UNDEFINED, Message
 from vgd_kernel.model.errors import ThrownError
-from vgd_kernel.model.javascript_objects import called_text, ensured_text, own_keys
-from vgd_kernel.model.javascript_values import to_text, type_name
+from vgd_kernel.model.js.values import called_text, ensured_text, own_keys, to_text, type_name
 from vgd_kernel.model.paths import read
 from vgd_kernel.model.table_values import own_rows
-from vgd_kernel.nodes.parser._csv_names import LegacyNames
-from vgd_kernel.nodes.parser._csv_options import CsvOptions
-from vgd_kernel.nodes.parser._csv_reading import RfcReader
-from vgd_kernel.nodes.parser._csv_rfc import Cell, join_names, quoted, read_names
+from vgd_kernel.nodes.parser._csv_reading import (
+    Cell,
+    CsvOptions,
+    LegacyNames,
+    RfcReader,
+    join_names,
+    quoted,
+    read_names,
+)
 
 NO_COLUMNS = "No columns template specified for object -> CSV."
 

@@ -12,12 +12,16 @@ from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receiv
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.javascript_values import parse_float, type_name
-from vgd_kernel.nodes.parser._csv_keeping import keep
-from vgd_kernel.nodes.parser._csv_legacy import LegacyReader
-from vgd_kernel.nodes.parser._csv_names import LegacyNames
-from vgd_kernel.nodes.parser._csv_options import CsvOptions
-from vgd_kernel.nodes.parser._csv_reading import BAD_TEMPLATE, CsvInput, Reader, RfcReader
+from vgd_kernel.model.js.values import parse_float, type_name
+from vgd_kernel.nodes.parser._csv_reading import (
+    BAD_TEMPLATE,
+    CsvInput,
+    CsvOptions,
+    LegacyNames,
+    LegacyReader,
+    Reader,
+    RfcReader,
+)
 from vgd_kernel.nodes.parser._csv_writer import LegacyWriter, RfcWriter, Writer
 
 
@@ -186,3 +190,23 @@ def _unescaped(text: str, escapes: Mapping[str, str]) -> str:
     for letter, character in escapes.items():
         text = text.replace(f"\\{letter}", character)
     return text
+
+
+def keep(ctx: Context, source: CsvInput, reader: Reader, writer: Writer) -> None:
+    """Go on with the rows and names of before, and have those of now kept.
+
+    Args:
+        ctx: The node.
+        source: Has the rows of a sequence of lines that has not ended.
+        reader: Has the names of the last header line.
+        writer: Knows whether the names were written.
+    """
+    first = list(reader.names)
+
+    def held() -> list[dict[str, Any]]:
+        piece = {"rows": source.kept, "names": reader.names, "sent": writer.header_sent}
+        return [piece] if source.kept or writer.header_sent or reader.names != first else []
+
+    for piece in ctx.keep(held):
+        source.kept, reader.names = piece["rows"], piece["names"]
+        writer.header_sent = piece["sent"]

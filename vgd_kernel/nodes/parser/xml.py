@@ -9,15 +9,45 @@ from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receiv
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import PathText, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.javascript_libraries import library
-from vgd_kernel.model.javascript_values import type_name
+from vgd_kernel.model.js.libraries import library
+from vgd_kernel.model.js.values import truthy, type_name
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.typed import compile_input, compile_target
-from vgd_kernel.nodes.parser._xml_options import READING, WRITING, merged
 from vgd_kernel.nodes.parser._xml_reader import read_xml
 from vgd_kernel.nodes.parser._xml_writer import XmlWriter
 
 _COMPACT = {"renderOpts": {"pretty": False}}
+
+READING: Mapping[str, Any] = {
+    "attrkey": "$",
+    "charkey": "_",
+    "childkey": "$$",
+    "explicitCharkey": False,
+    "explicitArray": True,
+    "explicitRoot": True,
+    "explicitChildren": False,
+    "preserveChildrenOrder": False,
+    "charsAsChildren": False,
+    "includeWhiteChars": False,
+    "ignoreAttrs": False,
+    "mergeAttrs": False,
+    "normalizeTags": False,
+    "normalize": False,
+    "trim": False,
+    "emptyTag": "",
+}
+"""Options of reading and what they are when the message does not set them."""
+
+WRITING: Mapping[str, Any] = {
+    "attrkey": "$",
+    "charkey": "_",
+    "rootName": "root",
+    "headless": False,
+    "cdata": False,
+    "renderOpts": {"pretty": True, "indent": "  ", "newline": "\n"},
+    "xmldec": {"version": "1.0", "encoding": "UTF-8", "standalone": True},
+}
+"""Options of writing and what they are when the message sets others."""
 
 
 class Xml(Node):
@@ -110,3 +140,12 @@ class Xml(Node):
             ctx.done(msg)
 
         return receive
+
+
+def merged(defaults: Mapping[str, Any], own: Any) -> dict[str, Any]:
+    """Return options, named as flows name them, with a message's on top; ignore unknown ones."""
+    options = dict(defaults)
+    for key, value in own.items() if isinstance(own, Mapping) else ():
+        if key in defaults:
+            options[key] = truthy(value) if isinstance(defaults[key], bool) else value
+    return options

@@ -2,31 +2,47 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any, ClassVar, Literal
+import dataclasses
+import math
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping
+from functools import cache
+from typing import Any, ClassVar, Literal, Self
 
 from pydantic import Field
 
 from vgd_kernel.model import (
+    UNDEFINED,
     Context,
     Label,
+    Message,
     Node,
     NodeSpec,
     Receive,
+    Timer,
+    clone,
     hidden_field,
+    paths,
     text_field,
     typed_field,
 )
-from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.fields import Flag, PathText, Text, check_input, checked, field
+from vgd_kernel.model.error_value import ErrorValue
+from vgd_kernel.model.errors import ExpressionError, ThrownError
+from vgd_kernel.model.fields import Flag, PathText, Text, check_input, checked, field, number
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.typed import parse_json, to_buffer
-from vgd_kernel.nodes.sequence._joiner import Joiner
+from vgd_kernel.model.js.jsonata import compile_jsonata
+from vgd_kernel.model.js.jsonata_errors import JsonataError
+from vgd_kernel.model.js.values import is_number, to_json_text, to_number, to_text, type_name
+from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.services import limits_of
+from vgd_kernel.model.typed import compile_input, parse_json, to_buffer
 from vgd_kernel.nodes.sequence._parts import unescape
-from vgd_kernel.nodes.sequence._reducer import Reducer
 
 _CUSTOM = {"mode": ["custom"]}
 _REDUCE = {"mode": ["reduce"]}
+
+MISSING: Any = object()
+"""Stands for the value of a message that was refused."""
 
 
 class Join(Node):
@@ -167,3 +183,523 @@ class Join(Node):
                 return None
         with field(ctx, "joiner"):
             return Joiner(self, ctx, self.separator()).receiver()
+
+
+# How a join node collects groups of messages and builds their value.
+
+
+class Joiner:
+    """Collects groups; a group is sent when it is complete or its time is over."""
+
+    def __init__(self, config: Join, ctx: Context, separator: str | bytes) -> None:
+        """Start without a group."""
+        self._config = config
+        self._ctx = platform(ctx)
+        self._separator = separator
+        self._auto = config.mode == "auto"
+        self._full = config.propertyType == "full"
+        self._property = "payload" if self._full else config.property or "payload"
+        self._value = compile_value(config, ctx)
+        self._get_key = paths.getter(paths.parse_message_path(config.key or "topic"), strict=True)
+        self._get_part = cache(lambda path: paths.getter(path, strict=True))
+        self._is_plain = self._auto and self._property == "payload" and not self._full
+        self._timeout_s = 0.0 if self._auto else number(config.timeout)
+        self._count = number(config.count)
+        self._groups: dict[Any, Group] = {}
+        self._timers: dict[Any, Timer] = {}
+        self._due: dict[Any, float] = {}
+        for piece in ctx.keep(self._held):
+            group = self._groups[piece["id"]] = Group.from_piece(piece)
+            group.waiting = piece["waiting"]
+            if "due" in piece:
+                self._arm(piece["id"], piece["due"])
+
+    def _held(self) -> Iterator[dict[str, Any]]:
+        """Yield the groups; the messages that wait only where somebody hears that they are done."""
+        heard = self._ctx.completion_heard
+        for id, group in self._groups.items():
+            waiting = group.waiting if heard else []
+            due = {"due": self._due[id]} if id in self._timers else {}
+            yield {"id": id, "waiting": list(waiting), **due, **group.to_piece()}
+
+    def receiver(self) -> Receive:
+        """Return what takes the messages.
+
+        One more item of a list or text in the making is taken as `_receive` would, without the
+        questions that do not arise: sequences of 100,000 items are common.
+        """
+        if not self._is_plain:
+            return self._receive
+        groups, receive, complete = self._groups, self._receive, self._complete
+
+        def take(msg: Message) -> None:
+            try:
+                parts, payload = msg["parts"], msg["payload"]
+                group, index = groups[parts["id"]], parts["index"]
+            except (KeyError, TypeError):
+                return receive(msg)
+            items = group.items
+            if index != len(items) or not group.is_row or "property" in parts:
+                return receive(msg)
+            if "reset" in msg or "complete" in msg or "restartTimeout" in msg:
+                return receive(msg)
+            group.waiting.append(msg)
+            items.append(payload)
+            group.size += 1
+            group.msg.update(msg)
+            if not group.target:
+                group.aim(parts.get("count") or 0)
+            if group.size >= group.goal:
+                complete(parts["id"])
+            return None
+
+        return take
+
+    def _receive(self, msg: Message) -> None:
+        """Take a message of a group, or a command."""
+        ctx = self._ctx
+        value = self._value(msg)
+        if value is MISSING:
+            return
+        if self._auto and not (isinstance(msg.get("parts"), Mapping) and "id" in msg["parts"]):
+            if "parts" in msg and msg["parts"] is None:
+                raise ThrownError(
+                    "Cannot read properties of null (reading 'hasOwnProperty')", kind="TypeError"
+                )
+            if "reset" in msg:
+                self._groups.clear()  # Node-RED does not complete what it drops here
+            else:
+                ctx.log(
+                    "Message missing msg.parts property - cannot join in 'auto' mode",
+                    level="warn",
+                    msg=msg,
+                )
+            ctx.done(msg)
+            return
+        if not self._auto and not self._config.useparts and "parts" in msg:
+            outer = msg["parts"].get("parts") if isinstance(msg["parts"], Mapping) else None
+            if outer is None:
+                del msg["parts"]
+            else:
+                msg["parts"] = {"parts": outer}
+        self._join(msg, value)
+
+    def _join(self, msg: Message, value: Any) -> None:
+        parts = msg["parts"] if isinstance(msg.get("parts"), Mapping) else {}
+        if self._auto:
+            id, kind, count = _key(parts), parts.get("type", "array"), parts.get("count", 0)
+            key, index = parts.get("key", UNDEFINED), parts.get("index", UNDEFINED)
+            value = self._get_part(parts.get("property") or "payload")(msg)
+        else:
+            id, kind, count = "_", str(self._config.build), self._count
+            key, index = UNDEFINED, UNDEFINED
+            if self._config.count == "" and parts:
+                count, id = parts.get("count") or 0, _key(parts)
+            if kind == "object":
+                key = self._get_key(msg)
+        if "restartTimeout" in msg and id in self._groups:
+            self._start_timer(id)
+        if "reset" in msg:
+            self._forget(id)
+            self._ctx.done(msg)
+        elif kind == "object" and (key is UNDEFINED or key is None or key == ""):
+            self._without_key(id, msg)
+        else:
+            group = self._groups.get(id) or self._open(id, kind, count, parts, msg)
+            self._add(id, group, msg, value, key=key, index=index)
+
+    def _open(
+        self, id: Any, kind: str, count: Any, parts: Mapping[str, Any], msg: Message
+    ) -> Group:
+        group = Group(
+            kind="object" if kind == "merged" else kind,
+            msg=clone(msg),
+            target=count,
+            path=parts.get("property") or "payload" if self._auto else self._property,
+            separator=parts.get("ch", UNDEFINED) if self._auto else self._separator,
+            chunk=parts.get("len", 0) if self._auto else 0,
+            waiting=[] if self._ctx.completion_heard else deque(maxlen=0),
+        )
+        self._groups[id] = group
+        self._start_timer(id)
+        return group
+
+    def _start_timer(self, id: Any) -> None:
+        timer = self._timers.pop(id, None)
+        if timer is not None:
+            timer.cancel()
+        if self._timeout_s > 0:
+            self._arm(id, self._ctx.time() + self._timeout_s)
+
+    def _arm(self, id: Any, due: float) -> None:
+        self._due[id] = due
+        wait_s = max(0.0, due - self._ctx.time())
+        self._timers[id] = self._ctx.after(wait_s, self._complete, id)
+
+    def _add(
+        self, id: Any, group: Group, msg: Message, value: Any, *, key: Any, index: Any
+    ) -> None:
+        group.waiting.append(msg)
+        if (self._auto and group.kind == "object") or (
+            not self._auto and self._config.build == "object"
+        ):
+            group.set(to_text(key), value)
+        elif not self._auto and self._config.build == "merged":
+            if isinstance(value, bytes):
+                value = {str(index): byte for index, byte in enumerate(value)}
+            if isinstance(value, Mapping):
+                group.merge(value)
+            elif "complete" not in msg and (
+                isinstance(value, list)
+                or type_name(value) != "object"  # null and dates have no keys
+            ):
+                self._ctx.log("Cannot merge non-object types", level="warn", msg=msg)
+        elif group.kind == "buffer" and not isinstance(value, (str, bytes, list, type(UNDEFINED))):
+            raise ExpressionError(f"Cannot join {type_name(value)} to buffer")
+        else:
+            group.place(value, _position(index))
+        group.msg.update(msg)
+        if not group.target and isinstance(msg.get("parts"), Mapping):
+            group.aim(msg["parts"].get("count") or 0)
+        if group.size >= group.goal or "complete" in msg:
+            self._complete(id)
+
+    def _complete(self, id: Any) -> None:
+        group = self._groups[id]
+        timer = self._timers.pop(id, None)
+        if timer is not None:
+            timer.cancel()
+        if self._auto or not self._config.accumulate or "complete" in group.msg:
+            del self._groups[id]
+        waiting = list(group.waiting)
+        group.waiting.clear()
+        result = group.result(full=self._full)
+        parts = group.msg.get("parts")
+        if isinstance(parts, Mapping) and "parts" in parts:
+            group.msg["parts"] = parts["parts"]
+        else:
+            group.msg.pop("parts", None)
+        group.msg.pop("complete", None)
+        self._ctx.send(clone(result))
+        self._ctx.done_all(waiting)
+
+    def _without_key(self, id: Any, msg: Message) -> None:
+        if not self._auto and "complete" in msg:
+            group = self._groups.get(id)
+            if group is not None:
+                group.msg["complete"] = msg["complete"]
+                self._complete(id)
+        else:
+            name = "msg.parts.key" if self._auto else f"msg.{self._config.key}"
+            where = f"'{name}' property" if self._auto else f"key property '{name}'"
+            self._ctx.log(f"Message missing {where} - cannot add to object", level="warn", msg=msg)
+        self._ctx.done(msg)
+
+    def _forget(self, id: Any) -> None:
+        timer = self._timers.pop(id, None)
+        if timer is not None:
+            timer.cancel()
+        group = self._groups.pop(id, None)
+        if group is not None:
+            self._ctx.done_all(group.waiting)
+
+
+def _key(parts: Mapping[str, Any]) -> str:
+    """Return what tells the groups apart: the id as text, as a key of a JavaScript object."""
+    return to_text(parts.get("id", "_"))
+
+
+def _position(index: Any) -> int | str | None:
+    """Return a place in a list, a text that is none, or None for a piece that goes to the end."""
+    found = to_number(index)
+    if math.isnan(found):
+        return None
+    is_place = not isinstance(index, (bool, type(None))) and found >= 0 and found % 1 == 0
+    return int(found) if is_place else to_text(index)
+
+
+# A group of messages that a join node collects, and the value it builds.
+
+
+@dataclasses.dataclass(slots=True)
+class Group:
+    """What has come so far.
+
+    Attributes:
+        kind: ``string``, ``buffer``, ``array`` or ``object``.
+        msg: The properties of all messages, the last one's on top.
+        target: Number of pieces that makes it complete; 0 or less: unknown.
+        path: Where the value goes.
+        separator: Stands between the pieces of a text or buffer; UNDEFINED: nothing.
+        chunk: Items per piece, for lists that were split into chunks.
+        items: The pieces of a list, text or buffer; UNDEFINED where one is missing.
+        values: The pieces of an object.
+        size: How many have come.
+        waiting: Messages that are done when the group is; takes none while nobody hears of that.
+        goal: The target as a number that the size is compared with; infinite: it never is.
+        is_row: It is a list or a text: each piece has its place.
+    """
+
+    kind: str
+    msg: Message
+    target: Any
+    path: str
+    separator: Any
+    chunk: Any
+    items: list[Any] = dataclasses.field(default_factory=list)
+    values: dict[str, Any] = dataclasses.field(default_factory=dict)
+    size: int = 0
+    waiting: list[Message] | deque[Message] = dataclasses.field(default_factory=list)
+    goal: float = dataclasses.field(init=False)
+    is_row: bool = dataclasses.field(init=False)
+
+    def __post_init__(self) -> None:
+        """Read the target and the kind."""
+        self.is_row = self.kind in ("array", "string")
+        self.aim(self.target)
+
+    def aim(self, target: Any) -> None:
+        """Set the number of pieces that makes it complete."""
+        self.target = target
+        self.goal = target if is_number(target) and target > 0 else math.inf
+
+    def to_piece(self) -> dict[str, Any]:
+        """Return it as plain data, without the messages that wait."""
+        piece = {
+            "kind": self.kind, "msg": self.msg, "target": self.target, "path": self.path,
+            "chunk": self.chunk, "values": self._defined(), "size": self.size,
+            "places": len(self.items),
+            "items": [[i, item] for i, item in enumerate(self.items) if item is not UNDEFINED],
+        }  # fmt: skip
+        return piece if self.separator is UNDEFINED else piece | {"separator": self.separator}
+
+    def _defined(self) -> dict[str, Any]:
+        if UNDEFINED not in self.values.values():
+            return self.values
+        return {key: value for key, value in self.values.items() if value is not UNDEFINED}
+
+    @classmethod
+    def from_piece(cls, piece: Mapping[str, Any]) -> Self:
+        """Return what `to_piece` was made of."""
+        items: list[Any] = [UNDEFINED] * piece["places"]
+        for index, item in piece["items"]:
+            items[index] = item
+        return cls(
+            kind=piece["kind"],
+            msg=piece["msg"],
+            target=piece["target"],
+            path=piece["path"],
+            separator=piece.get("separator", UNDEFINED),
+            chunk=piece["chunk"],
+            items=items,
+            values=piece["values"],
+            size=piece["size"],
+        )
+
+    def set(self, key: str, value: Any) -> None:
+        """Set one key of an object; one without a value counts as well."""
+        self.values[key] = value
+        self.size = len(self.values)
+
+    def merge(self, value: Mapping[str, Any]) -> None:
+        """Take over all keys of an object; an error has none that are listed."""
+        if isinstance(value, ErrorValue):
+            value = value.listed()
+        self.values.update({key: item for key, item in value.items() if key != "_msgid"})
+        self.size = len(self.values)
+
+    def place(self, value: Any, index: int | str | None) -> None:
+        """Add a piece, at its index when it has one; one whose index is no place only counts."""
+        if isinstance(index, str):
+            self.size += index not in self.values
+            self.values[index] = value
+            return
+        if index is None:
+            if value is not UNDEFINED:
+                self.items.append(value)
+                self.size += 1
+            return
+        if index == len(self.items):
+            self.items.append(value)
+            self.size += 1
+            return
+        self.items.extend([UNDEFINED] * (index + 1 - len(self.items)))
+        if self.items[index] is UNDEFINED or self.items[index] is None:
+            self.size += 1
+        self.items[index] = value
+
+    def result(self, *, full: bool) -> Message:
+        """Return the message with the built value; ``full``: the pieces are whole messages."""
+        if full and self.kind != "string":
+            self.msg = clone(self.msg)
+        paths.set(self.msg, paths.parse_message_path(self.path), self._value())
+        return self.msg
+
+    def _value(self) -> Any:
+        if self.kind == "object":
+            return self._defined()
+        if self.kind not in ("string", "buffer"):
+            return self._list()
+        items = [None if item is UNDEFINED else item for item in self.items]
+        if self.kind == "string":
+            if self.separator is UNDEFINED:
+                raise ThrownError(
+                    "Cannot read properties of undefined (reading 'toString')", kind="TypeError"
+                )
+            separator = to_text(self.separator)
+            return separator.join("" if item is None else to_text(item) for item in items)
+        if self.separator is UNDEFINED:
+            return b"".join(_only_bytes(item, index) for index, item in enumerate(items))
+        return _bytes(self.separator).join(_bytes(item) for item in items)
+
+    def _list(self) -> list[Any]:
+        """Return the pieces: where one is missing undefined, between lists nothing."""
+        if not (isinstance(self.chunk, int) and self.chunk > 1):
+            return self.items
+        came = (item for item in self.items if item is not UNDEFINED)
+        return [one for item in came for one in (item if isinstance(item, list) else [item])]
+
+
+def _bytes(item: Any) -> bytes:
+    if isinstance(item, (bytes, bytearray)):
+        return bytes(item)
+    if isinstance(item, (str, list)):
+        return to_buffer(item)
+    raise ExpressionError(f"Cannot join {item!r} to buffer")
+
+
+def _text_seen(text: str) -> str:
+    """Return how Node.js names a text in an error."""
+    shown = f"{text[:25]}..." if len(text) > 28 else text
+    quoted = to_json_text(shown) if "'" in shown else f"'{shown}'"
+    return f"type string ({quoted})"
+
+
+def _only_bytes(item: Any, index: int) -> bytes:
+    if isinstance(item, (bytes, bytearray)):
+        return bytes(item)
+    seen = "undefined"
+    if isinstance(item, (str, list)):
+        seen = "an instance of Array" if isinstance(item, list) else _text_seen(item)
+    code = "ERR_INVALID_ARG_TYPE"
+    raise ThrownError(
+        f'The "list[{index}]" argument must be an instance of Buffer or Uint8Array. '
+        f"Received {seen}",
+        kind=f"TypeError [{code}]",
+        code=code,
+    )
+
+
+def compile_value(config: Join, ctx: Context) -> Callable[[Message], Any]:
+    """Return what gives the value of a message, or refuses the message with a warning.
+
+    A value that is not there is none; refused are messages without the object that it belongs to.
+    """
+    if config.propertyType == "full":
+        return lambda msg: msg
+    path = config.property or "payload"
+    get = paths.getter(paths.parse_message_path(path), strict=True)
+
+    def value(msg: Message) -> Any:
+        try:
+            return get(msg)
+        except ExpressionError:
+            ctx.log(f"Message property {path} not found", level="warn", msg=msg)
+            ctx.done(msg)
+            return MISSING
+
+    return value
+
+
+# The reduce mode of a join node: a sequence folded by a JSONata expression.
+
+
+class Reducer:
+    """Collects sequences and folds each when it is complete."""
+
+    def __init__(self, config: Join, ctx: Context) -> None:
+        """Compile the expressions.
+
+        Raises:
+            ExpressionError: One of them does not parse.
+        """
+        self._ctx = ctx
+        self._value = compile_value(config, ctx)
+        self._fold = compile_jsonata(config.reduceExp, ctx)
+        self._fix = compile_jsonata(config.reduceFixup, ctx) if config.reduceFixup else None
+        self._initial = compile_input(config.reduceInit, config.reduceInitType, ctx)
+        self._right = config.reduceRight
+        self._groups: dict[Any, list[Message]] = {}
+        self._counts: dict[Any, Any] = {}
+        self._kept = 0
+        self._limits = limits_of(ctx.service)
+        for piece in ctx.keep(self._held):
+            self._groups.setdefault(piece["id"], []).append(piece["msg"])
+            self._kept += 1
+            if "count" in piece:
+                self._counts[piece["id"]] = piece["count"]
+
+    def _held(self) -> Iterator[dict[str, Any]]:
+        for id, group in self._groups.items():
+            count = {"count": self._counts[id]} if id in self._counts else {}
+            yield from ({"id": id, "msg": msg, **count} for msg in group)
+
+    def receive(self, msg: Message) -> None:
+        """Take a message; one without ``parts`` goes on as it is."""
+        if self._value(msg) is MISSING:
+            return
+        if "parts" not in msg:
+            self._ctx.send(msg)
+            self._ctx.done(msg)
+            return
+        parts = msg["parts"] if isinstance(msg["parts"], Mapping) else {}
+        id = to_text(parts.get("id", UNDEFINED))  # a key of a JavaScript object
+        group = self._groups.setdefault(id, [])
+        group.append(msg)
+        self._kept += 1
+        if "count" in parts:
+            self._counts.setdefault(id, parts["count"])
+        if self._counts.get(id) == len(group):
+            del self._groups[id]
+            self._kept -= len(group)
+            self._send(group, self._counts.pop(id))
+        if not self._limits.has_room(self._kept):
+            self._drop_all(msg)
+
+    def _drop_all(self, last: Message) -> None:
+        dropped = [held for group in self._groups.values() for held in group if held is not last]
+        self._groups, self._counts, self._kept = {}, {}, 0
+        for held in dropped:
+            self._ctx.done(held)
+        raise ExpressionError("too many pending messages in join node")
+
+    def _send(self, group: list[Message], count: Any) -> None:
+        arrived = tuple(group)
+        group.sort(
+            key=lambda msg: to_number(msg["parts"].get("index", UNDEFINED)), reverse=self._right
+        )
+        last = group[-1]
+        try:
+            value = self._initial({})
+            for msg in group:
+                bindings = {"I": msg["parts"].get("index"), "N": count} | _accumulated(value)
+                value = self._fold(msg, bindings)
+            if self._fix is not None:
+                value = self._fix({}, {"N": count} | _accumulated(value))
+        except JsonataError as error:
+            for msg in arrived[:-1]:
+                self._ctx.done(msg)
+            raise error.as_object() from None
+        except ThrownError as error:
+            raise ThrownError(f"Invalid JSONata expression: {error}") from None
+        if value is UNDEFINED:
+            last.pop("payload", None)
+        else:
+            last["payload"] = value
+        self._ctx.send(last)
+        for msg in arrived:
+            self._ctx.done(msg)
+
+
+def _accumulated(value: Any) -> dict[str, Any]:
+    return {} if value is UNDEFINED else {"A": value}

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from typing import Any, ClassVar, Literal
+from collections.abc import Callable, Iterator, Mapping
+from functools import cmp_to_key
+from typing import Any, ClassVar, Literal, TypeVar
 
 from pydantic import Field
 
 from vgd_kernel.model import (
+    UNDEFINED,
     Context,
     Message,
     Node,
@@ -19,10 +21,16 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, Text, check_input, checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.jsonata import compile_jsonata
+from vgd_kernel.model.js.jsonata import compile_jsonata
+from vgd_kernel.model.js.jsonata_errors import JsonataError
+from vgd_kernel.model.js.values import less, strict_equal, to_number, to_text
+from vgd_kernel.model.services import limits_of
 from vgd_kernel.model.typed import compile_input, compile_target
-from vgd_kernel.nodes.sequence._order import INVALID, named, ordered
-from vgd_kernel.nodes.sequence._sequence_sorter import SequenceSorter
+
+ItemT = TypeVar("ItemT")
+
+INVALID = "Invalid JSONata expression in sort node"
+"""How errors of the key begin."""
 
 
 class Sort(Node):
@@ -137,3 +145,124 @@ class Sort(Node):
                 raise ThrownError(wrong, kind="TypeError") from None
 
         return SequenceSorter(ctx, order, completes_all=False).receive
+
+
+class SequenceSorter:
+    """The sequences that one sort node waits for."""
+
+    def __init__(
+        self,
+        ctx: Context,
+        order: Callable[[list[Message]], list[Message]],
+        *,
+        completes_all: bool,
+    ) -> None:
+        """Wait for messages.
+
+        Args:
+            ctx: Of the node.
+            order: Returns the messages of a sequence in order.
+            completes_all: All messages of a sequence whose key fails are completed.
+        """
+        self._ctx = ctx
+        self._order = order
+        self._completes_all = completes_all
+        self._limits = limits_of(ctx.service)
+        self._waiting: dict[Any, list[Message]] = {}
+        self._counts: dict[Any, Any] = {}
+        for piece in ctx.keep(self._held):
+            self._waiting.setdefault(piece["id"], []).append(piece["msg"])
+            if "count" in piece:
+                self._counts[piece["id"]] = piece["count"]
+
+    def _held(self) -> Iterator[dict[str, Any]]:
+        for id, group in self._waiting.items():
+            count = {"count": self._counts[id]} if id in self._counts else {}
+            yield from ({"id": id, "msg": msg, **count} for msg in group)
+
+    def receive(self, msg: Message) -> None:
+        """Keep a message; send its sequence when it is complete."""
+        parts, waiting, counts = msg.get("parts"), self._waiting, self._counts
+        if not isinstance(parts, Mapping) or "id" not in parts or "index" not in parts:
+            self._ctx.done(msg)
+            return
+        id = to_text(parts["id"])  # a key of a JavaScript object
+        group = waiting.setdefault(id, [])
+        group.append(msg)
+        if "count" in parts:
+            counts[id] = parts["count"]
+        limits = self._limits
+        if counts.get(id) == len(group):
+            del waiting[id], counts[id]
+            self._release(group)
+        elif limits.kept_messages and not limits.has_room(sum(map(len, waiting.values()))):
+            self._forget_oldest()
+
+    def _forget_oldest(self) -> None:
+        oldest = next(iter(self._waiting))
+        *others, last = self._waiting.pop(oldest)
+        self._counts.pop(oldest, None)
+        self._ctx.error("Too many pending messages in sort node", last)
+        for held in others:
+            self._ctx.done(held)
+
+    def _release(self, group: list[Message]) -> None:
+        try:
+            result = self._order(group)
+        except ExpressionError:
+            for held in group[:-1] if self._completes_all else ():
+                self._ctx.done(held)
+            raise
+        for index, held in enumerate(result):
+            held["parts"]["index"] = index
+            self._ctx.send(held)
+            self._ctx.done(held)
+
+
+# The order of values in JavaScript, for sorting.
+
+
+def ordered(
+    items: list[ItemT], key: Callable[[ItemT], Any] | None, *, descending: bool, numbers: bool
+) -> list[ItemT]:
+    """Return items in order; what cannot be compared counts as smaller.
+
+    Args:
+        items: What to sort.
+        key: Gives the value to sort by; None: the item itself.
+        descending: The largest first.
+        numbers: Compare the values as numbers.
+    """
+    sign = -1 if descending else 1
+
+    def compare(left: tuple[Any, ItemT], right: tuple[Any, ItemT]) -> int:
+        if strict_equal(left[0], right[0]):
+            return 0
+        return sign if less(right[0], left[0]) else -sign
+
+    if key is None and UNDEFINED in items:  # which JavaScript never compares
+        known = [item for item in items if item is not UNDEFINED]
+        missing = [item for item in items if item is UNDEFINED]
+        return ordered(known, None, descending=descending, numbers=numbers) + missing
+    values: list[Any] = [key(item) if key is not None else item for item in items]
+    if numbers:
+        values = [to_number(value) for value in values]
+    kinds = set(map(type, values))
+    if kinds == {str} or (kinds <= {int, float} and all(value == value for value in values)):
+        order = sorted(range(len(items)), key=values.__getitem__, reverse=descending)
+        return [items[index] for index in order]
+    keyed = list(zip(values, items, strict=True))
+    return [item for _, item in sorted(keyed, key=cmp_to_key(compare))]
+
+
+def named(evaluate: Callable[[Any], Any]) -> Callable[[Any], Any]:
+    """Return an evaluation whose errors say that it stands in a sort node."""
+
+    def key(item: Any) -> Any:
+        try:
+            return evaluate(item)
+        except JsonataError as error:
+            said = error.as_object()
+            raise ExpressionError(f"{INVALID}: {said}") from None
+
+    return key

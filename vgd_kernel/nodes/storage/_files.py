@@ -14,9 +14,9 @@ from vgd_kernel.model.errors import FlowError, ThrownError
 from vgd_kernel.model.fields import check_input, field
 from vgd_kernel.model.folders import Access, file_locator
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.javascript_text import code_units, from_base64
-from vgd_kernel.model.javascript_values import to_text
-from vgd_kernel.model.system_errors import described
+from vgd_kernel.model.js.system_errors import described
+from vgd_kernel.model.js.text import code_units, from_base64
+from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.typed import compile_input
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.nodes.storage._character_sets import character_set

@@ -9,7 +9,7 @@ from functools import partial
 from vgd_kernel.model import Context, Message, Timer
 from vgd_kernel.model.edge import EdgeFiles, Queue
 from vgd_kernel.model.errors import PlatformError, QueueFullError
-from vgd_kernel.model.javascript_values import truthy
+from vgd_kernel.model.js.values import truthy
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.nodes.storage._files import located
 from vgd_kernel.nodes.storage._opened import Opened

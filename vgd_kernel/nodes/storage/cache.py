@@ -25,7 +25,7 @@ from vgd_kernel.model.edge import EdgeFiles
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.javascript_values import to_json_text, truthy
+from vgd_kernel.model.js.values import to_json_text, truthy
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.typed import compile_input
 from vgd_kernel.nodes.storage._files import located

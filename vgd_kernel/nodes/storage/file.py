@@ -24,7 +24,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.javascript_values import to_json_text, to_text, type_name
+from vgd_kernel.model.js.values import to_json_text, to_text, type_name
 from vgd_kernel.nodes.storage._file_writer import NOT_APPENDED, FileQueue, Task, write
 from vgd_kernel.nodes.storage._files import (
     ENCODING_HINT,

@@ -23,7 +23,7 @@ from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.influx import InfluxError
-from vgd_kernel.model.javascript_values import to_json_text, to_text, truthy
+from vgd_kernel.model.js.values import to_json_text, to_text, truthy
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.nodes.storage._influx import COLOR, Connection
 

@@ -19,7 +19,7 @@ from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.influx import Influx
-from vgd_kernel.model.javascript_values import to_text
+from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.line_protocol import line
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.nodes.storage._influx import COLOR, Connection, nanoseconds, points_of

@@ -12,8 +12,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.model.error_value import ErrorValue
-from vgd_kernel.model.javascript_kinds import BigInt, ObjectValue
-from vgd_kernel.model.javascript_values import (
+from vgd_kernel.model.js.kinds import BigInt, ObjectValue
+from vgd_kernel.model.js.values import (
     is_number,
     number_text,
     to_iso,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.model.javascript_values import truthy
+from vgd_kernel.model.js.values import truthy
 from vgd_kernel.services.admin.api import AdminApi
 from vgd_kernel.services.admin.request import AdminRequest, status_answer
 from vgd_kernel.services.network.asgi import Answer

@@ -9,7 +9,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.model.javascript_values import to_json_text
+from vgd_kernel.model.js.values import to_json_text
 from vgd_kernel.model.message import UNDEFINED
 
 

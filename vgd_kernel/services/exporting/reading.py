@@ -13,8 +13,8 @@ from typing import Any, TypeVar
 from pydantic import BaseModel, ValidationError
 
 from vgd_kernel.model import FlowDocument
-from vgd_kernel.model.javascript_values import to_text
 from vgd_kernel.model.job import JobPlan
+from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.paths import parse_message_path
 from vgd_kernel.nodes.common.inject import Inject
 from vgd_kernel.nodes.notebook.notebook import Notebook

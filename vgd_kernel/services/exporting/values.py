@@ -11,7 +11,7 @@ from typing import Any
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.expand import environment_pairs
-from vgd_kernel.model.javascript_values import to_text
+from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.typed import constant_input, parse_json
 from vgd_kernel.services.exporting.order import Node
 from vgd_kernel.services.exporting.workflow import ExportError

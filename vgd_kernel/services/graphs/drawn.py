@@ -19,8 +19,8 @@ from langchain_core.runnables import RunnableLambda
 from langgraph.graph import END, START, StateGraph
 from langgraph.types import Command, interrupt
 
+from vgd_kernel.engine.commons import to_record
 from vgd_kernel.engine.graph_steps import Outcome
-from vgd_kernel.engine.people import to_record
 from vgd_kernel.model.graphs import GraphShape
 from vgd_kernel.model.message import SHARED_KEYS, Message, clone
 from vgd_kernel.model.people import Question

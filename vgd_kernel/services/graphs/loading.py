@@ -29,8 +29,7 @@ class Loader:
         self._ctx = ctx
         self._settings = settings
         self._records = records
-        commons = cast("NodeContext", ctx).commons
-        self._steps = commons.graph_steps(ctx.id) if settings.source == "drawn" else None
+        self._steps = cast("NodeContext", ctx).graph_steps() if settings.source == "drawn" else None
         self._lock = asyncio.Lock()
         self._program: Program | None = None
         self._shape: object = None

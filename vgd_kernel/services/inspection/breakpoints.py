@@ -7,8 +7,7 @@ from dataclasses import asdict, dataclass
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.breakpoints import Held, Place
-from vgd_kernel.engine.conditions import Language, compile_condition
+from vgd_kernel.engine.breakpoints import Held, Language, Place, compile_condition
 from vgd_kernel.engine.kept import KeptValues
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.message import clone

@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, urljoin, urlsplit
 
 from vgd_kernel.model.errors import RequestError
+from vgd_kernel.model.js.system_errors import certificate_fault
 from vgd_kernel.model.libraries import load_beside
 from vgd_kernel.model.network import HttpAnswer, HttpCall, MessageSocket, SocketCall
-from vgd_kernel.model.system_errors import certificate_fault
 from vgd_kernel.model.tls import as_usual
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.services.network.requests import read_headers

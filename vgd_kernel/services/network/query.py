@@ -9,7 +9,7 @@ import re
 from functools import reduce
 from typing import Any
 
-from vgd_kernel.model.javascript_text import decode_component
+from vgd_kernel.model.js.text import decode_component
 from vgd_kernel.model.message import UNDEFINED
 
 _DEPTH, _FORM_DEPTH = 5, 32

@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable, Iterable
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.javascript_text import decode_component
+from vgd_kernel.model.js.text import decode_component
 
 Match = Callable[[str], dict[str, str] | None]
 """Give the parameters of a path that matches, else None."""

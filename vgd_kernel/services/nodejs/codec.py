@@ -22,8 +22,8 @@ import msgpack
 
 from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import ThrownError
-from vgd_kernel.model.javascript_kinds import BigInt, FunctionValue, Lent, ObjectValue, SymbolValue
-from vgd_kernel.model.javascript_values import to_text
+from vgd_kernel.model.js.kinds import BigInt, FunctionValue, Lent, ObjectValue, SymbolValue
+from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.network import HttpRequest
 from vgd_kernel.model.table_values import own_value

@@ -9,8 +9,8 @@ from vgd_kernel.model.context import ContextStore
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.events import LogLevel, StatusFill, StatusShape
 from vgd_kernel.model.guests import RunView
-from vgd_kernel.model.javascript_kinds import ObjectValue
-from vgd_kernel.model.javascript_values import to_text
+from vgd_kernel.model.js.kinds import ObjectValue
+from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.network import Body, HttpRequest, HttpResponse
 from vgd_kernel.model.platform_context import PlatformContext

@@ -15,7 +15,7 @@ from typing import Any
 
 from vgd_kernel.model.context import Send
 from vgd_kernel.model.errors import ExpressionError, MessageError
-from vgd_kernel.model.javascript_values import to_text
+from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.paths import getter
 from vgd_kernel.model.shifting import SLOTS

@@ -6,7 +6,7 @@ import itertools
 import zlib
 from collections.abc import Callable, Sequence
 
-from vgd_kernel.model.javascript_values import to_text
+from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.paths import getter
 from vgd_kernel.services.wires.lane import Lane, when_all

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.model.events import DebugMessage, LogRecord, StatusChanged
-from vgd_kernel.model.javascript_values import to_text
+from vgd_kernel.model.js.values import to_text
 from vgd_kernel.services.admin.encoding import encode as encode_value
 from vgd_kernel.testing.nodered.values import encode
 

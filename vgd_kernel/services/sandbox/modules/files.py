@@ -13,7 +13,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.system_errors import described
+from vgd_kernel.model.js.system_errors import described
 
 _FLAGS = {
     "r": os.O_RDONLY,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.model.javascript_kinds import BigInt
+from vgd_kernel.model.js.kinds import BigInt
 from vgd_kernel.services.sandbox.modules.ciphers import CURVES, UNSUPPORTED, CipherError, Told
 
 _CURVE_CLASSES = CURVES | {f"P-{bits}": f"SECP{bits}R1" for bits in (256, 384, 521)}

@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from importlib.resources import files
 from typing import Any
 
-from vgd_kernel.model.javascript_kinds import BigInt
+from vgd_kernel.model.js.kinds import BigInt
 from vgd_kernel.services.sandbox.modules import exchange, hashes, jwk, keys
 from vgd_kernel.services.sandbox.modules.ciphers import CIPHERS, CURVES, cipher, told
 from vgd_kernel.services.sandbox.modules.compression import Compressions, compression

@@ -1,0 +1,51 @@
+"""JSON texts written by C code, where that writes what JavaScript would."""
+
+from __future__ import annotations
+
+import re
+from itertools import chain
+from typing import Any
+
+import msgspec
+
+from vgd_kernel.model.js.order import has_indices
+
+_LEAVES = frozenset({str, int, float, bool, type(None)})
+_TREES = _LEAVES | {dict, list}
+_TEXT = frozenset({str})
+_encode = msgspec.json.Encoder().encode
+_UNLIKE = re.compile(rb"\.0(?![0-9])|[0-9]e")
+"""Whole and very large or small numbers, which JavaScript writes in another way; or a text that
+looks like one."""
+
+MOST_LEVELS = 100
+"""Deeper values are left to who tells that they contain themselves."""
+
+
+def quick_json(value: Any) -> str | None:
+    """Return ``JSON.stringify(value)``, None when it is not certain to be right.
+
+    >>> quick_json({"a": [1.5, None, "x"]}), quick_json(1.0), quick_json({1: 2})
+    ('{"a":[1.5,null,"x"]}', None, None)
+    """
+    try:
+        text = _encode(value)
+    except (TypeError, ValueError, OverflowError, RecursionError, msgspec.MsgspecError):
+        return None
+    level = [value]
+    for _ in range(MOST_LEVELS):
+        kinds = set(map(type, level))
+        if not kinds <= _TREES or (float in kinds and _UNLIKE.search(text)):
+            return None
+        if kinds <= _LEAVES:
+            return text.decode()
+        dicts = [item for item in level if type(item) is dict] if dict in kinds else []
+        lists = [item for item in level if type(item) is list] if list in kinds else []
+        keys = set(chain.from_iterable(dicts))
+        if not _TEXT.issuperset(map(type, keys)) or has_indices(keys):
+            return None
+        level = [*chain.from_iterable(map(dict.values, dicts)), *chain.from_iterable(lists)]
+    return None
+
+
+__all__ = ("quick_json",)

@@ -1,0 +1,336 @@
+"""JSONata expressions, compiled once, bounded in time, with Node-RED's additions.
+
+The additions are ``$flowContext``, ``$globalContext``, ``$env``, ``$clone`` and ``$moment``. An
+expression that names ``msg`` itself is given ``{"msg": message}``, as in Node-RED for old flows.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import Any
+
+import msgspec
+
+from vgd_kernel.model.context import DEFAULT_STORE, Context
+from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.js.jsonata_errors import blamed, jsonata_error
+from vgd_kernel.model.js.jsonata_naming import LEGACY, Evaluate, naming
+from vgd_kernel.model.js.jsonata_rewriting import (
+    register_functions,
+    register_patterns,
+    rewritten,
+    with_numerals,
+    with_patterns,
+    wrong_range,
+)
+from vgd_kernel.model.js.moments import Moment, MomentLibrary
+from vgd_kernel.model.js.values import to_json_text
+from vgd_kernel.model.message import UNDEFINED, Message
+from vgd_kernel.model.own_thread import OwnThread
+
+TIMEOUT_MS = 5_000
+"""Longest evaluation: the library holds the interpreter's lock, so a loop would stop everything."""
+
+_CONTEXT = re.compile(r"\s*\$(flow|global)Context\(\s*([\"'])([A-Za-z_][\w.]*)\2\s*\)\s*\Z")
+_WRITES = re.compile(r"&|\$string\b")
+"""By these a value becomes text; the library writes ``null`` where it meets one that it lacks."""
+_INSIDE = re.compile("could not be converted|Cannot convert Python object|int too big")
+"""What the library says when it meets such a value in the middle of an evaluation."""
+
+_MOMENT_MARK = "_isAMomentObject"
+_MOMENT_TEXT = re.compile(r'\{"' + _MOMENT_MARK + r'":(\d+)\}')
+
+_MOST = 2**63
+"""The library takes whole numbers below it."""
+
+_MARK = "\ue000held"
+_WRITTEN = re.compile(rf'\{{\s*"{_MARK}":\s*([0-9]+)\s*\}}')
+
+
+def _register(expression: Any, ctx: Context) -> None:
+    def context_value(scope: Any, path: str, store: str | None) -> dict[str, Any]:
+        found = ctx.context(scope).get(path, store or DEFAULT_STORE)
+        return {} if found is UNDEFINED else {"v": found}
+
+    def plain_value(scope: Any, path: str, *_: Any) -> Any:
+        return context_value(scope, path, None).get("v")
+
+    def env(name: str) -> Any:
+        found = ctx.env(name)
+        return "" if found is UNDEFINED else found
+
+    expression.register("_flowContext", lambda p, s=None: context_value("flow", p, s))
+    expression.register("_globalContext", lambda p, s=None: context_value("global", p, s))
+    expression.register("env", env)
+    for scope in ("flow", "global"):  # where they stand without a call, as in $map(keys, …)
+        expression.register(f"{scope}Context", partial(plain_value, scope))
+
+
+def compile_jsonata(text: str, ctx: Context | None = None) -> Evaluate:
+    """Return a closure that evaluates an expression against a message.
+
+    The result is ``UNDEFINED`` when the expression finds nothing.
+
+    Args:
+        text: The expression.
+        ctx: Gives the context stores and the environment; without it those functions are unknown.
+
+    Raises:
+        ExpressionError: The expression does not parse.
+    """
+    value = _CONTEXT.match(text)
+    if value is not None and ctx is not None:
+        scope: Any = value[1]
+        context, key = ctx.context(scope), value[3]
+        return lambda msg, bindings=None: context.get(key)
+    if ctx is None or "$moment" not in text:
+
+        def library(text: str) -> Evaluate:
+            return with_numerals(text, lambda text: _compiled(text, ctx, None))
+
+        return naming(text, library) or library(text)
+    moments = Moments(ctx)
+    return moments.around(_compiled(text, ctx, moments))
+
+
+def _prepared(text: str, ctx: Context | None, moments: Moments | None) -> Any:
+    """Return the library's expression, with our functions; ValueError when it is none."""
+    import jsonatapy  # heavy: only flows with expressions load it
+
+    expression = jsonatapy.compile(rewritten(with_patterns(text)), timeout=TIMEOUT_MS)
+    register_functions(expression)
+    register_patterns(expression)
+    if ctx is not None:
+        _register(expression, ctx)
+    if moments is not None:
+        moments.register(expression)
+    return expression
+
+
+def _compiled(text: str, ctx: Context | None, moments: Moments | None) -> Evaluate:
+    try:
+        if wrong := wrong_range(text):
+            raise ValueError(wrong)
+        expression = _prepared(text, ctx, moments)
+        exists = _prepared(f"$exists(({text}\n))", ctx, moments)
+    except ValueError as error:
+        advice = "expected a JSONata expression such as payload.value * 2. Fix the expression."
+        raise ExpressionError(jsonata_error(str(error), text), advice=advice) from None
+    legacy, kept = bool(LEGACY.search(text)), OwnThread((expression, exists))
+    writes = _WRITES.search(text) is not None
+
+    def evaluate(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
+        data = {"msg": msg} if legacy else msg
+        if ends(data):
+            try:
+                result = expression.evaluate(data, bindings)
+                if result is None and not kept.held[1].evaluate(data, bindings):
+                    return UNDEFINED
+                if not writes or "null" not in (result if type(result) is str else repr(result)):
+                    return result
+            except TypeError:
+                pass
+            except ValueError as error:
+                if _INSIDE.search(str(error)) is None:
+                    raise blamed(str(error), text, attempt(data, bindings)) from None
+        stash = Stash()
+        if moments is not None:
+            moments.stash = stash
+        data, bindings = stash.hide(data), stash.hide(bindings)
+        try:
+            result = expression.evaluate(data, bindings)
+            if result is None and not exists.evaluate(data, bindings):
+                return UNDEFINED
+        except (TypeError, ValueError) as error:
+            raise blamed(str(error), text, attempt(data, bindings)) from None
+        return stash.show(result)
+
+    def attempt(data: Any, bindings: dict[str, Any] | None) -> Callable[..., Any]:
+        def evaluate_part(part: str, **functions: Callable[..., Any]) -> Any:
+            tried = _prepared(part, ctx, moments)
+            for name, function in functions.items():
+                tried.register(name, function)
+            return tried.evaluate(data, bindings)
+
+        return evaluate_part
+
+    return evaluate
+
+
+# ``$moment`` in JSONata: Node-RED gives expressions moment.js, whose objects have methods.
+#
+# The library evaluates JSON alone: a moment travels as its number, in an expression that was
+# rewritten (`jsonata_rewriting`).
+
+
+class Moments:
+    """The moments of one expression.
+
+    Attributes:
+        stash: Holds the dates of the message, when it has any.
+    """
+
+    def __init__(self, ctx: Context) -> None:
+        """Start without any."""
+        self.stash = Stash()
+        self._held: list[Moment] = []
+        self._library = MomentLibrary(ctx)
+
+    def register(self, expression: Any) -> None:
+        """Give a compiled expression the functions that make moments and call their methods."""
+        expression.register("_moment", self._make)
+        expression.register("moment", self._make_plainly)  # where it stands without a call
+        expression.register("_call", self._call)
+
+    def around(self, evaluate: Callable[..., Any]) -> Callable[..., Any]:
+        """Return the evaluation of a rewritten expression, which starts without moments."""
+
+        def evaluate_with_moments(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
+            self._held.clear()
+            return self.result(evaluate(msg, bindings))
+
+        return evaluate_with_moments
+
+    def _taken(self, given: Mapping[str, Any]) -> list[Any]:
+        count = max(map(int, given), default=-1) + 1
+        return [self._shown(self.stash.show(given.get(str(n), UNDEFINED))) for n in range(count)]
+
+    def _shown(self, value: Any) -> Any:
+        if isinstance(value, dict) and _MOMENT_MARK in value:
+            return self._held[int(value[_MOMENT_MARK])]
+        return value
+
+    def _kept(self, value: Any) -> Any:
+        if not isinstance(value, Moment):
+            return value
+        if value not in self._held:
+            self._held.append(value)
+        return {_MOMENT_MARK: self._held.index(value)}
+
+    def _make(self, given: Mapping[str, Any]) -> Any:
+        return self._call(None, given)
+
+    def _make_plainly(self, *given: Any) -> Any:
+        return self._make({str(place): value for place, value in enumerate(given)})
+
+    def _call(self, method: str | None, given: Mapping[str, Any]) -> Any:
+        try:
+            return self._kept(self._library.call(method, *self._taken(given)))
+        except ExpressionError as error:
+            raise ValueError(str(error)) from None
+
+    def result(self, value: Any) -> Any:
+        """Return a result with its moments as dates; in texts they are as in JSON."""
+        if isinstance(value, dict):
+            found = self._shown(value)
+            if isinstance(found, Moment):
+                return found.date()
+            return {key: self.result(item) for key, item in value.items()}
+        if isinstance(value, list):
+            return [self.result(item) for item in value]
+        if isinstance(value, str) and _MOMENT_MARK in value:
+            return _MOMENT_TEXT.sub(lambda match: f'"{self._iso(int(match[1]))}"', value)
+        return value
+
+    def _iso(self, number: int) -> str:
+        return str(self._library.call("toISOString", self._held[number]))
+
+
+# What JSONata cannot hold while an expression is evaluated: Buffers, dates, requests, circles.
+#
+# Each stands there as an object with one key, so it is an object for ``$type`` as in jsonata.js,
+# and can be found again in a text that was written of it.
+
+
+class Stash:
+    """The values of one evaluation."""
+
+    def __init__(self) -> None:
+        """Start without any."""
+        self.values: list[Any] = []
+        self._around: set[int] = set()
+
+    def hide(self, value: Any) -> Any:
+        """Return a value with marks for what JSONata cannot hold.
+
+        Raises:
+            ExpressionError: It is nested too deeply.
+        """
+        try:
+            return self._hidden(value)
+        except RecursionError:
+            advice = "expected at most some hundred levels. Take the part that is needed first."
+            raise ExpressionError("the message is nested too deeply", advice=advice) from None
+
+    def _hidden(self, value: Any) -> Any:
+        if type(value) is int and not -_MOST < value < _MOST:
+            return float(value)  # as in JavaScript, where all numbers are
+        if value is None or isinstance(value, (str, bool, int, float)):
+            return value
+        if not isinstance(value, (Mapping, list, tuple)) or id(value) in self._around:
+            self.values.append(value)
+            return {_MARK: len(self.values) - 1}
+        self._around.add(id(value))
+        copied: Any
+        if isinstance(value, Mapping):
+            copied = {str(k): self._hidden(v) for k, v in value.items() if v is not UNDEFINED}
+        else:
+            copied = [self._hidden(item) for item in value]
+        self._around.discard(id(value))
+        return copied
+
+    def show(self, value: Any) -> Any:
+        """Return a result with the values that the marks stand for; in a text they are JSON."""
+        if isinstance(value, str):
+            return _WRITTEN.sub(lambda found: to_json_text(self.values[int(found[1])]), value)
+        if isinstance(value, dict):
+            if _MARK in value:
+                return self.values[int(value[_MARK])]
+            return {key: self.show(item) for key, item in value.items()}
+        return [self.show(item) for item in value] if isinstance(value, list) else value
+
+
+def _skip(value: Any) -> None:
+    """Take a value of a type that is no JSON for null."""
+
+
+_encode = msgspec.json.Encoder(enc_hook=_skip).encode
+
+
+def ends(value: Any) -> bool:
+    """Tell whether a value has an end for certain.
+
+    The library follows one that stands in itself until the memory is full.
+    """
+    try:
+        _encode(value)
+    except RecursionError:
+        return _is_tree(value)
+    except (TypeError, ValueError, OverflowError):
+        return False
+    return True
+
+
+def _is_tree(value: Any) -> bool:
+    """Tell whether a value of many levels holds only what JSON has, and never itself."""
+    around: set[int] = set()
+    waiting = [(value, False)]
+    while waiting:
+        item, is_left = waiting.pop()
+        if is_left:
+            around.discard(id(item))
+        elif isinstance(item, (dict, list)):
+            if id(item) in around:
+                return False
+            around.add(id(item))
+            waiting.append((item, True))
+            within = item.values() if isinstance(item, dict) else item
+            waiting.extend((inner, False) for inner in within)
+        elif not isinstance(item, (str, int, float, type(None))):
+            return False
+    return True
+
+
+__all__ = ("TIMEOUT_MS", "Evaluate", "Moments", "Stash", "compile_jsonata", "ends")

@@ -1,0 +1,158 @@
+"""JSONata expressions that name values of a message and do nothing else with them.
+
+jsonata.js gives the values themselves; the library gives copies, which are not the same objects as
+what stands in the message. So paths, lists and objects of paths, and choices between paths are
+followed here.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from typing import Any
+
+from vgd_kernel.model.js.jsonata_rewriting import tokens
+from vgd_kernel.model.message import UNDEFINED, Message, clone_value
+
+Evaluate = Callable[..., Any]
+"""``evaluate(msg, bindings=None)``; raises ExpressionError."""
+
+Compile = Callable[[str], Evaluate]
+
+LEGACY = re.compile(r"(^|[^a-zA-Z0-9_'\".])msg([^a-zA-Z0-9_'\"]|$)")
+"""An expression that names ``msg`` itself."""
+
+_NAMED = r"\s*[A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*\s*"
+_PATH = re.compile(rf"{_NAMED}\Z")
+_PAIR = re.compile(rf"""\s*(["'])([^"'\\]*)\1\s*:({_NAMED})(?:,(?!\s*\Z)|\Z)""")
+"""A name and a path, in the braces of an object."""
+_LIST = re.compile(rf"\s*\[({_NAMED}(?:,{_NAMED})*)\]\s*\Z")
+_CONSTANT = re.compile(
+    r"""\s*(?:-?[0-9]+(?:\.[0-9]+)?|"[^"\\]*"|'[^'\\]*'|true|false|null|\[\s*\]|\{\s*\})\s*\Z"""
+)
+_KEYWORDS = frozenset({"and", "or", "in", "true", "false", "null", "msg"})
+
+
+def naming(text: str, compile: Compile) -> Evaluate | None:
+    """Return a closure that gives what an expression names; None when it does more than that.
+
+    Args:
+        text: The expression.
+        compile: Has the library evaluate a part, such as a path through a list.
+    """
+    if LEGACY.search(text):
+        return None
+    if path := _path(text, compile):
+        return path
+    if pairs := _pairs(text):
+        return _building(
+            {key: _path(part, compile) or compile(part) for key, part in pairs.items()}
+        )
+    if items := _LIST.match(text):
+        paths = [_path(item, compile) for item in items[1].split(",")]
+        return _listing([path for path in paths if path]) if all(paths) else None
+    return _choice(text, compile) if "?" in text else None
+
+
+def _path(text: str, compile: Compile) -> Evaluate | None:
+    """Return a closure that follows a path to the value itself; None when the text is no path."""
+    keys = [key.strip() for key in text.split(".")]
+    if _PATH.match(text) is None or not _KEYWORDS.isdisjoint(keys):
+        return None
+    evaluate = compile(text)
+
+    def follow(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
+        value: Any = msg
+        for key in keys:
+            if type(value) is not dict:
+                return evaluate(msg, bindings)  # a list, mostly
+            value = value.get(key, UNDEFINED)
+        return value
+
+    return follow
+
+
+def _pairs(text: str) -> dict[str, str]:
+    """Return the paths of an object that has nothing else, by their names; else nothing."""
+    inner, place, pairs = text.strip(), 1, dict[str, str]()
+    if not (inner.startswith("{") and inner.endswith("}")):
+        return {}
+    inner = inner[:-1]
+    while place < len(inner):
+        found = _PAIR.match(inner, place)
+        if found is None or found[2] in pairs or found[3].strip() in _KEYWORDS:
+            return {}
+        pairs[found[2]], place = found[3], found.end()
+    return pairs
+
+
+def _building(values: dict[str, Evaluate]) -> Evaluate:
+    """Return a closure that makes an object of values."""
+
+    def build(msg: Message, bindings: dict[str, Any] | None = None) -> dict[str, Any]:
+        found = {key: value(msg, bindings) for key, value in values.items()}
+        return {key: value for key, value in found.items() if value is not UNDEFINED}
+
+    return build
+
+
+def _listing(values: list[Evaluate]) -> Evaluate:
+    """Return a closure that makes a list of values; lists among them are joined."""
+
+    def build(msg: Message, bindings: dict[str, Any] | None = None) -> list[Any]:
+        found = [value(msg, bindings) for value in values]
+        lists = [item if isinstance(item, list) else [item] for item in found]
+        return [item for items in lists for item in items if item is not UNDEFINED]
+
+    return build
+
+
+def _choice(text: str, compile: Compile) -> Evaluate | None:
+    """Return a closure that chooses between paths and constants: ``topic = "a" ? payload : 1``."""
+    condition, *parts = _branches(text)
+    values = [value for part in parts if (value := _option(part, compile))]
+    if not parts or len(values) < len(parts):
+        return None
+    compile(text)  # which tells what is wrong with it
+    holds = compile(f"$boolean(({condition}))")
+
+    def choose(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
+        if holds(msg, bindings) is True:
+            return values[0](msg, bindings)
+        return values[1](msg, bindings) if len(values) > 1 else UNDEFINED
+
+    return choose
+
+
+def _option(text: str, compile: Compile) -> Evaluate | None:
+    if _CONSTANT.match(text):
+        constant = compile(text)({})
+        return lambda msg, bindings=None: clone_value(constant)
+    return _path(text, compile) or _choice(text, compile)
+
+
+def _branches(text: str) -> list[str]:
+    """Return the condition of a choice and what it chooses from; of anything else one part.
+
+    >>> _branches("a ? b : c ? d : e"), _branches("a ? b"), _branches("a[b ? 1 : 2]")
+    (['a ', ' b ', ' c ? d : e'], ['a ', ' b'], ['a[b ? 1 : 2]'])
+    """
+    depth, choices, asked = 0, 0, -1
+    for part, start, _, _ in tokens(text):
+        if part in ("(", "[", "{"):
+            depth += 1
+        elif part in (")", "]", "}"):
+            depth -= 1
+        elif depth == 0 and part == "?":
+            asked = start if choices == 0 else asked
+            choices += 1
+        elif depth == 0 and part == ":":
+            choices -= 1
+            if choices < 0:
+                break
+            if choices == 0:
+                return [text[:asked], text[asked + 1 : start], text[start + 1 :]]
+    return [text] if asked < 0 else [text[:asked], text[asked + 1 :]]
+
+
+__all__ = ("LEGACY", "Evaluate", "naming")

@@ -1,0 +1,375 @@
+"""JavaScript's rules for values: what is true, equal, smaller, a number, a text.
+
+Node-RED's nodes decide by these rules, so flows made there decide the same here. The mapping of
+values: undefined is ``UNDEFINED``, null is None, a Buffer is bytes, a Date an aware ``datetime``.
+Single values of NumPy and pandas are what they are called there: ``np.int64(3)`` is a number.
+Source: ECMAScript 2024, sections 7.1 (conversion) and 7.2 (comparison).
+"""
+
+from __future__ import annotations
+
+import datetime
+import json
+import math
+import re
+from collections.abc import Mapping
+from decimal import Decimal
+from typing import Any, Literal
+
+from vgd_kernel.model.error_value import ErrorValue
+from vgd_kernel.model.errors import ThrownError
+from vgd_kernel.model.js.json_text import quick_json
+from vgd_kernel.model.js.kinds import BigInt, ObjectValue, SymbolValue
+from vgd_kernel.model.js.order import in_order
+from vgd_kernel.model.js.text import from_code_units
+from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.table_values import own_list, own_value
+
+TypeName = Literal[
+    "undefined", "object", "boolean", "number", "bigint", "string", "symbol", "function"
+]
+
+_NUMBER = re.compile(r"[+-]?(?:[0-9]+\.?[0-9]*(?:[eE][+-]?[0-9]+)?|\.[0-9]+(?:[eE][+-]?[0-9]+)?)\Z")
+_RADIX = re.compile(r"0([xX][0-9a-fA-F]+|[oO][0-7]+|[bB][01]+)\Z")
+_PREFIX = re.compile(r"[+-]?(?:(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][+-]?[0-9]+)?|Infinity)")
+_NAMES: dict[type, TypeName] = {str: "string", int: "number", float: "number", bool: "boolean"}
+_SAFE = 2**53
+_BINARY = (bytes, bytearray, memoryview)
+
+_INDEXED = (str, list, tuple, bytes, bytearray)
+
+
+def truthy(value: Any) -> bool:
+    """Tell whether JavaScript takes a value for true: empty lists and objects are."""
+    if value is None or value is UNDEFINED:
+        return False
+    if isinstance(value, (bool, int, str)):
+        return bool(value)
+    if isinstance(value, float):
+        return value != 0 and not math.isnan(value)
+    own = own_value(value)
+    return own is value or truthy(own)
+
+
+def type_name(value: Any) -> TypeName:
+    """Return what ``typeof`` gives."""
+    known = _NAMES.get(type(value))
+    if known is not None:
+        return known
+    if value is UNDEFINED:
+        return "undefined"
+    if isinstance(value, bool):
+        return "boolean"
+    if isinstance(value, (int, float)):
+        return "bigint" if isinstance(value, BigInt) else "number"
+    if isinstance(value, str):
+        return "string"
+    if isinstance(value, SymbolValue):
+        return "symbol"
+    if (own := own_value(value)) is not value:
+        return type_name(own)
+    return "function" if callable(value) and not isinstance(value, type) else "object"
+
+
+def is_number(value: Any) -> bool:
+    """Tell whether a value is a JavaScript number (a boolean is none)."""
+    if isinstance(value, (int, float)):
+        return not isinstance(value, bool)
+    return type(value).__module__ == "numpy" and type_name(value) == "number"
+
+
+def whole(number: float) -> int | float:
+    """Return a whole float as an int, as JavaScript writes it; others unchanged."""
+    if isinstance(number, float) and number.is_integer() and abs(number) < _SAFE:
+        return int(number)
+    return number
+
+
+def to_number(value: Any) -> int | float:
+    """Return ``Number(value)``; what is no number is NaN.
+
+    >>> to_number(" 12.50 "), to_number(""), to_number("0x10"), to_number([7]), to_number("x")
+    (12.5, 0, 16, 7, nan)
+    """
+    if isinstance(value, bool) or value is None:
+        return int(bool(value))
+    if isinstance(value, (int, float)):
+        return value
+    if not isinstance(value, str) and (own := own_value(value)) is not value:
+        return to_number(own)
+    if isinstance(value, datetime.datetime):
+        return to_milliseconds(value)
+    text = (value if isinstance(value, str) else to_text(value)).strip()
+    if value is UNDEFINED:
+        return math.nan
+    if not text:
+        return 0
+    if _NUMBER.match(text):
+        return whole(float(text))
+    if _RADIX.match(text):
+        return int(text, 0)
+    return {"Infinity": math.inf, "+Infinity": math.inf, "-Infinity": -math.inf}.get(text, math.nan)
+
+
+def parse_float(value: Any) -> float:
+    """Return ``parseFloat(value)``: the number at the start of a text, else NaN.
+
+    >>> parse_float("12.5px"), parse_float(3), parse_float("x")
+    (12.5, 3.0, nan)
+    """
+    match = _PREFIX.match(to_text(value).lstrip())
+    return float(match[0]) if match else math.nan
+
+
+def to_milliseconds(moment: datetime.datetime) -> int:
+    """Return milliseconds since the epoch; a moment without a zone is in local time."""
+    return math.floor(moment.timestamp() * 1000 + 1e-6)
+
+
+def to_iso(moment: datetime.datetime) -> str:
+    """Return ``toISOString()``: UTC, milliseconds, ``Z``."""
+    text = moment.astimezone(datetime.UTC).isoformat(timespec="milliseconds")
+    return text.replace("+00:00", "Z")
+
+
+def number_text(number: float) -> str:
+    """Return a number as JavaScript writes it.
+
+    >>> number_text(3.0), number_text(1e21), number_text(1e-7), number_text(0.1)
+    ('3', '1e+21', '1e-7', '0.1')
+    """
+    if isinstance(number, int) and abs(number) < _SAFE:
+        return str(number)
+    number = float(number)
+    if math.isnan(number):
+        return "NaN"
+    if math.isinf(number):
+        return "Infinity" if number > 0 else "-Infinity"
+    if number == 0:
+        return "0"
+    size = abs(number)
+    if 1e-6 <= size < 1e21:
+        return format(Decimal(repr(number)), "f").removesuffix(".0")
+    mantissa, _, exponent = repr(number).partition("e")
+    power = int(exponent or 0)
+    return f"{mantissa.removesuffix('.0')}e{'+' if power > 0 else '-'}{abs(power)}"
+
+
+def to_text(value: Any) -> str:
+    """Return ``String(value)``: lists joined by commas, objects as ``[object Object]``."""
+    if isinstance(value, str):
+        return value
+    if value is None:
+        return "null"
+    if value is UNDEFINED:
+        return "undefined"
+    if isinstance(value, bool):
+        return "true" if value else "false"
+    if isinstance(value, (int, float)):
+        return number_text(value)
+    if isinstance(value, _BINARY):
+        return bytes(value).decode("utf-8", "replace")
+    if isinstance(value, (list, tuple)):
+        return ",".join(
+            "" if item is None or item is UNDEFINED else to_text(item) for item in value
+        )
+    if (own := own_value(value)) is not value:
+        return to_text(own)
+    if isinstance(value, datetime.datetime):
+        local = value.astimezone()
+        zone = f"{local:%z} ({_zone_name(local)})"
+        return f"{local:%a %b %d %Y %H:%M:%S} GMT{zone}"
+    if isinstance(value, ObjectValue) and value.is_array:
+        return ",".join(map(to_text, value.values()))
+    if isinstance(value, (ErrorValue, ObjectValue)):
+        return value.text() or "[object Object]"
+    if isinstance(value, Mapping):
+        return "[object Object]"
+    return str(value)
+
+
+def _zone_name(local: datetime.datetime) -> str:
+    name = local.tzname() or ""
+    return "Coordinated Universal Time" if name == "UTC" else name
+
+
+def to_json_text(value: Any, indent: int | None = None) -> str:
+    """Return ``JSON.stringify(value)``: compact, Buffers and dates in Node.js's forms.
+
+    Raises:
+        ValueError: The value contains itself.
+        ThrownError: It holds a BigInt.
+    """
+    quick = quick_json(value) if indent is None else None
+    return _careful_json(value, indent) if quick is None else quick
+
+
+def _careful_json(value: Any, indent: int | None = None) -> str:
+    text = json.dumps(
+        _plain(value, 0),
+        ensure_ascii=False,
+        indent=indent,
+        separators=(",", ":") if indent is None else (",", ": "),
+    )
+    try:
+        text.encode()
+    except UnicodeEncodeError:  # half characters are escaped (ECMA-262, QuoteJSONString)
+        text = _HALF.sub(lambda found: f"\\u{ord(found[0]):04x}", from_code_units(text))
+    return _MARKED_NUMBER.sub(r"\1", text) if _MARK in text else text
+
+
+_HALF = re.compile("[\ud800-\udfff]")
+
+
+_MARK = "\ufdd0"
+"""Stands around numbers that Python writes otherwise; no character, so no text has it."""
+
+_MARKED_NUMBER = re.compile(f'"{_MARK}([-+.e0-9]+){_MARK}"')
+
+
+def _plain(value: Any, depth: int) -> Any:
+    if depth > 200:
+        raise ValueError("Converting circular structure to JSON")
+    if isinstance(value, BigInt):
+        raise ThrownError("Do not know how to serialize a BigInt", kind="TypeError")
+    if value is None or isinstance(value, (bool, str, int)):
+        return value
+    if isinstance(value, float):
+        if "e" in repr(value):
+            return f"{_MARK}{number_text(value)}{_MARK}"
+        return whole(value) if math.isfinite(value) else None
+    if isinstance(value, Mapping):
+        return {
+            str(key): _plain(item, depth + 1)
+            for key, item in in_order(value).items()
+            if item is not UNDEFINED and not callable(item)
+        }
+    if isinstance(value, (list, tuple)):
+        return [_plain(item, depth + 1) for item in value]
+    if isinstance(value, _BINARY):
+        return {"type": "Buffer", "data": list(bytes(value))}
+    if (own := own_value(value)) is not value:
+        return _plain(own, depth)
+    if isinstance(value, datetime.datetime):
+        return to_iso(value)
+    if (items := own_list(value)) is not value:
+        return _plain(items, depth)
+    return {} if value is not UNDEFINED else None
+
+
+def _primitive(value: Any) -> Any:
+    """Return what an object compares as: a date its milliseconds, all others their text."""
+    if value is None or value is UNDEFINED or isinstance(value, (bool, int, float, str)):
+        return value
+    own = own_value(value)
+    return to_text(value) if own is value else _primitive(own)
+
+
+def _ordered(value: Any) -> Any:
+    """Return what a value is ordered by: a date by its milliseconds."""
+    if isinstance(value, (int, float, str)):
+        return value
+    own = own_value(value)
+    return to_milliseconds(own) if isinstance(own, datetime.datetime) else _primitive(own)
+
+
+def loose_equal(left: Any, right: Any) -> bool:
+    """Tell whether ``left == right`` holds in JavaScript.
+
+    >>> loose_equal("10.0", 10), loose_equal(None, UNDEFINED), loose_equal([1], "1")
+    (True, True, True)
+    >>> loose_equal(None, 0), loose_equal([1], [1])
+    (False, False)
+    """
+    empty = (left is None or left is UNDEFINED, right is None or right is UNDEFINED)
+    if any(empty):
+        return all(empty)
+    if isinstance(left, str) and isinstance(right, str):
+        return left == right
+    simple = (isinstance(left, (bool, int, float, str)), isinstance(right, (bool, int, float, str)))
+    if not any(simple):
+        own = own_value(left), own_value(right)
+        return left is right if own[0] is left and own[1] is right else loose_equal(*own)
+    first, second = _primitive(left), _primitive(right)
+    if isinstance(first, str) and isinstance(second, str):
+        return first == second
+    return to_number(first) == to_number(second)
+
+
+def strict_equal(left: Any, right: Any) -> bool:
+    """Tell whether ``left === right`` holds: same type and value, or the same object."""
+    if type(left) is type(right) and type(left) in _NAMES:
+        return bool(left == right)
+    kind = type_name(left)
+    if kind != type_name(right):
+        return False
+    return bool(left == right) if kind in ("boolean", "number", "string") else left is right
+
+
+def less(left: Any, right: Any) -> bool | None:
+    """Return ``left < right`` by JavaScript's rules, None when one of them is not a number."""
+    first, second = _ordered(left), _ordered(right)
+    if isinstance(first, str) and isinstance(second, str):
+        return first < second
+    one, two = to_number(first), to_number(second)
+    if math.isnan(one) or math.isnan(two):
+        return None
+    return bool(one < two)
+
+
+# JavaScript's rules for objects: their keys, and their text where a text is asked for.
+
+
+def own_keys(value: Any) -> list[str]:
+    """Return ``Object.keys(value)``: of a list, text or buffer the indices.
+
+    Raises:
+        ThrownError: The value is null or undefined.
+    """
+    if value is None or value is UNDEFINED:
+        raise ThrownError("Cannot convert undefined or null to object", kind="TypeError")
+    if isinstance(value, Mapping):
+        return [to_text(key) for key in in_order(value)]
+    return [str(index) for index in range(len(value))] if isinstance(value, _INDEXED) else []
+
+
+def called_text(value: Any) -> str:
+    """Return ``value.toString()``.
+
+    Raises:
+        ThrownError: The value is null or undefined.
+    """
+    if value is None or value is UNDEFINED:
+        raise ThrownError(
+            f"Cannot read properties of {to_text(value)} (reading 'toString')", kind="TypeError"
+        )
+    return to_text(value)
+
+
+def ensured_text(value: Any) -> str:
+    """Return Node-RED's ``util.ensureString(value)``: objects, dates and null as JSON."""
+    if isinstance(value, (bytes, bytearray)) or type_name(value) != "object":
+        return to_text(value)
+    return to_json_text(value)
+
+
+__all__ = (
+    "TypeName",
+    "called_text",
+    "ensured_text",
+    "is_number",
+    "less",
+    "loose_equal",
+    "number_text",
+    "own_keys",
+    "parse_float",
+    "strict_equal",
+    "to_iso",
+    "to_json_text",
+    "to_milliseconds",
+    "to_number",
+    "to_text",
+    "truthy",
+    "type_name",
+    "whole",
+)

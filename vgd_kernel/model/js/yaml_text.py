@@ -1,0 +1,67 @@
+"""YAML read by js-yaml 4, Node-RED's library, with its errors.
+
+It is YAML 1.2 (``yes`` and ``on`` are texts, ``0o17`` a number) with merge keys, dates and binary.
+PyYAML reads 1.1, and takes longer.
+"""
+
+from __future__ import annotations
+
+import datetime
+from collections.abc import Callable
+from typing import Any
+
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.js.kinds import ObjectValue
+from vgd_kernel.model.js.libraries import library
+from vgd_kernel.model.message import UNDEFINED
+
+_EPOCH = datetime.datetime.fromtimestamp(0, datetime.UTC)
+
+
+def yaml_reader(ctx: Context) -> Callable[[str], Any]:
+    """Return what gives the value of a YAML text with one document, UNDEFINED when there is none.
+
+    That raises `ExpressionError` for what is not YAML, and says where.
+    """
+    load = library(ctx, "yaml")
+    return lambda text: _untagged(load(text), [])
+
+
+def _untagged(value: Any, containers: list[Any]) -> Any:
+    """Return the value of a scalar or of ``[kind, content]``; aliases count the containers."""
+    if not isinstance(value, list):
+        return value
+    kind, content = value
+    match kind:
+        case "tree":
+            return content
+        case "alias":
+            return containers[content]
+        case "list":
+            items: list[Any] = []
+            containers.append(items)
+            items += [_untagged(item, containers) for item in content]
+            return items
+        case "map":
+            pairs: dict[str, Any] = {}
+            containers.append(pairs)
+            pairs.update((key, _untagged(item, containers)) for key, item in content)
+            return pairs
+        case "number":
+            return float(content)
+        case "date":
+            return _date(content)
+        case "bytes":
+            return ObjectValue.array("Uint8Array", content)
+    return UNDEFINED
+
+
+def _date(moment_ms: int) -> datetime.datetime:
+    try:
+        return _EPOCH + datetime.timedelta(milliseconds=moment_ms)
+    except OverflowError:
+        raise ExpressionError("a date lies beyond the year 9999; put it in quotes") from None
+
+
+__all__ = ("yaml_reader",)

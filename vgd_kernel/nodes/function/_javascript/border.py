@@ -1,0 +1,488 @@
+"""Values on their way into a JavaScript isolate and back, as JSON text.
+
+What JSON lacks is ``{"$vgd": kind, ...}``: ``b`` bytes (base64), ``d`` date (ms), ``n`` number that
+is not finite (text), ``h`` an object that stays here (number), ``o`` the first and ``r`` every
+further place of an object that stands at several places, ``u`` a property that is undefined,
+``e`` an Error, ``i`` a BigInt, ``l`` and ``k`` other values of `model.js.kinds`, ``q`` a request,
+of which the host has the object, ``m`` what changed of a message of which only a part had crossed,
+``p`` the same of its request, ``x`` a function of another engine.
+"""
+
+from __future__ import annotations
+
+import datetime
+import itertools
+import json
+import math
+from binascii import a2b_base64, b2a_base64
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import Any, ClassVar, Literal
+from weakref import WeakKeyDictionary, WeakSet, WeakValueDictionary
+
+import msgspec
+
+from vgd_kernel.model import UNDEFINED, Context, Message
+from vgd_kernel.model.context import Scope
+from vgd_kernel.model.error_value import ErrorValue
+from vgd_kernel.model.js.kinds import (
+    BigInt,
+    FunctionValue,
+    Lent,
+    ObjectValue,
+    SymbolValue,
+)
+from vgd_kernel.model.js.values import number_text, to_milliseconds, whole
+from vgd_kernel.model.network import HttpRequest, HttpResponse
+from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.table_values import own_value
+from vgd_kernel.nodes.function._javascript.needs import MessageUse, Told
+
+_MARK_BYTES = b'"$vgd"'
+_PLAIN = frozenset({str, int, bool})
+
+Cross = Callable[[Any], Any]
+
+LEAVES = frozenset({str, int, bool, float, type(None)})
+_TREES = LEAVES | {dict, list}
+
+
+class _RequestPart(dict[str, Any]):
+    """Some properties of a request, which come back changed."""
+
+
+class Border:
+    """Packs and unpacks values; keeps the objects that cannot cross.
+
+    Open requests are known to all borders: a message may come in at one node and leave at another.
+
+    Attributes:
+        wholes: The messages of which only a part crossed, by their numbers.
+        told: The context values that the isolate has.
+        is_busy: Whether messages wait in the isolate.
+        lent: What stands here for the engine's functions, classes and symbols.
+        let_go: Numbers of those that nobody here holds any more.
+        lossy: Keys of context values that are more in an engine than here, such as a Map.
+        companion: Of an isolate: the border of its run's companion, while there is one.
+        companion_keys: Of an isolate: scope and key of context values that live in the companion.
+        met_companion: Something that the companion has lent was packed.
+        isolate: Of a companion: the border of its run's isolate.
+    """
+
+    _responses: ClassVar[WeakValueDictionary[int, HttpResponse]] = WeakValueDictionary()
+    _numbers: ClassVar[WeakKeyDictionary[HttpResponse, int]] = WeakKeyDictionary()
+    _requests: ClassVar[WeakValueDictionary[int, HttpRequest]] = WeakValueDictionary()
+    _counter: ClassVar[Iterator[int]] = itertools.count(-1, -1)
+
+    def __init__(self) -> None:
+        """Start with no object kept or lent."""
+        self.lent: WeakSet[Lent] = WeakSet()
+        self.let_go: list[int] = []
+        self.lossy: set[str] = set()
+        self.companion: Border | None = None
+        self.companion_keys: set[tuple[Scope, str]] = set()
+        self.met_companion = False
+        self.isolate: Border | None = None
+        self._kept: dict[int, Any] = {}
+        self.wholes: dict[int, Message] = {}
+        self.told = Told()
+        self.is_busy = False
+        self._next = 0
+
+    def numbers(self, count: int) -> int:
+        """Return the first of some new numbers for messages."""
+        first, self._next = self._next, self._next + count
+        return first
+
+    def send_merged(self, triples: list[Any], send: Callable[[Message], None]) -> None:
+        """Send messages of which parts came back: number, what changed, what is gone, and so on."""
+        wholes, each = self.wholes, iter(triples)
+        for number, changed, gone in zip(each, each, each, strict=True):
+            whole = wholes[number]
+            if gone or "req" in changed:
+                merged(whole, changed, gone)
+            else:
+                whole.update(changed)
+            send(whole)
+
+    def pack(self, given: dict[str, Any], msgs: Sequence[Any] = ()) -> bytes:
+        """Return what is to cross as text: messages under ``msgs``, and what is given besides."""
+        if are_trees(msgs) and (_few(given) or _simple(given, {})):
+            with suppress(OverflowError, UnicodeEncodeError, TypeError, ValueError):
+                beside, text = msgspec.json.encode(given), msgspec.json.encode(msgs)
+                if not msgs and _MARK_BYTES not in beside:
+                    return beside
+                if _MARK_BYTES not in text and (b"null" not in text or _no_float(msgs)):
+                    return beside[:-1] + (b',"msgs":' if given else b'"msgs":') + text + b"}"
+        counts: dict[int, int] = {}
+        value = {**given, "msgs": msgs} if msgs else given
+        packed = value if _simple(value, counts) else self._packed(value, counts, {})
+        return _json(packed)
+
+    def pack_parts(
+        self, use: MessageUse, msgs: Sequence[Message], wholes: Mapping[int, Message]
+    ) -> bytes | None:
+        """Return what is used of messages as text; None when messages must cross as a whole.
+
+        Args:
+            use: What their readers do with them.
+            msgs: The messages.
+            wholes: The same by their numbers, under which what changed in them comes back.
+        """
+        names, narrow = use.names, False
+        parts = [{key: value for key, value in msg.items() if key in names} for msg in msgs]
+        if use.request and all(type(part.get("req")) is HttpRequest for part in parts):
+            narrow, wanted = True, use.request
+            for part in parts:
+                part["req"] = {k: v for k, v in part["req"].items() if k in wanted}
+        kinds = set(map(type, itertools.chain.from_iterable(map(dict.values, parts))))
+        simple = kinds <= LEAVES
+        if not simple and are_held_twice(parts, msgs, narrow=narrow):
+            return None
+        text = b""
+        if simple or are_trees(parts):
+            with suppress(OverflowError, UnicodeEncodeError, TypeError, ValueError):
+                text = msgspec.json.encode(parts)
+                if _MARK_BYTES in text or (b"null" in text and not _no_float(parts)):
+                    text = b""
+        if not text:
+            counts: dict[int, int] = {}
+            packed = parts if _simple(parts, counts) else self._packed(parts, counts, {})
+            text = _json(packed)
+        self.wholes.update(wholes)
+        return (b'"narrow":%s' if narrow else b'"parts":%s') % text
+
+    def _packed(self, value: Any, counts: Mapping[int, int], ids: dict[int, int]) -> Any:
+        if value is None or isinstance(value, (bool, str)):
+            return value
+        if isinstance(value, int):
+            return {"$vgd": "i", "v": str(value)} if type(value) is BigInt else value
+        if isinstance(value, float):
+            return value if math.isfinite(value) else {"$vgd": "n", "v": number_text(value)}
+        if isinstance(value, (bytes, bytearray)):
+            return {"$vgd": "b", "v": b2a_base64(value, newline=False).decode("ascii")}
+        if (own := own_value(value)) is not value:
+            return self._packed(own, counts, ids)
+        if isinstance(value, datetime.datetime):
+            return {"$vgd": "d", "v": to_milliseconds(value)}
+        if value is UNDEFINED:
+            return None
+        if isinstance(value, ErrorValue):
+            held = {key: self._packed(item, counts, ids) for key, item in value.items()}
+            return {"$vgd": "e", "v": held}
+        if isinstance(value, HttpRequest):
+            self._requests[id(value)] = value
+            items = {key: self._packed(item, counts, ids) for key, item in value.items()}
+            return {"$vgd": "q", "i": id(value), "v": items}
+        lent = value.lent if isinstance(value, ObjectValue) else value
+        if isinstance(lent, Lent) and lent not in self.lent:
+            self.met_companion |= self.companion is not None and lent in self.companion.lent
+            if lent is value or value.is_whole:
+                return {"$vgd": "x" if callable(value) else "h", "v": self._keep(value)}
+        elif isinstance(value, Lent):
+            return {"$vgd": "l", "i": value.number}
+        if not isinstance(value, (dict, list, tuple)):
+            return {"$vgd": "h", "v": self._keep(value)}
+        if id(value) in ids:
+            return {"$vgd": "r", "i": ids[id(value)]}
+        if isinstance(value, ObjectValue):
+            if counts.get(id(value), 0) > 1:
+                ids[id(value)] = len(ids)
+            pack = partial(self._packed, counts=counts, ids=ids)
+            return packed_object(value, ids.get(id(value)), pack, self.lent)
+        shared = counts.get(id(value), 0) > 1
+        if shared:
+            ids[id(value)] = len(ids)
+        packed: Any
+        if isinstance(value, dict):
+            packed = {
+                str(key): {"$vgd": "u"} if item is UNDEFINED else self._packed(item, counts, ids)
+                for key, item in value.items()
+            }
+        else:
+            packed = [
+                {"$vgd": "u"} if item is UNDEFINED else self._packed(item, counts, ids)
+                for item in value
+            ]
+        return {"$vgd": "o", "i": ids[id(value)], "v": packed} if shared else packed
+
+    def _keep(self, value: Any) -> int:
+        """Return the number of an object; open requests are forgotten once they are answered."""
+        if not isinstance(value, HttpResponse):
+            self._kept[id(value)] = value
+            return id(value)
+        number = self._numbers.get(value)
+        if number is None:
+            number = self._numbers[value] = next(self._counter)
+            self._responses[number] = value
+        return number
+
+    def _request(self, number: int, items: dict[str, Any]) -> HttpRequest:
+        """Return the request of a number, with what code changed in it."""
+        request = self._requests.get(number)
+        if request is None:
+            return HttpRequest(items)
+        if request != items:
+            request.clear()
+            request.update(items)
+        return request
+
+    def unpack(self, text: bytes) -> Any:
+        """Return the value of a text."""
+        try:
+            value = msgspec.json.decode(text)
+        except msgspec.DecodeError:  # a surrogate that stands alone
+            value = json.loads(text)
+        return self._revived(value, {}) if _MARK_BYTES in text else value
+
+    def _revived(self, value: Any, known: dict[int, Any]) -> Any:
+        if isinstance(value, list):
+            for index, item in enumerate(value):
+                value[index] = self._revived(item, known)
+            return value
+        if not isinstance(value, dict):
+            return value
+        match value.get("$vgd"):
+            case "b":
+                return a2b_base64(value["v"])
+            case "d":
+                return datetime.datetime.fromtimestamp((value["v"] or 0) / 1000, datetime.UTC)
+            case "n":
+                return whole(float(value["v"].replace("Infinity", "inf")))
+            case "h":
+                number = value["v"]
+                return self._kept.get(number) if number >= 0 else self._responses.get(number)
+            case "u":
+                return UNDEFINED
+            case "e":
+                return ErrorValue(value["v"].pop("message"), **value["v"])
+            case "q":
+                return self._request(value["i"], self._revived(value["v"], known))
+            case "p":
+                return _RequestPart(self._revived(value["v"], known))
+            case "m":
+                return merged(self.wholes[value["i"]], self._revived(value["v"], known), value["x"])
+            case "i":
+                return BigInt(value["v"])
+            case "l":
+                kind = FunctionValue if value["k"] == "function" else SymbolValue
+                return self.borrow(kind, value["i"], value["d"])
+            case "k":
+                revive = partial(self._revived, known=known)
+                return revived_object(value, known, revive, partial(self.borrow, Lent))
+            case "r":
+                return known[value["i"]]
+            case "o":
+                known[value["i"]] = value["v"]
+                return self._revived(value["v"], known)
+        for key, item in value.items():
+            value[key] = self._revived(item, known)
+        return value
+
+    def borrow(self, kind: type[Lent], number: int, text: str = "") -> Lent:
+        """Return what stands for something that stays in the engine."""
+        lent = kind(number, self.let_go.append, text)
+        self.lent.add(lent)
+        return lent
+
+    def keeps_alive(self, scope: Scope, key: str) -> None:
+        """Take note that a context value is more in the engine than here."""
+        if self.isolate is None:
+            self.lossy.add(key)
+        elif scope != "node":
+            self.isolate.lossy.add(key)
+            self.isolate.companion_keys.add((scope, key))
+
+
+def merged(whole: Message, changed: dict[str, Any], gone: Sequence[str] | Literal[0]) -> Message:
+    """Return a message with what changed in the part of it that had crossed."""
+    if type(changed.get("req")) is _RequestPart:
+        request = whole["req"]
+        for key, value in changed.pop("req").items():
+            there = request.get(key)
+            if isinstance(there, dict) and isinstance(value, dict):
+                there.clear()
+                there.update(value)
+                changed |= {name: there for name, held in changed.items() if held is value}
+            else:
+                request[key] = value
+    whole.update(changed)
+    for key in gone or ():
+        whole.pop(key, None)
+    return whole
+
+
+def _few(given: dict[str, Any]) -> bool:
+    """Tell whether nothing that is given needs a look: the usual call."""
+    return _PLAIN.issuperset(map(type, given.values()))
+
+
+def _no_float(value: Any) -> bool:
+    """Tell whether no number of a value is a float, which may be one that JSON lacks."""
+    if isinstance(value, (list, tuple)):
+        return all(map(_no_float, value))
+    if isinstance(value, dict):
+        return all(map(_no_float, value.values()))
+    return type(value) is not float
+
+
+def _json(packed: Any) -> bytes:
+    """Return the text of a value that has only types of JSON."""
+    try:
+        return msgspec.json.encode(packed)
+    except (OverflowError, UnicodeEncodeError, TypeError):  # long numbers, halves of characters
+        return json.dumps(packed).encode()
+
+
+def _simple(value: Any, counts: dict[int, int]) -> bool:
+    """Tell whether JSON holds a value as it is; count how often each container stands in it."""
+    kind = type(value)
+    if kind is str or kind is int or kind is bool or value is None:
+        return True
+    if kind is float:
+        return math.isfinite(value)
+    if kind is not dict and kind is not list:
+        for item in value.values() if kind is HttpRequest else ():
+            _simple(item, counts)
+        return False
+    seen = counts.get(id(value), 0)
+    counts[id(value)] = seen + 1
+    if seen:
+        return False
+    items = value.values() if kind is dict else value
+    simple = kind is list or all(type(key) is str and key != "$vgd" for key in value)
+    for item in items:
+        simple = _simple(item, counts) and simple
+    return simple
+
+
+_BORDERS: WeakValueDictionary[str, Border] = WeakValueDictionary()
+
+
+def border_of(ctx: Context) -> Border:
+    """Return what the functions of a run, which share an isolate, share besides."""
+    return _BORDERS.setdefault(platform(ctx).run_id, Border())
+
+
+# Objects that are more than their properties on their way into an isolate and back.
+#
+# Their form is ``{"$vgd": "k", "k": kind, "h": held, "v": properties}``, with ``n``, the number of
+# a shared one, and for instances the class's name ``c``, its number ``i``, and ``w`` where the
+# number is that of the object itself.
+
+
+def packed_object(
+    value: ObjectValue, shared: int | None, pack: Cross, lent: Container[Lent]
+) -> dict[str, Any]:
+    """Return an object as it crosses.
+
+    Args:
+        value: The object.
+        shared: Its number when it stands at several places.
+        pack: Packs what is in it.
+        lent: What this engine has lent; the class of another one stays behind.
+    """
+    out: dict[str, Any] = {"$vgd": "k", "k": value.kind}
+    if shared is not None:
+        out["n"] = shared
+    if value.lent is not None and value.lent in lent:
+        out |= {"i": value.lent.number, "w": value.is_whole}
+    if value.is_array:
+        return out | {"h": [pack(item) for item in value.values()]}
+    if value.kind == "map":
+        out["h"] = [[pack(key), pack(item)] for key, item in value.held]
+    else:
+        out["h"] = [pack(item) for item in value.held]
+    return out | {"v": {key: pack(item) for key, item in value.items()}}
+
+
+def revived_object(
+    given: dict[str, Any], known: dict[int, Any], revive: Cross, borrow: Callable[[int], Lent]
+) -> ObjectValue:
+    """Return the object of a form.
+
+    Args:
+        given: The form.
+        known: Objects that stand at several places, by their numbers.
+        revive: Gives the value of what is in it.
+        borrow: Gives what stands for the number of something that stays in the engine.
+    """
+    lent = borrow(given["i"]) if "i" in given else None
+    whole = bool(given.get("w"))
+    made = ObjectValue(given["k"], name=given.get("c", ""), lent=lent, is_whole=whole)
+    if "n" in given:
+        known[given["n"]] = made
+    held = revive(given.get("h", []))
+    if made.is_array:
+        made.update((str(index), item) for index, item in enumerate(held))
+    else:
+        made.held = held
+    made.update(revive(given.get("v", {})))
+    return made
+
+
+# Whether messages are trees: JSON copies an object that stands at two places.
+
+
+def are_held_twice(
+    parts: Sequence[Any], wholes: Sequence[Mapping[str, Any]], *, narrow: bool = False
+) -> bool:
+    """Tell whether something in parts of messages is also held by their other properties.
+
+    What is in a narrowed request may be: it comes back into the same objects.
+    """
+    inside: set[int] = set()
+    for part in parts:
+        for key, value in part.items():
+            if type(value) not in LEAVES and not (narrow and key == "req"):
+                _note(value, inside)
+    if not inside:
+        return False
+    outside: set[int] = set()
+    for part, message in zip(parts, wholes, strict=True):
+        for key, value in message.items():
+            if type(value) not in LEAVES and key not in part:
+                _note(value, outside)
+    return not inside.isdisjoint(outside)
+
+
+def _note(value: Any, seen: set[int]) -> None:
+    """Add the ids of a container and of those in it."""
+    if isinstance(value, (dict, list, tuple)) and id(value) not in seen:
+        seen.add(id(value))
+        items = value.values() if isinstance(value, dict) else value
+        if not LEAVES.issuperset(map(type, items)):
+            for item in items:
+                if type(item) not in LEAVES:
+                    _note(item, seen)
+
+
+def are_trees(msgs: Sequence[Any]) -> bool:
+    """Tell whether messages are trees of what JSON has, level by level, all of them at once.
+
+    C code does the work for a batch: 20 ns a value, against 100 ns of a walk.
+    """
+    level: list[Any] = list(msgs)
+    known = 0
+    seen: set[int] = set()
+    while level:
+        known += len(level)
+        seen.update(map(id, level))
+        if len(seen) != known:  # one container at two places
+            return False
+        values = list(
+            itertools.chain.from_iterable(
+                item.values() if type(item) is dict else item for item in level
+            )
+        )
+        kinds = set(map(type, values))
+        if not kinds <= _TREES:
+            return False
+        if kinds <= LEAVES:
+            return True
+        level = [value for value in values if type(value) is dict or type(value) is list]
+    return True
+
+
+__all__ = ("Border", "are_held_twice", "are_trees", "border_of", "merged")

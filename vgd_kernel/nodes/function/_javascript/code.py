@@ -1,0 +1,255 @@
+"""The text of a JavaScript function node as its isolate gets it."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError
+from vgd_kernel.model.javascript_companion import FALLBACK_MODULES, Companions
+from vgd_kernel.model.js.libraries import engine_for
+from vgd_kernel.model.node import FindService
+from vgd_kernel.model.services import JavaScript, JavaScriptFactory, limits_of
+from vgd_kernel.nodes.function._javascript.needs import names_without_declaration, without_comments
+
+if TYPE_CHECKING:
+    from vgd_kernel.model import Context
+    from vgd_kernel.nodes.function.function import Function, Library
+
+_PARAMETERS = (
+    "context, flow, global, env, RED, Buffer, util, console, setTimeout, setInterval, "
+    "clearTimeout, clearInterval, URL, URLSearchParams, promisify, Date, __libs"
+)
+_REACHING = frozenset({"child_process", "fs", "fs/promises"})
+"""Modules that reach files, which the setting ``code_files`` forbids."""
+
+_IN_ISOLATE = frozenset({"buffer", "perf_hooks", "timers", "timers/promises", "util"})
+"""Modules that hold no more than what every function has as globals, and a clock."""
+
+_MODULE = re.compile(r"(node:|@[\w.~-]+/)?[\w~-][\w.~-]*(/.+)?")
+
+CODES = ("func", "initialize", "finalize")
+"""The fields of a function node that hold code."""
+
+_PARSED = "the code was parsed"
+
+LOAD_S = 60.0
+"""Longest time in which packages of npm are loaded; large ones read a thousand files."""
+
+
+def modules_to_load(libs: Sequence[Library]) -> list[str]:
+    """Return the modules that an isolate does not have from the start."""
+    names = (library.module.removeprefix("node:") for library in libs)
+    return [name for name in names if name not in _IN_ISOLATE]
+
+
+def runs_in_nodejs(libs: Sequence[Library], service: FindService, *, confined: bool) -> bool:
+    """Tell whether a function with these modules runs in Node.js rather than in an isolate.
+
+    Raises:
+        ExpressionError: There is no Node.js, and the isolate lacks one of the modules.
+    """
+    if not (modules := modules_to_load(libs)):
+        return False
+    try:
+        restricted = confined or not limits_of(service).code_files
+        engine_for(service, Companions).check(restricted=restricted)
+    except PlatformError as error:
+        available = FALLBACK_MODULES - _REACHING if confined else FALLBACK_MODULES
+        if not (lacking := [name for name in modules if name not in available]):
+            return False
+        seen, _, action = str(error).rpartition(": ")
+        if not seen:
+            raise
+        advice = f"expected it for {', '.join(lacking)}. {action[0].upper()}{action[1:]}"
+        raise ExpressionError(seen, advice=advice) from None
+    return True
+
+
+def unloadable(libs: Sequence[Library]) -> str:
+    """Return what is wrong with the first module that no function can have; else nothing."""
+    for library in libs:
+        if not _MODULE.fullmatch(library.module) or not library.var.isidentifier():
+            return (
+                f"the module {library.module!r} as {library.var!r} cannot be loaded; expected a "
+                "package of npm or a module of Node.js, under a name. Else the node does not run."
+            )
+    return ""
+
+
+class JavaScriptError(FlowError):
+    """What author's JavaScript threw.
+
+    Attributes:
+        code: The ``code`` of a JavaScript error, None when it had none.
+        cause: Its ``cause``; the attribute is absent when it had none.
+    """
+
+    def __init__(self, told: Mapping[str, Any]) -> None:
+        """Keep what the isolate told: ``message``, maybe ``code`` and ``cause``."""
+        super().__init__(told["message"])
+        self.code = told.get("code")
+        if "cause" in told:
+            self.cause = told["cause"]
+
+
+_GLOBALS = re.compile(
+    r"\b(?:globalThis|prototype|__proto__|this|eval|Function|Reflect|setPrototypeOf)\b|\bdefineP"
+    r"|\b(?:Object|Function|Array|String|Number|Boolean|Symbol|Math|JSON|Promise|RegExp|Error|Map|Set)"
+    r"\s*(?:\.\s*\w+|\[[^\]]*\])\s*=(?![=>])|\bassign\s*\(\s*[A-Z]"
+)
+"""Where code may change its globals or look at them, it gets some of its own: 0.3 ms, 115 KB."""
+
+
+def changes_globals(source: str) -> bool:
+    """Tell whether code, without its comments, may change its globals or look at them."""
+    return _GLOBALS.search(source) is not None
+
+
+_TAKEN = frozenset(_PARAMETERS.split(", ")) | {"node", "__node__"}
+"""Names that a module may not have."""
+
+_STANDARD = """
+    AggregateError Array ArrayBuffer Atomics BigInt Boolean DataView Error EvalError Infinity Intl
+    Iterator JSON Map Math NaN Number Object Promise Proxy RangeError ReferenceError RegExp Set
+    String Symbol SyntaxError TypeError URIError WeakMap WeakRef WeakSet WebAssembly context
+    console decodeURI decodeURIComponent encodeURI encodeURIComponent env escape flow global
+    globalThis isFinite isNaN parseFloat parseInt undefined unescape util
+"""
+"""Names of globals, which a declaration would hide."""
+
+
+def check(source: str, isolate: JavaScript) -> None:
+    """Check the syntax of a function body; nothing of it runs, even if it closes its function.
+
+    Raises:
+        ExpressionError: It does not parse; names the line.
+    """
+    try:
+        isolate.evaluate(f"throw '{_PARSED}'; (async function (msg, node) {{\n{source}\n}})")
+    except ExpressionError as error:
+        if str(error).endswith(_PARSED):
+            return
+        text = re.sub(r"line (\d+)", lambda match: f"line {int(match[1]) - 1}", str(error), count=1)
+        raise ExpressionError(f"{text}; expected JavaScript. Fix that line.") from None
+
+
+def findings(config: Function, service: FindService) -> Iterator[tuple[str, Exception]]:
+    """Yield the fields that keep a function from starting, each with its error."""
+    yield from faults(config, service(JavaScriptFactory))
+    try:
+        runs_in_nodejs(config.libs, service, confined=bool(config.sandbox))
+    except ExpressionError as error:
+        yield "libs", error
+
+
+def faults(config: Function, engine: JavaScriptFactory) -> Iterator[tuple[str, Exception]]:
+    """Yield the names of the codes that do not parse, each with its error."""
+    try:
+        isolate = engine.isolate("examine")
+    except PlatformError:  # nodes that need JavaScript say so when they start
+        return
+    try:
+        for name in CODES:
+            try:
+                check(getattr(config, name), isolate)
+            except ExpressionError as error:
+                yield name, error
+    finally:
+        isolate.close()
+
+
+def check_modules(libs: Sequence[Library], ctx: Context) -> None:
+    """Refuse modules whose names are taken, and those that reach files where that is forbidden.
+
+    Raises:
+        FlowError: A name is taken; each was logged, as in Node-RED.
+        ExpressionError: One is no module, or reaches files where ``code_files`` is off.
+    """
+    taken, wrong = set(_TAKEN), False
+    for library in libs:
+        if library.var in taken:
+            wrong = True
+            ctx.log(f"Invalid module variable name: {library.var}", level="error")
+        taken.add(library.var)
+    if wrong:
+        raise FlowError("Function node failed to load external modules")
+    if missing := unloadable(libs):
+        raise ExpressionError(f"libs: {missing}")
+    wanted = _REACHING.intersection(item.module.removeprefix("node:") for item in libs)
+    if wanted and not limits_of(ctx.service).code_files:
+        raise ExpressionError(
+            f"libs: the module {min(wanted)!r} is forbidden here by the setting code_files. "
+            "Read and write with file nodes, or allow it"
+        )
+
+
+_LINE_END = re.compile("\r\n|[\n\r\u2028\u2029]")
+_WAITS = re.compile(r"\bawait\b|\basync\b|\bPromise\b|\.then\s*\(|promisify|evaluate(JSONata|Node)")
+_RETURNS_MORE = re.compile(r"\breturn\b(?!\s*(?:[{\[]|(?:msg|null)?\s*(?:[;}]|\Z)))")
+"""Where what a module has made may be returned, which may be a promise."""
+
+
+_NEVER_CALL_BACK = frozenset({"os", "path", "querystring", "string_decoder", "url"})
+
+
+def may_wait(config: Function, *, in_nodejs: bool) -> bool:
+    """Tell whether a message may be unfinished when the code has returned."""
+    if any(library.module.endswith("timers/promises") for library in config.libs):
+        return True
+    modules = modules_to_load(config.libs)
+    if in_nodejs and modules and _RETURNS_MORE.search(config.func):
+        return True
+    if not in_nodejs and not _NEVER_CALL_BACK.issuperset(modules):
+        return True  # in an isolate, callbacks are promises
+    return any(map(_WAITS.search, (config.func, config.initialize, config.finalize)))
+
+
+def definition(key: str, spec: Mapping[str, Any], config: Function, *, waits: bool) -> str:
+    """Return the script that defines a node in its isolate.
+
+    Args:
+        key: Of the node there.
+        spec: What the prelude has to know of it.
+        config: Its code.
+        waits: Whether the code may wait for something.
+    """
+    source = without_comments("\n".join((config.func, config.initialize, config.finalize)))
+    libraries = "".join(
+        f"const {library.var} = __libs[{index}]; " for index, library in enumerate(config.libs)
+    )
+    apart = changes_globals(source)
+    if not apart:
+        own = names_without_declaration(source, {library.var for library in config.libs})
+        own = [name for name in own if name not in _STANDARD.split()]
+        libraries += f"var {', '.join(own)}; " if own else ""
+    kind = "async function" if waits else "function"
+    # The semicolons keep a "use strict" in the code from being a directive, as in Node-RED.
+    code = (
+        f"(function ({_PARAMETERS}) {{ {libraries} return {{ run: {kind} (msg, node) {{;\n"
+        f"{config.func}\n}},\ninit: async function (node) {{;\n{config.initialize}\n}},\n"
+        f"close: function (node) {{;\n{config.finalize}\n}} }}; }})"
+    )
+    if config.language == "typescript":
+        spec = {**spec, "lines": [len(_LINE_END.split(getattr(config, name))) for name in CODES]}
+    given = (key, spec, apart, code)
+    return f"__vgd.define({', '.join(map(json.dumps, given))}); 0"
+
+
+__all__ = (
+    "CODES",
+    "LOAD_S",
+    "JavaScriptError",
+    "changes_globals",
+    "check",
+    "check_modules",
+    "definition",
+    "faults",
+    "findings",
+    "may_wait",
+    "modules_to_load",
+    "runs_in_nodejs",
+    "unloadable",
+)

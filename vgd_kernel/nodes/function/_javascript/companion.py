@@ -1,0 +1,282 @@
+"""A function node that names modules: the same prelude and effects, in a process of Node.js.
+
+The functions of a run share one process. When it ends, each message that was in it is an error of
+its node, and the functions start again in a new one; their contexts are the run's, and stay.
+
+Functions in the isolate and here may hand each other more than data. What the isolate holds comes
+over exactly, its functions as calls. What lives here (a client, a package, an object of its class)
+cannot leave, so a function of the isolate that meets it goes on here, as a *twin*.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Awaitable
+from contextlib import suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.model import Context, Message, Receive
+from vgd_kernel.model.code_paths import quoted_paths
+from vgd_kernel.model.context import Scope
+from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError
+from vgd_kernel.model.folders import NO_FOLDER, folder_of
+from vgd_kernel.model.javascript_companion import Companion, CompanionEndedError, Companions
+from vgd_kernel.model.js.libraries import engine_for
+from vgd_kernel.model.services import FlowLimits, JavaScript, JavaScriptFactory, limits_of
+from vgd_kernel.nodes.function._javascript.border import Border, border_of
+from vgd_kernel.nodes.function._javascript.code import LOAD_S, faults
+from vgd_kernel.nodes.function._javascript.host import Answers
+from vgd_kernel.nodes.function._javascript.isolate import RUNNING, JavaScriptFunction, carry_out
+from vgd_kernel.nodes.function._javascript.needs import undeclared_names, without_comments
+
+if TYPE_CHECKING:
+    from vgd_kernel.nodes.function.function import Function
+
+MOST_AT_ONCE = 256
+"""Messages in one call: its 60 us are little then, and all of them fail if the process ends."""
+
+
+def code_limits(ctx: Context, code: str = "") -> FlowLimits:
+    """Return the run's limits, with files and ``node_modules`` starting at the flow's folder."""
+    limits, folder = limits_of(ctx.service), folder_of(ctx.service)
+    if folder is NO_FOLDER or not folder.path.is_dir():
+        return limits
+    modules = folder.path
+    if not any((place / "node_modules").is_dir() for place in (modules, *modules.parents)):
+        modules = folder.for_code([("node_modules", "read")]).directory
+    return replace(
+        limits,
+        module_folder=limits.module_folder or str(modules),
+        code_folder=str(folder.for_code(quoted_paths(code)).directory),
+    )
+
+
+class Shared:
+    """The companion of a run, and the functions in it.
+
+    Attributes:
+        engine: The companion; set by whoever makes this, since it needs this as its listener.
+        caller: The function whose call is under way.
+        senders: Those whose messages may still wait in the process.
+        watcher: The function that keeps the run busy until the process rests.
+    """
+
+    border_type = Border
+    engine: Companion
+
+    def __init__(self, isolate_border: Border) -> None:
+        self.isolate_border = isolate_border
+        self.functions: list[CompanionFunction] = []
+        self.caller: CompanionFunction | None = None
+        self.senders: set[CompanionFunction] = set()
+        self.watcher: CompanionFunction | None = None
+        self._new_border()
+
+    def _new_border(self) -> None:
+        self.border = self.isolate_border.companion = self.border_type()
+        self.border.isolate = self.isolate_border
+
+    def on_effects(self, text: bytes) -> None:
+        carry_out(self.border, text)
+
+    def on_output(self, line: str) -> None:
+        if self.functions:
+            self.functions[-1]._ctx.log(line)
+
+    def on_end(self, reason: str, pause_s: float) -> None:
+        self._new_border()
+        for function in self.functions:
+            function.restart(reason, pause_s)
+        self.caller = None
+
+    def in_isolate(self, **request: Any) -> Any:
+        """Return what the run's isolate gives for a request; None when it has no function."""
+        border = self.isolate_border
+        host = next((each for each in RUNNING.values() if each._border is border), None)
+        if host is None:
+            return None
+        outcome = border.unpack(host._isolate.enter(border.pack(request)))
+        if "error" in outcome:
+            raise ExpressionError(outcome["error"])
+        return outcome.get("value")
+
+
+class CompanionFunction(JavaScriptFunction):
+    """One function node in the companion of its run."""
+
+    _most_at_once = MOST_AT_ONCE
+    _asks_for_contexts = True
+
+    def __init__(
+        self, config: Function, ctx: Context, handler: Receive | None = None, original: str = ""
+    ) -> None:
+        """Load modules and code; ``original`` is the key of a twin's function in the isolate.
+
+        Raises:
+            ExpressionError: The code does not parse, or a module did not load.
+            PlatformError: There is no Node.js.
+        """
+        for _, error in faults(config, ctx.service(JavaScriptFactory)):  # type: ignore[type-abstract]  # by protocol
+            raise error
+        self._original = original
+        super().__init__(config, ctx, handler)
+
+    def _engine(self) -> tuple[JavaScript, Border]:
+        ctx = self._ctx
+        if ctx.run_id not in _SHARED:
+            companions: Companions = engine_for(ctx.service, Companions)
+            shared = Shared(border_of(ctx))
+            limits = code_limits(ctx, self._config.func + self._config.initialize)
+            shared.engine = companions.companion(limits, ctx.process_environment, shared)
+            _SHARED[ctx.run_id] = shared
+        self._shared = _SHARED[ctx.run_id]
+        self._shared.functions.append(self)
+        self._ahead = None
+        return self._shared.engine, self._shared.border
+
+    def _define(self) -> None:
+        modules = [library.module for library in self._config.libs]
+        self._shared.engine.load(modules, timeout_s=LOAD_S)
+        super()._define()
+
+    def _answers(self) -> Answers:
+        shared = self._shared
+
+        def call(function: Any, arguments: list[Any]) -> Any:
+            if function not in shared.isolate_border.lent:
+                raise ExpressionError("this function belongs to a process that cannot be called")
+            return shared.in_isolate(call=function, args=arguments)
+
+        return {**super()._answers(), "changes": _store, "contexts": _contexts, "call": call}
+
+    def exact_contexts(self) -> dict[str, Any]:
+        """Return the context values that the code may read, as the isolate has those of its own."""
+        contexts, border = self._contexts(), self._shared.isolate_border
+        scopes: tuple[Scope, ...] = ("flow", "global", "node")
+        for scope in scopes if self._original else scopes[:2]:
+            values = contexts.get(scope, {})
+            for key in values.keys() & border.lossy:
+                if (scope, key) not in border.companion_keys:
+                    exact = [scope, self._ctx.flow_id, key, values[key]]
+                    value = self._shared.in_isolate(key=self._original, exact=exact)
+                    values[key] = values[key] if value is None else value
+        return contexts
+
+    def take(self, msgs: list[Message]) -> None:
+        """Handle messages that have had their turn already."""
+        self._queue += msgs
+        self._flush()
+
+    def _call(self, run: list[JavaScriptFunction], text: bytes, *, settle: bool = False) -> None:
+        shared = self._shared
+        if not self._is_defined:  # an answer or a reminder for a process that is gone
+            return
+        shared.caller = self
+        with suppress(CompanionEndedError):  # `restart` has reported it
+            super()._call(run, text, settle=settle)
+        shared.caller = None
+        shared.senders.add(self)
+        if not self._border.is_busy:
+            for function in shared.senders:
+                if not function._keeps:
+                    function._tokens = {}
+            shared.senders.clear()
+        if shared.watcher is None:
+            shared.watcher = self
+            self._ctx.spawn(self._watch())
+
+    async def _watch(self) -> None:
+        """Keep the run from being idle while callbacks are to come."""
+        try:
+            await self._shared.engine.rest()
+        finally:
+            self._shared.watcher = None
+
+    def restart(self, reason: str, pause_s: float) -> None:
+        """Report the messages that were in a process that is gone, and start again."""
+        ctx, was_defined, self._is_defined = self._ctx, self._is_defined, False
+        self._border = self._shared.border
+        if not was_defined:
+            return
+        lost, self._tokens = list(self._tokens.values()), {}
+        is_start_lost, self._ready = not self._ready, False
+        sequel = "; the functions with modules start again"
+        is_start_fatal = is_start_lost and self._shared.caller is self
+        for msg in lost:
+            ctx.error(self._loss(reason, sequel), msg)
+        if not lost and not is_start_fatal:
+            self._tell_idle_loss(self._loss(reason, sequel))
+        while self._timers:
+            self._timers.popitem()[1].cancel()
+        self._tell_again()
+        self._known = None
+        if is_start_fatal:  # it would end the next process too
+            self._last_error = f"Node.js {reason}"
+            self._started(False)
+            ctx.error(self._loss(f"{reason} in the code for the start", ""))
+        elif pause_s:
+            ctx.after(pause_s, self._start_again)
+        else:
+            ctx.next(self._start_again)
+
+    def _loss(self, reason: str, sequel: str) -> FlowError:
+        return CompanionEndedError(f"Node.js {reason}{sequel}")
+
+    def _tell_idle_loss(self, error: FlowError) -> None:
+        self._ctx.log(str(error), level="warn")
+
+    def _start_again(self) -> None:
+        if self._key not in RUNNING or self._is_defined or self._failed:
+            return
+        self._ready = not self._config.initialize.strip()
+        try:
+            self._begin()
+        except (FlowError, PlatformError) as error:
+            self._last_error = str(error)
+            self._started(False)
+            self._ctx.error(error)
+        self._flush()
+
+    def _finalize(self) -> None:
+        with suppress(CompanionEndedError):  # `restart` has reported it
+            super()._finalize()
+
+    def _release(self) -> Awaitable[None] | None:
+        shared = self._shared
+        shared.functions.remove(self)
+        if shared.functions:
+            return None
+        del _SHARED[self._ctx.run_id]
+        shared.isolate_border.companion = None
+        shared.isolate_border.companion_keys.clear()
+        return shared.engine.stop()
+
+
+def _store(changes: list[list[Any]]) -> None:
+    for key, kind, *rest in changes:
+        if key in RUNNING:
+            RUNNING[key].effect(kind, rest)
+
+
+def _contexts(key: str) -> dict[str, Any] | None:
+    return RUNNING[key].exact_contexts() if key in RUNNING else None
+
+
+def twin_of(function: JavaScriptFunction) -> CompanionFunction:
+    """Return what handles the messages of a function of the isolate in the companion.
+
+    The code for the start has run, and runs again only where it leaves variables for the body.
+    """
+    config = function._config
+    variables = undeclared_names(without_comments(config.initialize))
+    is_needed = not variables.isdisjoint(re.findall(r"[\w$]+", config.func))
+    codes = {"initialize": config.initialize if is_needed else "", "finalize": ""}
+    copy = config.model_copy(update=codes)
+    return CompanionFunction(copy, function._ctx, function._handler, function._key)
+
+
+_SHARED: dict[str, Shared] = {}
+"""By the id of the run."""
+
+__all__ = ("CompanionFunction", "Shared", "twin_of")

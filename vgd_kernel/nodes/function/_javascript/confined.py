@@ -1,0 +1,178 @@
+"""A function node under a confining policy: alone in a process, one message at a time.
+
+The process holds an isolate, or is Node.js when the node runs there. Nothing of the code runs in
+the flow's process, so no body is translated to Python. What the process tells is not trusted: it
+speaks for its own node only, and knows only the requests that came to it.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING, Any
+from weakref import WeakKeyDictionary, WeakValueDictionary
+
+from vgd_kernel.model import Context, Message, Timer
+from vgd_kernel.model.confinement import Policy, SandboxError
+from vgd_kernel.model.errors import ExpressionError, FlowError
+from vgd_kernel.model.javascript_companion import Companions
+from vgd_kernel.model.js.libraries import engine_for
+from vgd_kernel.model.services import JavaScript
+from vgd_kernel.nodes.function._javascript.border import Border
+from vgd_kernel.nodes.function._javascript.code import runs_in_nodejs
+from vgd_kernel.nodes.function._javascript.companion import CompanionFunction, Shared, code_limits
+from vgd_kernel.nodes.function._javascript.host import Answers
+
+if TYPE_CHECKING:
+    from vgd_kernel.nodes.function.function import Function
+
+MOST_TIMERS = 10_000
+"""Timers of one node at a time; they take memory of the flow's process."""
+
+_START = -1
+"""Stands for the code at the start among the numbers of messages."""
+
+
+class _OwnBorder(Border):
+    """Shares no open requests with other borders."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        own = {"_responses": WeakValueDictionary, "_requests": WeakValueDictionary}
+        vars(self).update(
+            {name: kind() for name, kind in own.items()}, _numbers=WeakKeyDictionary()
+        )
+
+
+class _Alone(Shared):
+    """The process of one node, which has nothing in common with the run's isolate."""
+
+    border_type = _OwnBorder
+
+
+class ConfinedFunction(CompanionFunction):
+    """One function node in its confined process."""
+
+    _most_at_once = 1  # the limits are those of one message
+
+    def __init__(self, config: Function, ctx: Context, policy: Policy) -> None:
+        """Start the process and load the code.
+
+        Raises:
+            ExpressionError: The code does not parse, or a module did not load.
+            SandboxError: This machine cannot confine it as well as the policy demands.
+        """
+        self._policy = policy
+        self._asks_for_contexts = runs_in_nodejs(config.libs, ctx.service, confined=True)
+        self._deadlines: dict[int, Timer] = {}
+        self._is_dormant = False
+        super().__init__(config, ctx)
+
+    def _engine(self) -> tuple[JavaScript, Border]:
+        ctx, policy = self._ctx, self._policy
+        companions: Companions = engine_for(ctx.service, Companions)
+        self._timeout_s, self._ahead = self._config.timeout_s() or policy.time_s, None
+        self._shared = _Alone(Border())
+        self._shared.functions.append(self)
+        self._shared.engine = self._process = companions.confined(
+            policy,
+            code_limits(ctx),
+            policy.visible(ctx.process_environment),
+            self._shared,
+            needs_nodejs=self._asks_for_contexts,
+        )
+        return self._process, self._shared.border
+
+    def _answers(self) -> Answers:
+        answers, visible = super()._answers(), self._policy.visible(self._ctx.process_environment)
+
+        def for_itself(answer: Callable[..., Any]) -> Callable[..., Any]:
+            return lambda _key, *arguments: answer(self._key, *arguments)
+
+        return {
+            **answers,
+            **{name: for_itself(answers[name]) for name in ("contexts", "date", "env")},
+            "changes": lambda changes: answers["changes"]([[self._key, *c[1:]] for c in changes]),
+            "cwd": lambda: os.sep,
+            "environment": lambda: visible,
+            "jsonata": _refuse_jsonata,
+        }
+
+    def _is_alone(self) -> bool:
+        return True
+
+    def _begin(self) -> None:
+        super()._begin()
+        if self._is_defined and not (self._ready or self._failed):
+            self._set_deadline(_START)
+
+    def _flush(self) -> None:
+        border = self._border
+        token = border.numbers(0)
+        super()._flush()
+        if self._waits and border is self._border and token in self._tokens:
+            self._set_deadline(token)
+
+    def _set_deadline(self, token: int) -> None:
+        limit_s = self._policy.time_s
+        reason = f"waited longer than {limit_s:g} s"
+        self._deadlines[token] = self._ctx.after(limit_s, self._overdue, token, reason)
+
+    def _overdue(self, token: int, reason: str) -> None:
+        self._shared.caller = self if token == _START else None
+        self._process.end(reason, "time")
+
+    def effect(self, kind: str, rest: list[Any]) -> None:
+        """Carry out one effect of the code, unless it would be work of the flow's process."""
+        if kind in ("d", "f", "r") and (
+            deadline := self._deadlines.pop(_START if kind == "r" else rest[0], None)
+        ):
+            deadline.cancel()
+        if kind == "t" and len(self._timers) >= MOST_TIMERS:
+            self._process.end(f"set more than {MOST_TIMERS:,} timers", "memory")
+        elif kind == "j":
+            self._ctx.after(0, self._enter, {"answer": [rest[0], False, _NO_JSONATA]})
+        else:
+            super().effect(kind, rest)
+
+    def restart(self, reason: str, pause_s: float) -> None:
+        """Report why the process is gone, also when no message was in it, and start again."""
+        while self._deadlines:
+            self._deadlines.popitem()[1].cancel()
+        super().restart(reason, pause_s)
+
+    def _start_again(self) -> None:
+        """Start a new process only when there is something for it to do."""
+        self._is_dormant = not (self._queue or self._config.is_source() or self._config.finalize)
+        if not self._is_dormant:
+            super()._start_again()
+
+    def receive(self, msg: Message) -> None:
+        """Handle a message, in a new process if the last one was killed."""
+        super().receive(msg)
+        if self._is_dormant:
+            self._start_again()
+
+    def _loss(self, reason: str, sequel: str) -> FlowError:
+        return SandboxError(
+            f"JavaScript {reason}, and its sandbox was ended; expected code that keeps to the "
+            "limits of its policy. Do less for one message, or have the limits raised.",
+            self._process.overstep,
+        )
+
+    def _tell_idle_loss(self, error: FlowError) -> None:
+        self._ctx.error(error, {})
+
+    def _release(self) -> Awaitable[None] | None:
+        self._shared.functions.clear()
+        return self._process.stop()
+
+
+_NO_JSONATA = "JSONata would run outside of the sandbox; evaluate it in a change node"
+
+
+def _refuse_jsonata(expression: str) -> None:
+    raise ExpressionError(_NO_JSONATA)
+
+
+__all__ = ("ConfinedFunction",)

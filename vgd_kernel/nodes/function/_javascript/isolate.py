@@ -1,0 +1,686 @@
+"""A function node in JavaScript: its code in the flow's isolate, its effects carried out here.
+
+Messages that stand in the queue in a row cross the border together (`PlatformContext.following`). A
+call into the isolate returns a list of effects (send, log, status, timer, done), which are carried
+out in their order. Where the only wire of output 0 leads to another function (`_run_of_functions`)
+and nothing else waits in the run, the isolate hands messages over itself, in the queue's order, a
+slice of time per call. What it could not finish goes on before anything else. Each call takes along
+the context values that the code may read (`Needs`). `companion` does all this with a
+process of Node.js in the place of the isolate.
+"""
+
+from __future__ import annotations
+
+import json
+import math
+from collections.abc import Awaitable, Callable, Mapping
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.model import UNDEFINED, Context, Message, Receive, Timer
+from vgd_kernel.model.code_paths import quoted_paths
+from vgd_kernel.model.context import DEFAULT_STORE, Scope
+from vgd_kernel.model.errors import (
+    ExpressionError,
+    NodeMemoryError,
+    NodeTimeoutError,
+    UnknownNodeError,
+    VgdError,
+)
+from vgd_kernel.model.folders import folder_of
+from vgd_kernel.model.js.jsonata import compile_jsonata
+from vgd_kernel.model.js.moments import MomentLibrary
+from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.replicated import REPLICATED, AllCommitted
+from vgd_kernel.model.services import JavaScript, JavaScriptFactory
+from vgd_kernel.model.status_texts import status_arguments
+from vgd_kernel.nodes.function._javascript.ahead import FEWEST, ahead_of
+from vgd_kernel.nodes.function._javascript.border import Border, border_of
+from vgd_kernel.nodes.function._javascript.code import (
+    LOAD_S,
+    JavaScriptError,
+    check,
+    definition,
+    may_wait,
+    modules_to_load,
+)
+from vgd_kernel.nodes.function._javascript.host import Answers, answering, load_prelude
+from vgd_kernel.nodes.function._javascript.needs import (
+    MessageUse,
+    Needs,
+    calls_done,
+    use_of_msg,
+    without_comments,
+)
+
+if TYPE_CHECKING:
+    from vgd_kernel.nodes.function.function import Function
+
+
+TIMEOUT_S = 10.0
+"""Longest time of one call when the node sets none: a loop would stop the whole run."""
+
+MOST_AT_ONCE = 1000
+"""Messages that cross the border in one call: its 15 us are nothing then, and it takes 2 ms."""
+
+SYNC_S = 0.25
+"""Pause until a large value of a node's own context that code changed is known outside."""
+
+DEFAULT_S = 5.0
+"""Longest wait for an answer when the code gives none; Node-RED's default."""
+
+Answer = Callable[[int, bool, Any], None]
+"""Told of the end of a call: its number in the code, whether it went well, message or reason."""
+
+
+class JavaScriptFunction:
+    """One function node in the isolate of its flow."""
+
+    _most_at_once = MOST_AT_ONCE
+    _asks_for_contexts = False
+
+    def __init__(self, config: Function, ctx: Context, handler: Receive | None = None) -> None:
+        """Load the code; ``handler`` is what the run calls, where that is not `receive`.
+
+        Raises:
+            ExpressionError: The code does not parse.
+        """
+        self._ctx = platform(ctx)
+        self._config = config
+        self._key = ctx.new_id()
+        self._name = self._key.encode()
+        self._timeout_s = config.timeout_s() or TIMEOUT_S
+        self._source = without_comments(f"{config.func}\n{config.initialize}\n{config.finalize}")
+        self._needs = Needs(self._source, ctx)
+        self._env = {name: ctx.env(name) for name in self._needs.env}
+        self._env_asked = False
+        self._waits = may_wait(config, in_nodejs=self._asks_for_contexts)
+        self._at_once = 1 if self._waits and not self._asks_for_contexts else self._most_at_once
+        self._needs_along = bool(self._needs.scopes) and not self._asks_for_contexts
+        self._handler = handler or self.receive
+        self._use = None if self._waits else use_of_msg(config.func)
+        self._told_use: MessageUse | None = None
+        self._ahead = ahead_of(config, self._source, self._use)
+        self._keeps = self._waits or bool(self._needs.env)
+        self._queue: list[Message] = []
+        self._ready = not config.initialize.strip()
+        self._failed, self._last_error = False, ""
+        self._tokens: dict[int, Message] = {}
+        self._timers: dict[int, Timer] = {}
+        self._links = LinkCalls(ctx, lambda *answer: self._enter({"answer": list(answer)}))
+        self._cleared = True
+        self._after: JavaScriptFunction | None = None
+        self._own: dict[str, Any] = {}
+        self._syncs = False
+        self._known: JavaScriptFunction | None = None
+        self._stale = False
+        self._is_defined = False
+        self._twin: Callable[[Message], None] | None = None
+        self._isolate, self._border = self._engine()
+        ctx.on_close(self._close)
+        self._begin()
+
+    def _engine(self) -> tuple[JavaScript, Border]:
+        factory = self._ctx.service(JavaScriptFactory)  # type: ignore[type-abstract]  # by protocol
+        return factory.isolate(self._ctx.run_id), border_of(self._ctx)
+
+    def _begin(self) -> None:
+        self._define()
+        self._is_defined = True
+        RUNNING[self._key] = self
+        if not self._ready:
+            self._ctx.report_starting("running its On Start code")
+            self._enter({"init": True})
+
+    def _answers(self) -> Answers:
+        process, folder = self._ctx.process_environment, folder_of(self._ctx.service)
+        return {
+            "cwd": lambda: str(folder.directory.absolute()),
+            "date": _date,
+            "env": _environment,
+            "environment": lambda: dict(process),
+        }
+
+    def _define(self) -> None:
+        config, ctx = self._config, self._ctx
+        modules = [library.module for library in config.libs]
+        answer = answering(self._border, self._answers())
+        if load_prelude(self._isolate, answer, " ".join((self._source, *modules))):
+            self._border.told.clear()
+        for module in modules_to_load(config.libs):
+            self._isolate.provide(f"node:{module}")
+        has_clock = any(name.endswith("perf_hooks") for name in modules)
+        self._clocked = has_clock and not self._isolate.evaluate("'clock' in __host")
+        self._around = self._look_around()
+        spec = {
+            "id": ctx.id,
+            "name": ctx.name,
+            "path": ctx.env("NR_NODE_PATH"),
+            "outputs": config.outputs,
+            "libs": modules,
+            "limitMs": math.ceil(config.timeout_s() * 1000),
+            "flow": ctx.flow_id,
+            "facts": self._border.pack(
+                {"env": self._env_values(), "seed": self._needs.seed(ctx)}
+            ).decode(),
+            "envKnown": self._needs.env_known,
+            "stores": self._needs.stores,
+            "inSubflow": self._needs.in_subflow,
+            "needs": {s: k if k is None else sorted(k) for s, k in self._needs.scopes.items()},
+            **self._around,
+            "ownDone": calls_done(config.func),
+        }
+        try:
+            code = definition(self._key, spec, config, waits=self._waits)
+            self._isolate.evaluate(code, timeout_s=LOAD_S)
+        except ExpressionError:
+            for source in (config.func, config.initialize, config.finalize):
+                check(source, self._isolate)  # names the line within the code
+            raise
+
+    def receive(self, msg: Message) -> None:
+        """Handle a message, and with it those that come next for this node."""
+        if self._twin is not None:
+            self._twin(msg)
+            return
+        if self._failed or (self._ahead is not None and self._was_ahead(msg)):
+            return
+        self._queue.append(msg)
+        if self._ready:
+            if self._at_once > 1:  # else each has to come to its first pause alone
+                self._queue += self._ctx.following(self._handler, self._at_once - 1)
+            if not self._runs_ahead():
+                self._flush()
+
+    def _flush(self) -> None:
+        """Hand over what is queued; nothing else has its turn before all of it was handled."""
+        if not self._ready or not self._queue:
+            return
+        batch, self._queue = self._queue[: self._at_once], self._queue[self._at_once :]
+        if self._queue:
+            self._ctx.next(self._flush)
+        first = self._border.numbers(len(batch))
+        tokens = dict(enumerate(batch, first))
+        if self._keeps:
+            self._tokens |= tokens
+        else:
+            self._tokens = tokens
+        alone = self._is_alone()
+        run = self._run_of_functions(alone=alone)
+        given = self._news(run)
+        if alone:
+            given["alone"] = True
+        use, self._border.met_companion = self._use_in(run, given), False
+        parts = None if use is None else self._border.pack_parts(use, batch, tokens)
+        if parts is None:
+            text = self._border.pack({"key": self._key, "first": first} | given, batch)
+        elif not given:
+            text = b'{"key":"%s","first":%d,%s}' % (self._name, first, parts)
+        else:
+            given |= {"key": self._key, "first": first}
+            text = self._border.pack(given)[:-1] + b"," + parts + b"}"
+        if self._border.met_companion or self._reads_companion():
+            for node in run:
+                node._tell_again()
+            self._hand_over(batch)
+        else:
+            self._call(run, text)
+
+    def _is_alone(self) -> bool:
+        """Tell whether others have their turn before the functions behind this one."""
+        return self._waits or self._ctx.behind(self._handler) != 0
+
+    def _run_of_functions(self, *, alone: bool = False) -> list[JavaScriptFunction]:
+        """Return this and those behind it that take over in the isolate: no complete node hears."""
+        if alone:
+            return [self]
+        run: list[JavaScriptFunction] = [self]
+        while True:
+            ctx = run[-1]._ctx
+            receiver = None if ctx.completion_heard else ctx.only_receiver
+            after = getattr(receiver, "__self__", None)
+            if not isinstance(after, JavaScriptFunction) or not after._inside(self._border):
+                after = None
+            run[-1]._after = after
+            if after is None or after in run:
+                return run
+            run.append(after)
+
+    def _rests(self) -> bool:
+        """Tell whether the isolate has done all that it was given, and has told what came of it."""
+        busy = self._queue or self._syncs or self._border.is_busy
+        return self._ready and not busy
+
+    def _inside(self, border: Border) -> bool:
+        """Tell whether messages may come without leaving the engine behind a border."""
+        busy = self._failed or self._keeps or self._queue or self._ctx.completion_heard
+        is_here = self._border is border and self._twin is None and not self._reads_companion()
+        return self._ready and is_here and not busy
+
+    def _reads_companion(self) -> bool:
+        """Tell whether the code may read a context value that lives in the companion."""
+        keys = self._border.companion_keys
+        return bool(keys) and self._needs.reads(keys)
+
+    def _hand_over(self, msgs: list[Message]) -> None:
+        """Let a twin in the companion handle these messages and all later ones."""
+        from vgd_kernel.nodes.function._javascript.companion import twin_of  # it builds on this
+
+        for token in range(self._border.numbers(0) - len(msgs), self._border.numbers(0)):
+            self._tokens.pop(token, None)
+        twin = twin_of(self)
+        self._twin = twin.receive
+        twin.take([*msgs, *self._queue])
+        self._queue = []
+
+    def _use_in(self, run: list[JavaScriptFunction], given: dict[str, Any]) -> MessageUse | None:
+        """Return what a run of functions may do with messages, and tell it to the isolate."""
+        use = self._use
+        if len(run) > 1:
+            for node in run[1:]:
+                use = use and node._use and use.joined(node._use)
+        if use is not None and use != self._told_use:
+            self._told_use = use
+            given["use"] = use.as_json()
+        return use
+
+    def _news(self, run: list[JavaScriptFunction]) -> dict[str, Any]:
+        """Return what the isolate does not know yet; usually that is nothing."""
+        given: dict[str, Any] = {}
+        for node in run:
+            if node._stale or node._known is not node._after:
+                node._known, node._stale = node._after, False
+                given.setdefault("next", {})[node._key] = node._after and node._after._key
+            around = node._look_around()
+            if around != node._around:
+                node._around = around
+                given.setdefault("around", {})[node._key] = around
+            if node._clocked:
+                given["now"] = self._ctx.now() * 1000
+            if node._needs_along:
+                contexts = node._contexts()
+                if contexts and node is not self:
+                    given.setdefault("also", {})[node._key] = contexts
+                elif contexts:
+                    given["contexts"] = contexts
+        if self._border.let_go:
+            given["free"], self._border.let_go[:] = self._border.let_go[:], []
+        if self._env_asked:
+            self._env_asked = False
+            given["env"] = self._env_values()
+        if self._waits:
+            given["waits"] = True
+        return given
+
+    def _enter(self, given: dict[str, Any]) -> None:
+        """Have the isolate do something else than to take messages."""
+        run = self._run_of_functions()
+        given |= {"key": self._key, "alone": self._is_alone()} | self._news(run)
+        # messages that were left in the isolate may be those of a function that waits for promises
+        settle = self._waits or not given.keys().isdisjoint({"answer", "fire", "init", "more"})
+        self._call(run, self._border.pack(given | {"waits": settle}), settle=settle)
+
+    def _call(self, run: list[JavaScriptFunction], text: bytes, *, settle: bool = False) -> None:
+        timeout_s = self._timeout_s
+        if len(run) > 1:
+            timeout_s = min(node._timeout_s for node in run)
+        settle = settle or self._waits
+        try:
+            told = self._isolate.enter(text, timeout_s=timeout_s, settle=settle)
+        except NodeTimeoutError as error:
+            rest = {"key": self._key, "rest": timed_out(self._config.timeout_s(), error)}
+            heavy = isinstance(error, NodeMemoryError)
+            for node in run:
+                node._tell_again()
+            told = self._isolate.enter(json.dumps(rest | {"heavy": heavy}).encode())
+        self._carry_out(told)
+
+    def _tell_again(self) -> None:
+        """Take note that the isolate may not have heard what it was told last."""
+        self._told_use, self._stale, self._own, self._around = None, True, {}, {}
+        self._border.told.clear()
+
+    def _env_values(self) -> dict[str, Any]:
+        return {k: None if v is UNDEFINED else v for k, v in self._env.items()}
+
+    def _contexts(self) -> dict[str, Any]:
+        """Return the values that the code may read; of the own context what is not known there."""
+        found: dict[str, Any] = self._needs.contexts(self._ctx)
+        self._border.told.drop_known(found, self._needs.scopes, self._ctx.flow_id)
+        if "node" in self._needs.scopes:
+            own, known = self._ctx.context("node").values(), self._own
+            if len(own) != len(known) or any(known.get(k, self) is not own[k] for k in own):
+                self._own = dict(own)
+                news = {k: v for k, v in own.items() if known.get(k, self) is not v}
+                gone = [key for key in known if key not in own]
+                found["node"] = news | dict.fromkeys(gone)
+                if gone:
+                    found["gone"] = gone
+        return found
+
+    def _look_around(self) -> dict[str, bool]:
+        """Return what a deployment may change while this node goes on."""
+        heard = self._ctx.completion_heard
+        return {
+            "several": max(self._ctx.wire_counts, default=0) > 1,
+            "heard": heard or self._keeps,
+            "completes": heard,
+        }
+
+    def _carry_out(self, text: bytes) -> None:
+        border = self._border
+        border.is_busy = carry_out(border, text)
+        if not border.is_busy:
+            border.wholes.clear()
+
+    def _started(self, good: bool) -> None:
+        self._ready, self._failed = good, not good
+        if good:
+            self._ctx.report_ready()
+        else:
+            self._ctx.report_fault(f"its On Start code failed: {self._last_error}")
+        if self._queue and good:
+            self._ctx.next(self._flush)
+
+    def _close(self) -> Awaitable[None] | None:
+        try:
+            if self._is_defined:
+                self._finalize()
+            if not self._cleared:
+                self._ctx.status()
+        finally:
+            RUNNING.pop(self._key, None)
+            release = self._release()
+        return release
+
+    def _finalize(self) -> None:
+        given: dict[str, Any] = {"key": self._key, "close": True}
+        if self._needs_along:
+            given["contexts"] = self._contexts()
+        self._carry_out(self._isolate.enter(self._border.pack(given)))
+
+    def _release(self) -> Awaitable[None] | None:
+        self._isolate.close()
+        return None
+
+    # running ahead
+
+    def _was_ahead(self, msg: Message) -> bool:
+        """Carry out what came of a message when the code ran on it before; tell whether it did."""
+        found = self._ahead and self._ahead.take(msg)
+        if not found:
+            return False
+        number, effects = found
+        self._tokens = {number: msg}
+        self._border.wholes[number] = msg
+        self._carry_out(effects)
+        return True
+
+    def _runs_ahead(self) -> bool:
+        """Let the code run on the queued message and on later ones; tell whether it was handled."""
+        ahead = self._ahead
+        if not ahead or len(self._queue) > 1 or self._ctx.completion_heard or self._border.is_busy:
+            return False
+        msgs = [*self._queue, *self._ctx.upcoming(self.receive, ahead.most)]
+        parts = ahead.text_of(msgs) if len(msgs) >= FEWEST else None
+        if parts is None:
+            return False
+        first = self._border.numbers(len(msgs))
+        given = self._news([self]) | {"key": self._key, "ahead": True, "first": first}
+        self._use_in([self], given)
+        text = self._border.pack(given)[:-1] + b',"parts":' + parts + b"}"
+        try:
+            ahead.run(msgs, first, lambda: self._isolate.enter(text, timeout_s=self._timeout_s))
+        except NodeTimeoutError:
+            self._ahead = None
+            self._tell_again()
+            self._isolate.enter(b'{"forget":true}')
+            return False
+        handled = self._was_ahead(msgs[0])
+        if handled:
+            self._queue.clear()
+        return handled
+
+    # carrying out effects
+
+    def effect(self, kind: str, rest: list[Any]) -> None:
+        """Carry out one effect of the code."""
+        match kind:
+            case "s":
+                _send_result(self._ctx, self._tokens, *rest)
+            case "d":
+                msg = self._tokens.pop(rest[0], None)
+                if handled := rest[1] or msg:
+                    self._ctx.done(handled)
+            case "f":
+                msg = self._tokens.pop(rest[0], {})
+                self._ctx.error(JavaScriptError(rest[1]), msg if rest[2] is None else rest[2])
+            case "e":
+                error = JavaScriptError(rest[1])
+                self._last_error = str(error)
+                self._ctx.error(error, rest[2])
+            case "n":
+                self._env[rest[1]] = self._ctx.env(rest[1])
+                self._env_asked = True
+                self.receive(self._tokens.pop(rest[0]))
+            case "l":
+                self._ctx.log(rest[1], level=rest[0])
+            case "u":
+                self._cleared = False
+                self._ctx.status(**status_arguments(rest[0]))
+            case "c":
+                scope, key, value, store, is_lossy = rest
+                self._ctx.context(scope).set(key, value, store or DEFAULT_STORE)
+                if is_lossy:
+                    self._border.keeps_alive(scope, key)
+                self._border.told.clear()
+                if scope == "node":
+                    self._own = dict(self._ctx.context("node").values())
+            case "t":
+                self._start_timer(*rest)
+            case "x":
+                if timer := self._timers.pop(rest[0], None):
+                    timer.cancel()
+            case "p":
+                self._ctx.count_sent(0, rest[0])
+            case "y":
+                if not self._syncs:
+                    self._syncs = True
+                    self._ctx.after(SYNC_S, self._sync)
+            case "q":
+                self._ctx.next(self._enter, {"more": True})
+            case "r":
+                self._started(rest[0])
+            case "k" | "j" | "C":
+                self._links.ask(kind, *rest)
+
+    def _start_timer(self, id: int, delay_ms: float, repeat: bool) -> None:
+        begin: Callable[..., Timer] = self._ctx.every if repeat else self._ctx.after
+        self._timers[id] = begin(delay_ms / 1000, self._fire, id, repeat)
+
+    def _fire(self, id: int, repeat: bool) -> None:
+        if not repeat:
+            self._timers.pop(id, None)
+        self._enter({"fire": id})
+
+    def _sync(self) -> None:
+        self._syncs = False
+        if self._key in RUNNING:
+            self._enter({})
+
+
+class FileFunction(JavaScriptFunction):
+    """A function that uses the isolate's module ``fs``; its paths start at the flow's folder."""
+
+    def __init__(self, config: Function, ctx: Context) -> None:
+        """Load the code."""
+        paths = quoted_paths(config.func + config.initialize)
+        self._folder = folder_of(ctx.service).for_code(paths)
+        super().__init__(config, ctx)
+
+    def _call(self, run: list[JavaScriptFunction], text: bytes, *, settle: bool = False) -> None:
+        with self._folder.entered():
+            super()._call(run, text, settle=settle)
+
+    def _finalize(self) -> None:
+        with self._folder.entered():
+            super()._finalize()
+
+
+def _environment(key: str, name: str) -> Any:
+    return RUNNING[key]._ctx.env(name)
+
+
+def _date(key: str, pattern: str) -> str:
+    return MomentLibrary(RUNNING[key]._ctx).now(pattern)
+
+
+# What the code of a JavaScript function did, carried out in the run.
+
+
+RUNNING: dict[str, Any] = {}
+"""Function nodes by their key in the engines: an engine tells effects of all its nodes."""
+
+
+def carry_out(border: Border, text: bytes) -> bool:
+    """Carry out a list of effects; tell whether messages still wait in the engine."""
+    has_more = False
+    for key, kind, *rest in border.unpack(text):
+        owner = RUNNING.get(key)
+        if owner is None or owner._border is not border:  # an engine speaks for its own nodes
+            continue
+        if kind == "M":
+            border.send_merged(rest[0], owner._ctx.send)
+        elif kind == "m":
+            send = owner._ctx.send
+            for msg in rest[0]:
+                send(msg)
+        else:
+            has_more = has_more or kind == "w"
+            owner.effect(kind, rest)
+    return has_more
+
+
+def _send_result(
+    ctx: Context,
+    came: Mapping[int, Message],
+    number: int | None,
+    result: Any,
+    then: Any,
+    comes_back: bool = False,
+) -> None:
+    """Send a result in Node-RED's shape.
+
+    Node-RED gives the first wire the object itself, which the code may change afterwards, and the
+    other wires clones made at once.
+
+    Args:
+        ctx: The function node.
+        came: The messages that the code got.
+        number: That of the message for which it sends.
+        result: What it is now.
+        then: What it was when the code sent it without a copy; None when it sent a copy.
+        comes_back: The result is the original message: it goes on as the same object.
+    """
+    msg = came.get(number) if comes_back and number is not None else None
+    if msg is not None:
+        msg.clear()
+        msg.update(result)
+        ctx.send(msg)
+        return
+    if then is None:
+        ctx.emit(result)
+        return
+    ctx.emit(then)
+    first, now = _first_of(then), _first_of(result)
+    if first is not None and now is not None:
+        msgid = first.get("_msgid")
+        first.clear()
+        first.update({"_msgid": msgid, **now})
+
+
+def _first_of(result: Any) -> Message | None:
+    """Return the first message of a result in Node-RED's shape."""
+    if isinstance(result, dict):
+        return result
+    found = (_first_of(item) for item in result if item is not None) if result else ()
+    return next((msg for msg in found if msg is not None), None)
+
+
+# What JavaScript asks for and waits for: flows behind a link in node, JSONata, an end in time.
+
+
+class LinkCalls:
+    """The open calls of one function node."""
+
+    def __init__(self, ctx: Context, answer: Answer) -> None:
+        """Listen for what comes back."""
+        self._ctx = platform(ctx)
+        self._answer = answer
+        self._open: dict[str, tuple[int, Timer, Message]] = {}
+        self._ctx.on_link_return(self._come_back)
+
+    def ask(self, kind: str, number: int, *rest: Any) -> None:
+        """Begin what the code asks for: a link call, JSONata, or a commit."""
+        begin = self._begin if kind == "k" else self._evaluate if kind == "j" else self._commit
+        begin(number, *rest)
+
+    def _commit(self, number: int, places: list[tuple[Scope, str]]) -> None:
+        """Answer when values of the store ``replicated`` are committed."""
+        commits = [self._ctx.context(scope).commit(path, REPLICATED) for scope, path in places]
+
+        async def answer() -> None:
+            try:
+                await AllCommitted(commits)
+            except VgdError as error:
+                self._ctx.after(0, self._answer, number, False, str(error))
+            else:
+                self._ctx.after(0, self._answer, number, True, None)
+
+        self._ctx.spawn(answer())
+
+    def _begin(self, number: int, target: str, msg: Message, timeout_ms: float | None) -> None:
+        """Send a message to a link in node, by id or name."""
+        try:
+            deliver = self._ctx.link(target, by_name=True)
+        except UnknownNodeError as error:
+            self._ctx.after(0, self._answer, number, False, str(error))
+            return
+        call = self._ctx.new_id()
+        wait_s = DEFAULT_S if timeout_ms is None else timeout_ms / 1000
+        self._open[call] = (number, self._ctx.after(wait_s, self._end, call), msg)
+        calls = msg.get("_linkSource")
+        calls = msg["_linkSource"] = calls if isinstance(calls, list) else []
+        calls.append({"id": call, "node": self._ctx.id})
+        deliver(msg)
+
+    def _evaluate(self, number: int, source: str, msg: Message, known: dict[str, Any]) -> None:
+        """Evaluate a JSONata expression of ``RED.util``."""
+        try:
+            value = compile_jsonata(source, self._ctx)(msg, known)
+        except ExpressionError as error:
+            self._ctx.after(0, self._answer, number, False, str(error))
+        else:
+            self._ctx.after(0, self._answer, number, True, {"value": value})
+
+    def _come_back(self, call: str, msg: Message) -> None:
+        if call in self._open:
+            number, timer, sent = self._open.pop(call)
+            timer.cancel()
+            self._answer(number, True, {"msg": msg, "same": msg is sent})
+
+    def _end(self, call: str) -> None:
+        number, *_ = self._open.pop(call)
+        self._answer(number, False, "timeout")
+
+
+def timed_out(limit_s: float, error: NodeTimeoutError) -> dict[str, str]:
+    """Return what catch nodes are told of code that was ended; a set limit has Node-RED's text."""
+    if not limit_s or isinstance(error, NodeMemoryError):
+        return {"message": str(error)}
+    return {
+        "message": f"Error: Script execution timed out after {limit_s * 1000:.0f}ms",
+        "code": "ERR_SCRIPT_EXECUTION_TIMEOUT",
+    }
+
+
+__all__ = ("RUNNING", "FileFunction", "JavaScriptFunction", "carry_out")

@@ -1,0 +1,353 @@
+"""What JavaScript code may read of the world outside: its isolate cannot ask during a call.
+
+Places of context values are named as in the prelude: the scope alone for its default store,
+``scope||store`` for another store, ``flow|$parent.|store`` for the flow around a subflow.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import Any
+
+from vgd_kernel.model import UNDEFINED, Context
+from vgd_kernel.model.context import DEFAULT_STORE, Scope
+from vgd_kernel.model.platform_context import platform
+
+_TEXT = re.compile(r"""(['"`])([$\w.]{1,64})\1""")
+_ENV_OF_TEXT = re.compile(r"""\benv\s*\.\s*get\s*\(\s*(['"`])[$\w.]{1,64}\1\s*\)""")
+_PARENTS = re.compile(r"""['"`:]((?:\$parent\.)+)([\w$]+)""")
+_SCOPES: dict[Scope, str] = {"node": r"\bcontext", "flow": r"\bflow", "global": r"\bglobal"}
+_KEY = r"""(['"`])([\w$]+)(?:[.\[][^'"`$]*)?"""
+_ASSIGNED = re.compile(r"(?<![\w$.])([A-Za-z_$][\w$]*)\s*(?:[-+*/%&|^?]{0,3}=(?![=>])|\+\+|--)")
+_DECLARED = re.compile(r"\b(?:const|let|var)\s+([\w$]+)")
+RESERVED_WORDS = frozenset(
+    """
+    arguments await break case catch class const continue debugger default delete do else enum
+    eval export extends false finally for function if implements import in instanceof
+    interface let msg new node null package private protected public return static super
+    switch this throw true try typeof undefined var void while with yield __libs
+    """.split()  # noqa: SIM905 - easier to read
+)
+"""Names that no variable of an author may have."""
+
+_COMMENTS = re.compile(
+    r"""(\\.|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`)|//[^\n]*|/\*.*?\*/""",
+    re.DOTALL,
+)
+"""Comments, or a text or an escaped sign, in which two slashes begin none."""
+
+_MSG = re.compile(r"(?<![\w$])msg(?![\w$])")
+_NAME = re.compile(r"""\s*(?:\??\.\s*([A-Za-z_$][\w$]*)|(?:\?\.)?\[\s*(['"])([\w $-]+)\2\s*\])""")
+_CALLED = re.compile(r"\s*(?:\(|`|\?\.\s*\()")
+_RETURNED = re.compile(r"[ \t]*(?:;|\}|\Z|\n\s*(?:\}|\Z))")
+_RETURN = re.compile(r"(?<![\w$.])return[ \t]+\Z")
+_ITEM = r"\s*(?:msg|null|undefined)?\s*"
+_LISTED = re.compile(rf"(?<![\w$.])return\s*\[(?:{_ITEM},)*\s*\Z")
+_LIST_ENDS = re.compile(rf"\s*(?:,{_ITEM})*\][ \t]*(?:;|\}}|\Z|\n\s*(?:\}}|\Z))")
+_READ = re.compile(r"\s*(?:[;?*%<>&|^:.\[]|/(?![/*])|\+(?!\+)|-(?!-)|[=!]==?|\Z)")
+_CLOSED = re.compile(r"\s*\)")
+_ASSIGNS = re.compile(r"\s*(?:\*\*|<<|>>>?|&&|\|\||\?\?|[*/%&|^+-])=(?!=)|\s*=(?![=>])")
+_SET = re.compile(r"\s*=(?![=>])")
+_SET_BEFORE = ("(", "[", ",", ":", "{")
+"""Behind these an assignment may be a default in a pattern, which reads."""
+
+_BEFORE_WRITE = re.compile(r"(?:\+\+|--|\bdelete|\bfor\s*\(|\bawait\s*\()\s*\Z")
+_HIDDEN = re.compile(
+    r"\\u|(?<![\w$])(?:eval|arguments|with|debugger|Function)(?![\w$])|\bdone\s*\(\s*[^\s)]"
+)
+"""How code may reach the whole message; `node.done(error)` hands it to catch nodes."""
+
+_FUNCTIONS = re.compile(
+    r"""\bfunction\b|\bclass\b|=>\s*(?:[{/]|\Z)|(?!\b(?:if|for|while|switch|catch)\b)"""
+    r"""(?<![\w$])(?:[\w$]+|[\]'"])\s*\((?:[^()]|\((?:[^()]|\([^()]*\))*\))*\)\s*\{"""
+)
+_NODE = re.compile(r"(?<![\w$])node(?![\w$])(?!\s*\.)|(?<![\w$])send(?![\w$])")
+_OTHER_RETURN = re.compile(
+    r"\breturn\b(?!\s*(?:;|\}|\Z|(?:msg|null|undefined)[ \t]*[;}\n]|null\Z|msg\Z))"
+)
+_LATE = re.compile(r"(?:=>|\bfunction\b).*\bdone\s*\(", re.DOTALL)
+"""``node.done()`` in a function, which may run when the rest of the message is forgotten."""
+
+_INHERITED = frozenset({"__proto__", "constructor", "prototype"})
+
+
+class Needs:
+    """The context and environment values that some code may read.
+
+    Attributes:
+        env: Names of environment values.
+        env_known: Whether every name that there is stands in them.
+        scopes: The keys by scope, None for all of them.
+        stores: The named context stores, the default one first.
+        in_subflow: Whether ``$parent.`` leads to another flow, and not to the global context.
+    """
+
+    def __init__(self, source: str, ctx: Context) -> None:
+        """Read the code, without its comments."""
+        asks = len(re.findall(r"\benv\b", source))
+        self.env = {match[2] for match in _TEXT.finditer(source)} if asks else set()
+        self.env_known = asks > len(_ENV_OF_TEXT.findall(source))
+        if self.env_known:
+            self.env |= set(platform(ctx).env_names())
+        self.scopes: dict[Scope, set[str] | None] = {}
+        for scope, name in _SCOPES.items():
+            uses = len(re.findall(rf"{name}\b", source))
+            if not uses:
+                continue
+            quoted = re.findall(
+                rf"{name}\s*\.\s*(?:get\s*\(\s*{_KEY}\1\s*\)|set\s*\(\s*{_KEY}\3)", source
+            )
+            named = {found[1] or found[3] for found in quoted}
+            self.scopes[scope] = named if len(quoted) == uses else None
+        self.stores = tuple(ctx.context("global").stores)
+        self.in_subflow = ctx.env("NR_SUBFLOW_ID") is not UNDEFINED
+        self._above: set[tuple[str, str]] = set(_PARENTS.findall(source))
+        if self._above and not self.in_subflow:
+            known = self.scopes.setdefault("global", set())
+            if known is not None:
+                known |= {key for _, key in self._above}
+
+    def reads(self, keys: Iterable[tuple[Scope, str]]) -> bool:
+        """Tell whether the code may read one of some values, each named by scope and key."""
+        scopes = self.scopes
+        return any(scope in scopes and key in (scopes[scope] or (key,)) for scope, key in keys)
+
+    def seed(self, ctx: Context) -> dict[str, Any]:
+        """Return the values that show through in the global context where none is set."""
+        if "global" not in self.scopes:
+            return {}
+        keys = self.scopes["global"]
+        given = ctx.context("global").seed
+        return {key: value for key, value in given.items() if keys is None or key in keys}
+
+    def contexts(self, ctx: Context) -> dict[str, dict[str, Any]]:
+        """Return the values by place, but for those of the node in its default store."""
+        found: dict[str, dict[str, Any]] = {}
+        for scope, keys in self.scopes.items():
+            store = ctx.context(scope)
+            if scope != "node":
+                values = store.values() if keys is None else {key: store.get(key) for key in keys}
+                found[scope] = {k: v for k, v in values.items() if v is not UNDEFINED}
+            for name in self.stores[1:] if keys is None else ():
+                found[f"{scope}||{name}"] = dict(store.values(name))
+        if self.in_subflow:
+            self._add_above(ctx, found)
+        return found
+
+    def _add_above(self, ctx: Context, found: dict[str, dict[str, Any]]) -> None:
+        flow = ctx.context("flow")
+        for parents, key in self._above:
+            for name in ("", *self.stores[1:]):
+                value = flow.get(parents + key, name or DEFAULT_STORE)
+                if value is not UNDEFINED:
+                    found.setdefault(f"flow|{parents}|{name}", {})[key] = value
+
+
+_ABSENT = object()
+_SCALARS = frozenset({str, int, float, bool, type(None)})
+
+
+class Told:
+    """The values of flows and of the run that an isolate has as they are: no containers."""
+
+    def __init__(self) -> None:
+        """Start with nothing told."""
+        self._places: dict[str, dict[str, Any]] = {}
+
+    def drop_known(
+        self,
+        found: dict[str, Any],
+        scopes: Mapping[Scope, Collection[str] | None],
+        flow_id: str,
+    ) -> None:
+        """Drop the scopes that the isolate knows, and take the others as told.
+
+        Args:
+            found: Values by place, of which scopes are dropped.
+            scopes: The keys that code may read, by scope; None for all.
+            flow_id: Id of its flow.
+        """
+        for scope, keys in scopes.items():
+            if keys is not None and scope in found:
+                place = scope if scope == "global" else flow_id
+                if self._same(self._places.setdefault(place, {}), keys, found[scope]):
+                    del found[scope]
+
+    def _same(
+        self, known: dict[str, Any], keys: Collection[str], values: Mapping[str, Any]
+    ) -> bool:
+        same = True
+        for key in keys:
+            value = values.get(key, _ABSENT)
+            if value is not _ABSENT and type(value) not in _SCALARS:
+                same = False
+                known.pop(key, None)
+            elif key not in known or known[key] is not value:
+                there = known.get(key, self)
+                known[key] = value
+                same = same and type(there) is type(value) and there == value
+        return same
+
+    def clear(self) -> None:
+        """Take note that code has changed something."""
+        self._places.clear()
+
+
+def without_comments(source: str) -> str:
+    """Return code without its comments.
+
+    >>> without_comments("const url = 'http://' + host; // why")
+    "const url = 'http://' + host; "
+    """
+    return _COMMENTS.sub(lambda match: match[1] or "", source)
+
+
+def undeclared_names(source: str) -> set[str]:
+    """Return the names that code (given without comments) sets, and does not seem to declare."""
+    return set(names_without_declaration(source, set())) - set(_DECLARED.findall(source))
+
+
+def calls_done(source: str) -> bool:
+    """Tell whether code says itself when it is done.
+
+    As in Node-RED: `node.done()` stands somewhere, and a call not in comments alone.
+    """
+    plain = re.search(r"node\.done\s*\(\s*\)", source)
+    return plain is not None and bool(re.search(r"\bnode\.done\s*\(", without_comments(source)))
+
+
+def names_without_declaration(source: str, libraries: set[str]) -> list[str]:
+    """Return the names that code (given without comments) may set but not declare.
+
+    In Node-RED each function node has globals of its own; here such a name becomes a variable
+    that the codes of one node share. One more name than there is does no harm, but that reading
+    it is no ReferenceError. What code sets by ``globalThis.name`` is seen by all nodes.
+    """
+    assigned = set(_ASSIGNED.findall(source))
+    return sorted(assigned - libraries - RESERVED_WORDS)
+
+
+# Which properties of ``msg`` a function body can touch: only these cross into the isolate.
+#
+# The rest of the message stays here, by reference, and what the body changed is put into it when it
+# comes out. That is sound only where the body cannot see that something is missing, so `use_of_msg`
+# gives up (None: everything crosses) unless every place where the letters ``msg`` stand in the
+# source as a word, comments and texts included, has one of two forms:
+#
+# * ``msg.NAME`` or ``msg["NAME"]``, not called (the method would get the message as its ``this``);
+# * ``return msg`` or ``return [msg, null]`` at the end of a statement, in code without functions of
+#   its own that could be what returns.
+#
+# No parser is needed for that: whatever a place turns out to be, a use of the variable has a form
+# that is allowed, and a form that stands in a text only makes one more name cross.
+
+
+@dataclass(frozen=True, slots=True)
+class MessageUse:
+    """What a body may do with its message.
+
+    Attributes:
+        names: Properties that it may read.
+        written: Those that it may assign or delete; what a value holds may be changed of all.
+        deletes: Whether it may delete any.
+        request: Of ``msg.req`` it touches only these; None: it may touch all.
+    """
+
+    names: frozenset[str]
+    written: frozenset[str]
+    deletes: bool
+    request: frozenset[str] | None = frozenset()
+
+    def as_json(self) -> dict[str, Any]:
+        """Return it as the isolate takes it."""
+        return {
+            "names": sorted(self.names),
+            "written": sorted(self.written),
+            "deletes": self.deletes,
+            "narrow": self.request is not None,
+        }
+
+    def joined(self, other: MessageUse) -> MessageUse:
+        """Return what this body and another one may do, one after the other."""
+        narrow = self.request is not None and other.request is not None
+        return MessageUse(
+            self.names | other.names,
+            self.written | other.written,
+            deletes=self.deletes or other.deletes,
+            request=(self.request or frozenset()) | (other.request or frozenset())
+            if narrow
+            else None,
+        )
+
+
+@lru_cache(4096)
+def use_of_msg(source: str) -> MessageUse | None:
+    """Return what a function body may do with ``msg``; None when that cannot be told."""
+    if _HIDDEN.search(source) or _LATE.search(source):
+        return None
+    names: set[str] = set()
+    written: set[str] = set()
+    request: set[str] | None = set()
+    returned = False
+    for place in _MSG.finditer(source):
+        before = source[max(0, place.start() - 80) : place.start()]
+        if before.endswith(".") and not before.endswith(".."):
+            continue  # a property of something else
+        found = _NAME.match(source, place.end())
+        if found is None:
+            alone = _RETURN.search(before) and _RETURNED.match(source, place.end())
+            listed = _LISTED.search(before) and _LIST_ENDS.match(source, place.end())
+            if not (alone or listed):
+                return None
+            returned = True
+            continue
+        name = found[1] or found[3]
+        if name in _INHERITED or _CALLED.match(source, found.end()):
+            return None
+        if not _only_read(before, source, found.end()):
+            written.add(name)
+        if before.rstrip().endswith(_SET_BEFORE) or not _SET.match(source, found.end()):
+            names.add(name)
+        if name == "req" and request is not None:
+            below = _below(before, source, found.end())
+            request = None if below is None else request | {below}
+    if returned and _FUNCTIONS.search(source):
+        return None
+    if _NODE.search(source) or _OTHER_RETURN.search(source):
+        names.add("_msgid")  # what it sends gets the id
+    narrow = None if request is None else frozenset(request)
+    return MessageUse(frozenset(names), frozenset(written), "delete" in source, narrow)
+
+
+def _below(before: str, source: str, end: int) -> str | None:
+    """Return the only property of a property that a place reads; None when it may do more."""
+    found = _NAME.match(source, end)
+    if found is None or _CALLED.match(source, found.end()):
+        return None
+    read = _only_read(before, source, found.end())
+    return (found[1] or found[3]) if read else None
+
+
+def _only_read(before: str, source: str, end: int) -> bool:
+    """Tell whether a place is certainly none that is assigned to."""
+    if _BEFORE_WRITE.search(before) or _ASSIGNS.match(source, end):
+        return False
+    if _CLOSED.match(source, end):
+        return not before.rstrip().endswith("(")  # (msg.a) = 1
+    return _READ.match(source, end) is not None
+
+
+__all__ = (
+    "RESERVED_WORDS",
+    "MessageUse",
+    "Needs",
+    "Told",
+    "calls_done",
+    "names_without_declaration",
+    "undeclared_names",
+    "use_of_msg",
+    "without_comments",
+)

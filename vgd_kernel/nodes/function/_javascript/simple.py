@@ -1,0 +1,144 @@
+"""A function node whose JavaScript needs no isolate, until a message comes that only V8 knows."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from vgd_kernel.model import UNDEFINED, Context, Message
+from vgd_kernel.model.platform_context import platform
+from vgd_kernel.nodes.function._javascript.border import Border, border_of
+from vgd_kernel.nodes.function._javascript.isolate import JavaScriptFunction
+from vgd_kernel.nodes.function._javascript.needs import without_comments
+from vgd_kernel.nodes.function._javascript.operators import UNCERTAIN
+from vgd_kernel.nodes.function._javascript.translation import Body, Translation, translated
+
+if TYPE_CHECKING:
+    from vgd_kernel.nodes.function.function import Function
+
+_CLOCKS = frozenset({"perf_hooks", "node:perf_hooks"})
+
+_REACHES_MESSAGE = re.compile(
+    r"\b(?:msg|handle|arguments|eval|exec|locals|vars|Function|_getframe)\b|\\u"
+)
+"""How code may come to its message, in JavaScript and in Python."""
+
+AWAY = 20
+"""Messages that V8 handles after one that only it knew, until the translation is tried again."""
+
+
+class Simple(NamedTuple):
+    """The translation of a node's code.
+
+    Attributes:
+        body: Of what it does with messages.
+        begin: Of what it does at the start, if anything.
+    """
+
+    body: Translation
+    begin: Translation | None
+
+
+def simple(config: Function) -> Simple | None:
+    """Return the translation of JavaScript that needs its isolate for some messages at most."""
+    if config.language == "python" or any(lib.module not in _CLOCKS for lib in config.libs):
+        return None
+    if without_comments(config.finalize).strip():
+        return None
+    clocks = frozenset(library.var for library in config.libs)
+    body, begin = translated(config.func, clocks), None
+    if body is not None and without_comments(config.initialize).strip():
+        begin = translated(config.initialize, clocks)
+        if begin is None or not begin.is_whole or re.search(r"\bmsg\b", config.initialize):
+            return None
+    return body and Simple(body, begin)
+
+
+def only_reads(config: Function) -> bool:
+    """Tell whether code changes no message: it names none, or all of it is known."""
+    if _REACHES_MESSAGE.search(config.func) is None:
+        return True
+    found = simple(config)
+    return found is not None and found.body.only_reads
+
+
+class SimpleFunction(JavaScriptFunction):
+    """Handles messages by the translation of its code.
+
+    It is loaded into the isolate when a message needs that, or when a function there hands on to
+    it; or at once, when V8 has to tell whether all of its code is JavaScript. V8 goes on with the
+    messages after that one; the translation takes over when nothing is left to do there.
+    """
+
+    def __init__(self, config: Function, ctx: Context, simple: Simple) -> None:
+        """Take the code and its translation; the isolate is left alone."""
+        self._config = config
+        self._ctx = platform(ctx)
+        self._is_loaded = False
+        self._away = 0
+        self._border = border_of(ctx)
+        lossy = self._border.lossy if simple.body.scopes or simple.begin else ()
+        self._translated = simple.body.body(ctx, lossy)
+        self._body: Body | None = self._translated
+        if simple.begin is not None:
+            try:
+                simple.begin.body(ctx, lossy)({})
+            except UNCERTAIN:
+                self._leave()
+            else:
+                self._config = config.model_copy(update={"initialize": ""})
+        if not simple.body.is_whole:
+            self._load()
+
+    def _load(self) -> None:
+        if not self._is_loaded:
+            self._is_loaded = True
+            super().__init__(self._config, self._ctx)
+
+    def _leave(self) -> None:
+        """Let V8 go on; what the own context values hold may have changed since it was told."""
+        self._body, self._away = None, AWAY
+        self._load()
+        self._own = dict.fromkeys(self._own, self)
+
+    def _inside(self, border: Border) -> bool:
+        if border is not self._border:
+            return False
+        if self._body is not None:
+            self._leave()
+        return super()._inside(border)
+
+    def receive(self, msg: Message) -> None:
+        """Handle a message here, or in the isolate."""
+        if self._body is None:
+            if self._away > 0 or self._twin or not self._rests():
+                self._away -= 1
+                super().receive(msg)
+                return
+            self._body = self._translated
+        try:
+            result = self._body(msg)
+        except UNCERTAIN:
+            self._leave()
+            super().receive(msg)
+            return
+        if result is msg:
+            self._ctx.send(msg)
+        elif result is not None:
+            self._send_new(msg, result)
+        if self._ctx.completion_heard:
+            self._ctx.done(msg)
+
+    def _send_new(self, msg: Message, result: Any) -> None:
+        """Send what was made; it gets the id of the incoming message."""
+        id = msg.get("_msgid")
+        if id is None or id is UNDEFINED:
+            id = self._ctx.new_id()
+        for port in result if type(result) is list else (result,):
+            for made in port if type(port) is list else (port,):
+                if made is not None:
+                    made["_msgid"] = id
+        self._ctx.emit(result)
+
+
+__all__ = ("Simple", "SimpleFunction", "only_reads", "simple")
