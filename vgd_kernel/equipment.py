@@ -8,20 +8,23 @@ from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.backups import Backups
-from vgd_kernel.model.chat_models import ChatModels
+from vgd_kernel.features.agents.offers import Offers
+from vgd_kernel.features.agents.router import Router
+from vgd_kernel.features.ai.chat_models import ChatModels
+from vgd_kernel.features.ai.graphs import LangGraphs
+from vgd_kernel.features.backup.model import Backups
+from vgd_kernel.features.documents.model import DocumentReader, Vectors
+from vgd_kernel.features.documents.vectors.service import SharedVectors
+from vgd_kernel.features.edge.model import EdgeFiles
+from vgd_kernel.features.edge.table_model import EdgeTables
+from vgd_kernel.features.libp2p.model import Libp2p
+from vgd_kernel.features.monitoring.tracing import make_tracing
+from vgd_kernel.features.serving.model import Predictions
+from vgd_kernel.features.sql.model import Databases
+from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.model.confinement import Policy, Sandboxes
-from vgd_kernel.model.databases import Databases
-from vgd_kernel.model.documents import DocumentReader, Vectors
-from vgd_kernel.model.edge import EdgeFiles
-from vgd_kernel.model.edge_tables import EdgeTables
 from vgd_kernel.model.graphs import Graphs
 from vgd_kernel.model.javascript_companion import Companions
-from vgd_kernel.model.libp2p import Libp2p
-from vgd_kernel.model.offers import Offers
-from vgd_kernel.model.predictions import Predictions
-from vgd_kernel.model.reports import Publishing
-from vgd_kernel.model.router import Router
 from vgd_kernel.model.services import (
     FlowLimits,
     HeavyWork,
@@ -31,17 +34,14 @@ from vgd_kernel.model.services import (
     Workplaces,
 )
 from vgd_kernel.model.tracing import Tracing
-from vgd_kernel.services.graphs import LangGraphs
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.services.heavy.pool import Pool
 from vgd_kernel.services.heavy.workplace import OwnPlaces
+from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.services.late import Late
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.port_holders import PortHolders
-from vgd_kernel.services.sandbox import MiniRacerFactory
-from vgd_kernel.services.telemetry.tracing import make_tracing
-from vgd_kernel.services.vectors.service import SharedVectors
 from vgd_kernel.settings import (
     Settings,
     identity_folder,
@@ -57,12 +57,12 @@ from vgd_kernel.settings import (
 )
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.agents.routing.router import CallRouter
+    from vgd_kernel.features.agents.routing.router import CallRouter
+    from vgd_kernel.features.community.palette.manager import PaletteManager
+    from vgd_kernel.features.jobs.running.notebooks import Notebooks
+    from vgd_kernel.features.jobs.running.server_jobs import ServerJobs
+    from vgd_kernel.features.libp2p.service import JsLibp2p
     from vgd_kernel.services.client import Client
-    from vgd_kernel.services.libp2p.service import JsLibp2p
-    from vgd_kernel.services.palette.manager import PaletteManager
-    from vgd_kernel.services.schedule.running.notebooks import Notebooks
-    from vgd_kernel.services.schedule.running.server_jobs import ServerJobs
 
 FLOW_COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.cli.flow_process")
 """Starts the process that runs the flow of a job."""
@@ -113,9 +113,9 @@ def make_services(settings: Settings) -> Mapping[type, Any]:
 
 def palette_manager(settings: Settings) -> PaletteManager:
     """Return what installs the community nodes of the user or space."""
-    from vgd_kernel.community import installation
-    from vgd_kernel.services.palette.manager import PaletteManager
-    from vgd_kernel.services.palette.npm import find_npm
+    from vgd_kernel.features.community.installed import installation
+    from vgd_kernel.features.community.palette.manager import PaletteManager
+    from vgd_kernel.features.community.palette.npm import find_npm
 
     npm = partial(find_npm, settings.nodejs.node, process_environment())
     return PaletteManager(palette_folder(settings), npm, settings.palette, installation(settings))
@@ -129,8 +129,8 @@ def own_palette() -> PaletteManager:
 
 def js_libp2p(settings: Settings) -> JsLibp2p:
     """Return what installs js-libp2p, and runs it for libp2p nodes."""
-    from vgd_kernel.community import installation
-    from vgd_kernel.services.libp2p.service import JsLibp2p
+    from vgd_kernel.features.community.installed import installation
+    from vgd_kernel.features.libp2p.service import JsLibp2p
 
     return JsLibp2p(installation(settings), secrets_folder(settings))
 
@@ -158,8 +158,8 @@ def _sandboxes(settings: Settings) -> Sandboxes:
 
 def _notebooks(at_once: int) -> Notebooks:
     """Return what runs the notebooks of flows in this process, so many at once."""
-    from vgd_kernel.services.schedule.running.notebooks import Notebooks
-    from vgd_kernel.services.schedule.running.runner import Runner
+    from vgd_kernel.features.jobs.running.notebooks import Notebooks
+    from vgd_kernel.features.jobs.running.runner import Runner
 
     environment = whole_environment()
     return Notebooks(Runner(FLOW_COMMAND, environment), at_once, environment)
@@ -167,79 +167,79 @@ def _notebooks(at_once: int) -> Notebooks:
 
 def _backups() -> Backups:
     """Return what backs up the folder that this process works in."""
-    from vgd_kernel.services.backup.command import BackupCommand
+    from vgd_kernel.features.backup.command import BackupCommand
 
     return BackupCommand(Path.cwd(), whole_environment())
 
 
 def _chat_models() -> ChatModels:
     """Return what connects the flows in this process to language models."""
-    from vgd_kernel.services.models.service import Models
+    from vgd_kernel.features.ai.models.service import Models
 
     return Models()
 
 
 def _document_reader() -> DocumentReader:
     """Return what reads files and pages for the flows in this process."""
-    from vgd_kernel.services.documents.reader import Reader
+    from vgd_kernel.features.documents.reading.reader import Reader
 
     return Reader()
 
 
 def _databases() -> Databases:
     """Return what opens the databases of sql nodes."""
-    from vgd_kernel.services.sql.service import SqlDatabases
+    from vgd_kernel.features.sql.service import SqlDatabases
 
     return SqlDatabases()
 
 
 def _edge_files(settings: Settings) -> EdgeFiles:
     """Return where outboxes and caches keep their files."""
-    from vgd_kernel.services.edge.files import LocalFiles
+    from vgd_kernel.features.edge.files import LocalFiles
 
     return LocalFiles(state_folder(settings, Path.cwd()) / "edge")
 
 
 def _edge_tables(settings: Settings) -> EdgeTables:
     """Return the tables of this machine."""
-    from vgd_kernel.services.edge_tables.table_file import TableFile
+    from vgd_kernel.features.edge.tables.table_file import TableFile
 
     return TableFile(tables_file(settings))
 
 
 def _predictions(settings: Settings) -> Predictions:
     """Return the trained models of this machine."""
-    from vgd_kernel.services.serving.registry import Registry
-    from vgd_kernel.services.serving.service import RegisteredModels
+    from vgd_kernel.features.serving.registry import Registry
+    from vgd_kernel.features.serving.service import RegisteredModels
 
     return RegisteredModels(Registry(models_folder(settings)))
 
 
 def _router(settings: Settings) -> CallRouter:
     """Return the way out for calls in any protocol."""
-    from vgd_kernel.services.agents.routing.router import CallRouter
+    from vgd_kernel.features.agents.routing.router import CallRouter
 
     return CallRouter(secrets_folder(settings) / "sign-ins")
 
 
 def _offers() -> Offers:
     """Return the way in for callers of the flows in this process."""
-    from vgd_kernel.services.agents.offering.service import FlowOffers
+    from vgd_kernel.features.agents.offering.service import FlowOffers
 
     return FlowOffers()
 
 
 def _publishing() -> Publishing:
     """Return what writes the tables and report pages of the flows in this process."""
-    from vgd_kernel.services.reports.publishing import LocalPublishing
-    from vgd_kernel.services.schedule.running.folder import FOLDER_VARIABLE
+    from vgd_kernel.features.jobs.running.folder import FOLDER_VARIABLE
+    from vgd_kernel.features.tables.publishing import LocalPublishing
 
     return LocalPublishing(whole_environment().get(FOLDER_VARIABLE, ""))
 
 
 def _server_jobs() -> ServerJobs:
     """Return what starts jobs for the flows in this process."""
-    from vgd_kernel.services.schedule.running.server_jobs import ServerJobs
+    from vgd_kernel.features.jobs.running.server_jobs import ServerJobs
 
     environment = whole_environment()
     return ServerJobs(partial(_connect, environment), environment)

@@ -15,26 +15,26 @@ from typing import Any
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
+from vgd_kernel.features.community.palette.config import PaletteSettings
+from vgd_kernel.features.deployments.settings import ClusterSettings
+from vgd_kernel.features.healing.settings import HealingSettings
+from vgd_kernel.features.hub.settings import HubSettings
+from vgd_kernel.features.hub.spaces.config import SpaceSettings
+from vgd_kernel.features.jobs.settings import ScheduleSettings
+from vgd_kernel.features.mesh.settings import MeshSettings
+from vgd_kernel.features.monitoring.series.config import SeriesSettings
+from vgd_kernel.features.monitoring.settings import TelemetrySettings
+from vgd_kernel.features.nodered.runtime.config import ServeSettings
 from vgd_kernel.model.errors import PlatformError, wanted
-from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.confinement.config import SandboxSettings
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.flows.config import FlowSettings
-from vgd_kernel.services.healing.config import HealingSettings
-from vgd_kernel.services.hub.config import HubSettings
-from vgd_kernel.services.mesh.config import MeshSettings
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.nodejs.config import NodeJsSettings
-from vgd_kernel.services.palette.config import PaletteSettings
 from vgd_kernel.services.rights.config import RightsSettings
-from vgd_kernel.services.runtime.config import ServeSettings
-from vgd_kernel.services.schedule.config import ScheduleSettings
 from vgd_kernel.services.secrets.config import SecretSettings
-from vgd_kernel.services.spaces.config import SpaceSettings
 from vgd_kernel.services.states.origin import name_of_state
 from vgd_kernel.services.store.config import StoreSettings
-from vgd_kernel.services.telemetry.config import TelemetrySettings
-from vgd_kernel.services.telemetry.series.config import SeriesSettings
 
 FILE = "vgd.toml"
 
