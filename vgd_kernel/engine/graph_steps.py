@@ -16,8 +16,8 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
+from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.lineage import handling
-from vgd_kernel.engine.reports import error_text
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.timers import Soon
 from vgd_kernel.engine.world import World

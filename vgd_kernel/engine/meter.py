@@ -13,13 +13,10 @@ from typing import Any
 from vgd_kernel.engine.counters import NodeCounters
 from vgd_kernel.engine.histogram import Histogram
 from vgd_kernel.engine.load import Load
-from vgd_kernel.engine.running_node import RunningNode
+from vgd_kernel.engine.running_node import LISTENERS, RunningNode
 from vgd_kernel.engine.sampling import Samples
 from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.world import World
-
-LISTENERS = frozenset({"catch", "complete", "link in", "status"})
-"""No wire leads to these nodes, yet their messages come from inside the flow."""
 
 _NO_SAMPLES = Samples()
 
@@ -134,4 +131,4 @@ def _row(
     }
 
 
-__all__ = ("LISTENERS", "Meter")
+__all__ = ("Meter",)

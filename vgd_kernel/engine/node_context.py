@@ -17,9 +17,9 @@ from vgd_kernel.engine import diagnosis
 from vgd_kernel.engine.commons import Commons, Cooperating
 from vgd_kernel.engine.compile import NodePlan
 from vgd_kernel.engine.emit import Emit, make_emit
+from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.graph_steps import GraphSteps
 from vgd_kernel.engine.links import Answer, catches_may_return
-from vgd_kernel.engine.reports import error_text
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.timers import Soon
 from vgd_kernel.engine.world import Closer, World

@@ -6,14 +6,16 @@ import logging
 import traceback
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Any, Protocol
+from typing import Any
 
 from vgd_kernel.engine.clock import Clock
+from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.readiness import Readiness
 from vgd_kernel.engine.routing import MOST_CATCHES, Routing
 from vgd_kernel.engine.running_node import RunningNode
+from vgd_kernel.engine.tracer import Tracer
 from vgd_kernel.model.confinement import CodeError
-from vgd_kernel.model.errors import FlowError, Problem, RequestError, ThrownError
+from vgd_kernel.model.errors import FlowError, Problem, ThrownError
 from vgd_kernel.model.events import (
     Event,
     LogLevel,
@@ -27,9 +29,6 @@ from vgd_kernel.model.message import Message
 
 logger = logging.getLogger(__name__)
 
-CODE = "<node"
-"""Begin of the file name of code that stands in a node."""
-
 STACK_FRAMES = 6
 """Frames of a node's exception that go into ``msg.error.stack``: the node's own ones."""
 
@@ -41,16 +40,6 @@ Completed = Callable[[RunningNode, Message, str | BaseException | None], None]
 OnError = Callable[[str, str, str | BaseException, Message, bool], None]
 """Told the id of the node that failed, that of the node which it belongs to (`Routing.author`), the
 error, the message, and whether a catch node took it."""
-
-
-class Spans(Protocol):
-    """Where errors and counts go while a run is traced; `tracer.Tracer` implements it."""
-
-    def fail(self, node: RunningNode, text: str, msg: Message | None) -> None:
-        """Note an error of a node."""
-
-    def count(self, node: RunningNode, amounts: Mapping[str, float]) -> None:
-        """Note what a node has counted."""
 
 
 class Reports:
@@ -87,7 +76,7 @@ class Reports:
         self.started = False  # status nodes hear nothing of the start, as in Node-RED
         self.routing = routing
         self.readiness = Readiness(clock.now)
-        self.tracer: Spans | None = None
+        self.tracer: Tracer | None = None
         self.handled: Callable[[], Message | None] = lambda: None
 
     @property
@@ -216,26 +205,4 @@ def _details(error: str | BaseException) -> dict[str, Any]:
     return details
 
 
-def error_text(error: str | BaseException) -> str:
-    """Return the text of an error: our own as it is, others with the name of their type."""
-    if isinstance(error, str):
-        return error
-    if isinstance(error, FlowError):
-        return str(error)
-    if isinstance(error, RequestError):
-        return f"{error.name}: {error}"
-    text = f"{type(error).__name__}: {error}" if str(error) else type(error).__name__
-    return f"{text}{_line(error)}"
-
-
-def _line(error: BaseException) -> str:
-    """Return where in the code of a node an error came up, as Node-RED's function nodes say it."""
-    lines = [
-        line
-        for frame, line in traceback.walk_tb(error.__traceback__)
-        if frame.f_code.co_filename.startswith(CODE)
-    ]
-    return f" (line {lines[-1]})" if lines else ""
-
-
-__all__ = ("Observer", "OnError", "Reports", "error_text")
+__all__ = ("Observer", "OnError", "Reports")

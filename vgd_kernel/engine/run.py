@@ -90,6 +90,11 @@ class Run:
         meter: Reads its counters for the metrics.
     """
 
+    hooks: Hooks
+    _interception: Interception
+    _nodes: dict[str, RunningNode]
+    _scheduler: Scheduler
+
     def __init__(
         self, plan: Plan, document: FlowDocument, registry: Registry, options: RunOptions
     ) -> None:

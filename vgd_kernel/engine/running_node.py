@@ -18,6 +18,9 @@ Tap = Callable[[Message], None]
 Nodes = Mapping[str, "RunningNode"]
 """Running nodes by id."""
 
+LISTENERS = frozenset({"catch", "complete", "link in", "status"})
+"""No wire leads to these nodes, yet their messages come from inside the flow."""
+
 
 @lru_cache(maxsize=1024)  # pydantic takes microseconds to miss an attribute
 def _knows_senders(cls: Any) -> bool:
@@ -175,4 +178,4 @@ class SignedInbox(Inbox):
         return lambda msg: self._inbox.target({**msg, SENDER: self._sender})
 
 
-__all__ = ("Nodes", "RunningNode", "Tap")
+__all__ = ("LISTENERS", "Nodes", "RunningNode", "Tap")

@@ -9,11 +9,11 @@ from typing import Any, cast
 
 from vgd_kernel.engine.closing import close_some
 from vgd_kernel.engine.confining import asked_policy
+from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.hosts import Hosts
 from vgd_kernel.engine.interception import Interception
 from vgd_kernel.engine.node_context import NodeContext
 from vgd_kernel.engine.ports import Inbox, Target
-from vgd_kernel.engine.reports import error_text
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.sampling import Samples
 from vgd_kernel.engine.scheduler import Scheduler

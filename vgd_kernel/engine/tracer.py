@@ -18,11 +18,10 @@ from time import perf_counter
 from typing import Any
 
 from vgd_kernel.engine.clock import Clock, TimerHandle
+from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.lineage import handling
-from vgd_kernel.engine.meter import LISTENERS
 from vgd_kernel.engine.ports import Outgoing, Route, Target
-from vgd_kernel.engine.reports import error_text
-from vgd_kernel.engine.running_node import Nodes, RunningNode
+from vgd_kernel.engine.running_node import LISTENERS, Nodes, RunningNode
 from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.trace_context import TRACE_KEY, TraceContext
 from vgd_kernel.model.tracing import Span, Tracing

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.engine.counters import NodeCounters
-from vgd_kernel.engine.reports import error_text
+from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.sizes import estimated_bytes
 from vgd_kernel.model.message import SHARED_KEYS, Message
 from vgd_kernel.model.preview import preview

@@ -12,9 +12,9 @@ from collections import Counter
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, cast
 
+from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.graph_steps import StepError
 from vgd_kernel.engine.node_context import NodeContext
-from vgd_kernel.engine.reports import error_text
 from vgd_kernel.features.ai.graphs.loading import Loader
 from vgd_kernel.features.ai.graphs.records import Records, Status, Thread
 from vgd_kernel.model.context import Context

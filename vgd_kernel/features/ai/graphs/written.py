@@ -18,7 +18,7 @@ from langgraph.pregel import Pregel
 from langgraph.types import Durability, Interrupt
 from pydantic import BaseModel
 
-from vgd_kernel.engine.reports import error_text
+from vgd_kernel.engine.errors import error_text
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError

@@ -9,7 +9,8 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Any
 
-from vgd_kernel.engine.reports import STACK_FRAMES, error_text
+from vgd_kernel.engine.errors import error_text
+from vgd_kernel.engine.reports import STACK_FRAMES
 from vgd_kernel.model.confinement import Overstep, SandboxError
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.confinement.inside.manners import RefusedError
