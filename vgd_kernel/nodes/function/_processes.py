@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.javascript_text import readable
+from vgd_kernel.model.js.text import readable
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.system.process import PIPE, Process, start
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from vgd_kernel.features.nodered.admin.encoding import encode as encode_value
 from vgd_kernel.model.events import DebugMessage, LogRecord, StatusChanged
-from vgd_kernel.model.javascript_values import to_text
+from vgd_kernel.model.js.values import to_text
 from vgd_kernel.testing.nodered.values import encode
 
 _UNSTEADY = frozenset({"_session", "ip", "port"})
