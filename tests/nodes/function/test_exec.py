@@ -13,7 +13,7 @@ import pytest
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.events import StatusChanged
-from vgd_kernel.nodes.function import _processes
+from vgd_kernel.nodes.function import exec
 from vgd_kernel.nodes.function.exec import Exec
 from vgd_kernel.testing import NodeOutcome, run_node
 
@@ -105,7 +105,7 @@ async def test_no_command_is_an_error() -> None:
 
 
 async def test_too_much_output_ends_the_command(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(_processes, "MOST_BYTES", 1000)
+    monkeypatch.setattr(exec, "MOST_BYTES", 1000)
     [result] = payloads(await run("yes"))[2]
     assert result["code"] == "ERR_CHILD_PROCESS_STDIO_MAXBUFFER"
 

@@ -5,8 +5,7 @@ from __future__ import annotations
 import pytest
 
 from vgd_kernel import Flow
-from vgd_kernel.features.ai.nodes._declarations import declared
-from vgd_kernel.features.ai.nodes._signatures import signature_of
+from vgd_kernel.features.ai.nodes._signatures import declared, signature_of
 from vgd_kernel.model import installed
 from vgd_kernel.model.confinement import TRUSTED, Policy
 from vgd_kernel.model.confinement_rules import ALWAYS, WITH_FIELD

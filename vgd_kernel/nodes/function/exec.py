@@ -2,17 +2,50 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import asyncio
+import contextlib
+import re
+import signal
+from collections.abc import AsyncIterator, Callable, Mapping
+from pathlib import Path
 from typing import Any, Literal
 
 from pydantic import Field
 
-from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec, Receive, text_field
+from vgd_kernel.model import (
+    UNDEFINED,
+    Context,
+    Label,
+    Message,
+    Node,
+    NodeSpec,
+    Receive,
+    clone,
+    text_field,
+)
+from vgd_kernel.model.code_paths import command_paths
+from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, NumberText, PathText, Text, number
+from vgd_kernel.model.folders import NO_FOLDER, folder_of
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.js.text import readable
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.typed import compile_input
-from vgd_kernel.nodes.function._exec_runs import Commands
+from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.system.process import PIPE, Process, signal_name, start
+
+_ARGUMENT = re.compile(r'(?:[^\s"]+|"[^"]*")+')
+
+MOST_BYTES = 10_000_000
+"""How much of an output is gathered before the command is ended; Node-RED's default."""
+
+CHUNK_BYTES = 64 * 1024
+"""How much is read at a time from a running command."""
+
+GRACE_S = 1.0
+"""How long a command that is told to end at stop may take before it is killed."""
+
+_BASH = "/bin/bash"
 
 
 class Exec(Node):
@@ -96,3 +129,258 @@ class Exec(Node):
             await run(msg, f"{line} {append}" if append else line)
 
         return receive
+
+
+# The two ways in which an exec node runs a command.
+
+
+class Commands:
+    """Runs commands for messages; many may run at once."""
+
+    def __init__(self, ctx: Context, *, timeout_s: float, plain_code: bool) -> None:
+        """Start with none running.
+
+        Args:
+            ctx: The node.
+            timeout_s: When a command is told to end; 0: never.
+            plain_code: The old style: the code alone on the third output.
+        """
+        self._ctx = ctx
+        self._timeout_s = timeout_s
+        self._plain_code = plain_code
+        self._processes = Processes()
+        self._folder = folder_of(ctx.service)
+
+    def _directory(self, line: str) -> Path | None:
+        """Return where a command runs: in the flow's folder, if the run has one."""
+        if self._folder is NO_FOLDER:
+            return None
+        return self._folder.for_code(command_paths(line)).directory
+
+    def kill(self, msg: Message) -> None:
+        """Send a signal to the process that a message names, or to the only one."""
+        if self._processes.kill(msg["kill"], msg.get("pid")):
+            self._ctx.status("red", "dot", "killed")
+
+    async def run_shell(self, msg: Message, line: str) -> None:
+        """Run a line in a shell and send its outputs when it has ended."""
+        if not line:
+            code = "ERR_INVALID_ARG_VALUE"
+            text = "The argument 'file' cannot be empty. Received ''"
+            raise ThrownError(text, kind=f"TypeError [{code}]", code=code)
+        process = await start_shell(line, self._directory(line))
+        self._ctx.status("blue", "dot", f"pid:{process.pid}")
+        too_much: TooMuchOutputError | None = None
+        output, errors = b"", b""
+        async with self._processes.kept(process) as end:
+            timer = self._ctx.after(self._timeout_s, end) if self._timeout_s > 0 else None
+            try:
+                output, errors = await gather(process)
+                await process.wait()
+            except TooMuchOutputError as error:
+                too_much = error
+            finally:
+                if timer is not None:
+                    timer.cancel()
+        self._ctx.status()
+        msg.pop("payload", None)
+        said = clone(msg) | {"payload": text_or_bytes(errors)} if errors else None
+        result = self._result(process, line, errors, too_much)
+        msg["payload"] = text_or_bytes(output)
+        ended = None
+        if result is None:
+            self._ctx.status()  # Node-RED clears it twice
+        else:
+            ended = clone(msg) | {"payload": result}
+            msg["rc"] = result
+            if said is not None:
+                said["rc"] = result
+        self._ctx.emit([msg, said, ended])
+
+    def _result(
+        self, process: Process, line: str, errors: bytes, too_much: TooMuchOutputError | None
+    ) -> dict[str, Any] | None:
+        """Return how a shell ended, for the third output; None: nothing to tell."""
+        name = signal_name(process.returncode)
+        if too_much is not None:
+            code = "ERR_CHILD_PROCESS_STDIO_MAXBUFFER"
+            self._ctx.status("red", "dot", f"error:{code}")
+            return {"code": code, "message": str(too_much)}
+        if process.returncode == 0:
+            return None if self._plain_code else {"code": 0}
+        text = f"Command failed: {line}\n{errors.decode('latin-1')}"
+        if name is not None:
+            self._ctx.status("red", "dot", "killed")
+            return {"code": None, "message": text, "signal": name}
+        self._ctx.status("red", "dot", f"error:{process.returncode}")
+        return {"code": process.returncode, "message": text}
+
+    async def run_program(self, msg: Message, line: str) -> None:
+        """Run a program without a shell and send what it writes while it runs."""
+        arguments = [_unquoted(match[0]) for match in _ARGUMENT.finditer(line)]
+        if not arguments:
+            raise ThrownError("Cannot read properties of null (reading 'map')", kind="TypeError")
+        try:
+            process = await start_program(arguments, self._directory(line))
+        except OSError as error:
+            self._ctx.status("blue", "dot", "pid:undefined")
+            self._tell_end(msg, -(error.errno or 0), None)
+            return
+        self._ctx.status("blue", "dot", f"pid:{process.pid}")
+        assert process.stdout is not None, "it was asked for"
+        assert process.stderr is not None, "it was asked for"
+        async with self._processes.kept(process) as end:
+            timer = self._ctx.after(self._timeout_s, end) if self._timeout_s > 0 else None
+            try:
+                async with asyncio.TaskGroup() as group:
+                    group.create_task(self._pass_on(msg, process.stdout, 0))
+                    group.create_task(self._pass_on(msg, process.stderr, 1))
+                await process.wait()
+            finally:
+                if timer is not None:
+                    timer.cancel()
+        name = signal_name(process.returncode)
+        self._tell_end(msg, None if name else process.returncode, name)
+
+    async def _pass_on(self, msg: Message, stream: asyncio.StreamReader, port: int) -> None:
+        async for data in chunks(stream):
+            self._ctx.outputs[port](clone(msg) | {"payload": text_or_bytes(data)})
+            await self._ctx.room()  # what is not read fills the pipe: the command waits
+
+    def _tell_end(self, msg: Message, code: int | None, name: str | None) -> None:
+        if code is None:
+            self._ctx.status("red", "dot", "killed")
+        elif code < 0:
+            self._ctx.status("red", "dot", f"rc:{code}")
+        else:
+            if code == 0:
+                self._ctx.status()
+            self._ctx.status("yellow", "dot", f"rc:{code}")
+        told = {"code": code, **({"signal": name} if name else {})}
+        msg["payload"] = code if self._plain_code else told
+        self._ctx.outputs[2](clone(msg))
+
+
+def _unquoted(argument: str) -> str:
+    quoted = len(argument) > 1 and argument[0] == '"' and argument[-1] == '"'
+    return argument[1:-1] if quoted else argument
+
+
+# Processes of the exec node: starting, reading, ending them.
+
+
+def _let_commands_hear_interrupts() -> None:
+    """Ignore SIGINT by a handler where it is ignored as such, which commands would inherit.
+
+    Shells start what they put into the background like that. Only the main thread can.
+    """
+    if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
+        with contextlib.suppress(ValueError):
+            signal.signal(signal.SIGINT, lambda *_: None)
+
+
+async def start_shell(line: str, directory: Path | None = None) -> Process:
+    """Start a line in a shell: bash where there is one."""
+    has_bash = await asyncio.to_thread(Path(_BASH).exists)
+    shell = _BASH if has_bash else None
+    return await _start(well_formed(line), cwd=directory, shell=True, executable=shell)  # noqa: S604 - the node's purpose
+
+
+async def start_program(arguments: list[str], directory: Path | None = None) -> Process:
+    """Start a program without a shell.
+
+    Raises:
+        OSError: There is no such program, or it must not be started.
+    """
+    return await _start(well_formed([*arguments]), cwd=directory)
+
+
+async def _start(command: str | list[str], **options: Any) -> Process:
+    _let_commands_hear_interrupts()
+    return await start(
+        command, stdin=PIPE, stdout=PIPE, stderr=PIPE, start_new_session=False, **options
+    )
+
+
+class TooMuchOutputError(ExpressionError):
+    """A command wrote more than `MOST_BYTES`; the argument names the output."""
+
+
+async def gather(process: Process) -> tuple[bytes, bytes]:
+    """Return all that a process writes to its two outputs, once both are closed.
+
+    Raises:
+        TooMuchOutputError: It writes too much.
+    """
+    gathered = {"stdout": bytearray(), "stderr": bytearray()}
+
+    async def read(name: str, stream: asyncio.StreamReader) -> None:
+        async for data in chunks(stream):
+            gathered[name] += data
+            if len(gathered[name]) > MOST_BYTES:
+                raise TooMuchOutputError(f"{name} maxBuffer length exceeded")
+
+    assert process.stdout is not None, "it was asked for"
+    assert process.stderr is not None, "it was asked for"
+    try:
+        async with asyncio.TaskGroup() as group:
+            group.create_task(read("stdout", process.stdout))
+            group.create_task(read("stderr", process.stderr))
+    except* TooMuchOutputError as errors:
+        raise errors.exceptions[0] from None
+    return bytes(gathered["stdout"]), bytes(gathered["stderr"])
+
+
+async def chunks(stream: asyncio.StreamReader) -> AsyncIterator[bytes]:
+    """Yield what comes from a stream until it is closed."""
+    while data := await stream.read(CHUNK_BYTES):
+        yield data
+
+
+def text_or_bytes(data: bytes) -> str | bytes:
+    """Return data as text where it can be read as such."""
+    text = readable(data)
+    return data if text is None else text
+
+
+class Processes:
+    """The running processes of a node, by id of the process."""
+
+    def __init__(self) -> None:
+        """Start with none."""
+        self._running: dict[int, Process] = {}
+
+    @contextlib.asynccontextmanager
+    async def kept(self, process: Process) -> AsyncIterator[Callable[[], None]]:
+        """Keep a process until it has ended; give what tells it to end.
+
+        When the block ends early (at stop, or by an error) the process is ended.
+        """
+        self._running[process.pid] = process
+        try:
+            yield process.popen.terminate
+        finally:
+            del self._running[process.pid]
+            await process.stop(GRACE_S)
+
+    def kill(self, name: Any, pid: Any) -> bool:
+        """Send a signal to one process, or to the only one; False when there is none.
+
+        Args:
+            name: Name of the signal; anything that is none means ``SIGTERM``.
+            pid: Id of the process, None for the only one.
+
+        Raises:
+            ExpressionError: There is no such signal.
+        """
+        wanted = name.upper() if isinstance(name, str) and name.upper()[:3] == "SIG" else "SIGTERM"
+        if pid is None:
+            found = next(iter(self._running.values())) if len(self._running) == 1 else None
+        else:
+            found = self._running.get(pid)
+        if found is None:
+            return False
+        if wanted not in signal.Signals.__members__:
+            raise ExpressionError(f"Unknown signal: {wanted}")
+        found.popen.send_signal(signal.Signals[wanted])
+        return True

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import re
 import secrets
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 from urllib.parse import quote, urlsplit
 
-from vgd_kernel.model import UNDEFINED, Message
+from vgd_kernel.model import UNDEFINED, Context, Message
 from vgd_kernel.model.errors import FlowError, ThrownError
 from vgd_kernel.model.js.text import decode_component
 from vgd_kernel.model.js.values import is_number, number_text, to_json_text, to_text
@@ -18,6 +18,9 @@ from vgd_kernel.nodes.network._headers import update
 _PERCENT = re.compile(r"%(?![0-9a-fA-F]{2})")
 _NO_HOST = re.compile(r"[\s#%<>?@\[\\\]^|]")
 _SAFE = "!~*'()"
+
+_PORTS = {"http": 80, "https": 443, "ws": 80, "wss": 443}
+_WITH_PORT = re.compile(r"(.+):(\d+)\Z")
 
 
 def clean_url(url: str, *, secure: bool) -> str:
@@ -200,11 +203,59 @@ def response_cookies(lines: Any) -> dict[str, dict[str, str]]:
     return found
 
 
+# Which proxy a URL goes through: that of a config node, or those of the environment.
+#
+# The environment's names are those of curl: ``http_proxy``, ``https_proxy``, ``all_proxy`` and
+# ``no_proxy``, small letters first.
+
+
+def proxy_of(url: str, ctx: Context) -> str:
+    """Return the URL of the proxy that the environment names for a URL, empty for none."""
+
+    def variable(name: str) -> str:
+        found = ctx.env(name) or ctx.env(name.upper())
+        return to_text(found) if found else ""
+
+    scheme = url.partition("://")[0].lower()
+    if is_direct(url, re.split(r"[,\s]", variable("no_proxy"))):
+        return ""
+    proxy = variable(f"{scheme}_proxy") or variable("all_proxy")
+    return proxy if not proxy or "://" in proxy else f"{scheme}://{proxy}"
+
+
+def is_direct(url: str, hosts: Iterable[str]) -> bool:
+    """Tell whether a URL is asked directly.
+
+    >>> is_direct("http://a.example.com:81/", [".example.com:80"]), is_direct("http://x/", ["*"])
+    (False, True)
+    """
+    try:
+        parts = urlsplit(url)
+        host, port = parts.hostname or "", parts.port or _PORTS.get(parts.scheme, 0)
+        host = f"[{host}]" if ":" in host else host
+    except ValueError:
+        return True
+    for text in hosts:
+        item = text.strip().lower()
+        found = _WITH_PORT.match(item)
+        name = found[1] if found else item
+        if not name or (found and int(found[2]) not in (0, port)):
+            continue
+        if name[0] in ".*":
+            if host.endswith(name.removeprefix("*")):
+                return True
+        elif host == name:
+            return True
+    return False
+
+
 __all__ = (
     "check_url",
     "clean_url",
     "get_body",
+    "is_direct",
     "make_body",
+    "proxy_of",
     "query_string",
     "response_cookies",
     "take_cookies",

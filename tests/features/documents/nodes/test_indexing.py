@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 
 from vgd_kernel import VectorStore
 from vgd_kernel.equipment import runtime_services
-from vgd_kernel.features.documents.nodes._splitting import split_text
+from vgd_kernel.features.documents.nodes.chunk import split_text
 from vgd_kernel.features.documents.nodes.retrieve import Retrieve
 from vgd_kernel.model.errors import CallError, FlowError
 

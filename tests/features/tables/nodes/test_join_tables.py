@@ -4,8 +4,7 @@ import pandas as pd
 import pytest
 
 from vgd_kernel import Flow
-from vgd_kernel.features.tables.nodes._pairing import MOST_WAITING, Pairing
-from vgd_kernel.features.tables.nodes.join_tables import JoinTables
+from vgd_kernel.features.tables.nodes.join_tables import MOST_WAITING, JoinTables, Pairing
 from vgd_kernel.features.tables.preview import Arrival, FieldError
 from vgd_kernel.model.errors import QueueFullError
 from vgd_kernel.model.table_values import own_cell

@@ -2,20 +2,32 @@
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
 import re
 import secrets
 import sqlite3
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Concatenate, TypeVar
 
-from vgd_kernel.features.ai.nodes._chat_answering import Answering
+from vgd_kernel.features.ai.nodes._chat_case import Steps
 from vgd_kernel.features.ai.nodes._chat_store import ChatStore
-from vgd_kernel.features.ai.nodes._chat_turn import ChatTurn, chat_message
+from vgd_kernel.features.ai.nodes._chat_turn import (
+    MOST_ANSWER_CHARACTERS,
+    ChatTurn,
+    State,
+    answer_text,
+    chat_message,
+    detail_text,
+)
 from vgd_kernel.model import Context, Message
+from vgd_kernel.model.context import Timer
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.folders import absolute_file
+from vgd_kernel.model.people import MOST_ANSWER_CHARS, QUESTION
+from vgd_kernel.model.pieces import ERROR, TEXT, Piece
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.services import Workplace, Workplaces
 from vgd_kernel.model.type_names import builtin_type
@@ -24,10 +36,16 @@ from vgd_kernel.model.witness import witnessing
 if TYPE_CHECKING:
     from vgd_kernel.features.ai.nodes.chat_in import ChatIn
 
+
 ResultT = TypeVar("ResultT")
 
 INTERRUPTED = "the flow was stopped before it had answered."
 _ANSWERING = ("agent", "answer", "chat", "chat out", "langgraph", "wire out")
+
+AFTER_ERROR_S = 10.0
+"""How long a catch node has to find another answer after a model failed."""
+
+ELSEWHERE = "(outside of this chat)"
 
 
 class StoreError(FlowError):
@@ -189,6 +207,191 @@ class Conversations:
                 answering.end("failed", INTERRUPTED)
         for answering in remaining:
             await self.write(answering.turn)
+
+
+# A turn while the flow works on it: hears its pieces, questions and errors, until it ends.
+#
+# It ends when its message reaches a *chat out* node; in a flow without one, when a node has written
+# a whole answer. It also ends by an error that nobody catches, by Stop, and by silence. While the
+# person is asked something, no time runs out.
+
+
+class Answering:
+    """Follows one open turn; a `vgd_kernel.model.witness.Witness` of its message.
+
+    Attributes:
+        turn: What is known so far.
+    """
+
+    def __init__(
+        self,
+        ctx: Context,
+        turn: ChatTurn,
+        save: Callable[[ChatTurn], None],
+        *,
+        timeout_s: float,
+        streams: bool,
+    ) -> None:
+        """Begin to listen; ``save`` is called when the turn waits, goes on or ends."""
+        self.turn = turn
+        self._ctx = ctx
+        self._save = save
+        self._timeout_s = timeout_s
+        self._streams = streams
+        self._configs = witnessing(ctx).configs()
+        self._steps = Steps(turn.steps, self._configs)
+        self._stream = self._error = ""
+        self._usage_before: dict[str, Any] = {}
+        self._changed = asyncio.Event()
+        self._timer: Timer | None = None
+        self._since_s = ctx.now()
+        self._forget = (ctx.follow(turn.id, self._hear), witnessing(ctx).witness(turn.id, self))
+        self._touch()
+
+    async def change_after(self, revision: int, wait_s: float) -> None:
+        """Return when the turn is newer than a revision, or the time is over."""
+        if self.turn.revision <= revision and self.turn.is_open:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(wait_s):
+                    await self._changed.wait()
+
+    # What the flow does
+
+    def began(self, node: str, msg: Message) -> None:
+        """Note what a model is asked."""
+        self._error = ""
+        self._usage_before[node] = msg.get("usage")
+        self._steps.began(node, msg)
+        self.look_at_questions()
+        self._touch()
+
+    def ended(self, node: str, msg: Message) -> None:
+        """Note what it answered; a graph that has to ask first ends its stream with None."""
+        if not self.turn.is_open or msg.get("payload") is None:
+            return
+        is_outermost = self._steps.ended(node, msg)
+        if msg.get("usage") is not self._usage_before.pop(node, None):
+            self.turn.add_usage(msg.get("usage"))
+        self.turn.take_details(msg)
+        if is_outermost and not any(builtin_type(c) == "chat out" for c in self._configs.values()):
+            self.turn.answer = answer_text(msg.get("payload"))
+            self.end("done")
+        else:
+            self._touch()
+
+    def _hear(self, piece: Piece, payload: Any) -> None:
+        turn = self.turn
+        if piece.kind == TEXT and self._streams and isinstance(payload, str):
+            before = turn.answer if piece.id == self._stream else ""
+            self._stream = piece.id
+            turn.answer = before + payload[: max(0, MOST_ANSWER_CHARACTERS - len(before))]
+        elif piece.kind == "tool":
+            self._stream = ""  # what comes after a tool replaces what led up to it
+            turn.take_tool(payload)
+        elif piece.kind == QUESTION and isinstance(payload, Mapping):
+            self._ask(payload)
+        elif piece.kind == ERROR and turn.state == "working":
+            self._error = str(payload)
+        self._touch()
+
+    def finish(self, node: str, msg: Message) -> None:
+        """End with the message that reached a *chat out* node."""
+        turn, error = self.turn, msg.get("error")
+        self.look_at_questions()
+        if isinstance(error, Mapping) and msg.get("payload") == turn.text:  # as a catch node has it
+            self.end("failed", str(error.get("message", "")))
+            return
+        turn.answer = answer_text(msg.get("payload"))
+        turn.take_details(msg)
+        if not turn.usage:
+            turn.add_usage(msg.get("usage"))
+        self._steps.left(node, msg)
+        self.end("done")
+
+    # What the person is asked
+
+    def _ask(self, question: Mapping[str, Any]) -> None:
+        details = question.get("details")
+        if isinstance(details, Mapping) and details.keys() == {"tool", "args"}:
+            details = details["args"] or None  # the text of an approval names the tool
+        is_news = details not in (None, self.turn.text)
+        self.turn.questions.append(
+            {
+                "id": question["id"],
+                "text": detail_text(question["text"]),
+                "details": detail_text(details, MOST_ANSWER_CHARS) if is_news else "",
+                "choices": list(question["choices"]),
+                "answer": None,
+            }
+        )
+        self._steps.asked(question["id"], question["node"])
+        self._error = ""
+        self._enter("waiting")
+
+    def answered(self, id: str, answer: str | None) -> None:
+        """Note the answer to a question; None when it was given somewhere else."""
+        questions = self.turn.questions
+        for question in questions:
+            if question["id"] == id:
+                question["answer"] = ELSEWHERE if answer is None else answer
+        if answer is not None:
+            self._steps.answered(id, answer)
+        is_last = all(question["answer"] is not None for question in questions)
+        self._enter("working" if is_last and self.turn.state == "waiting" else self.turn.state)
+        self._touch()
+
+    def look_at_questions(self) -> None:
+        """Notice the questions that were answered on the canvas, in Python or by HTTP."""
+        if self.turn.state == "waiting":
+            still_open = {question.id for question in self._ctx.open_questions()}
+            for question in self.turn.questions:
+                if question["answer"] is None and question["id"] not in still_open:
+                    self.answered(question["id"], None)
+
+    # The end
+
+    def end(self, state: State, error: str = "") -> None:
+        """End the turn; what the flow still does for one that was stopped is given up."""
+        if not self.turn.is_open:
+            return
+        self.turn.error = detail_text(error)
+        self.leave()
+        self._enter(state)
+        self._touch()
+        if state == "stopped":
+            self._ctx.cancel(self.turn.id)
+
+    def leave(self) -> None:
+        """Stop listening."""
+        for forget in self._forget:
+            forget()
+
+    def _enter(self, state: State) -> None:
+        now_s = self._ctx.now()
+        if self.turn.state == "working":
+            self.turn.seconds += now_s - self._since_s
+        self.turn.state, self._since_s = state, now_s
+        self._save(self.turn)
+
+    def _touch(self) -> None:
+        """Wake those who watch, and begin the time of silence anew."""
+        self.turn.revision += 1
+        self._changed.set()
+        self._changed = asyncio.Event()
+        if self._timer is not None:
+            self._timer.cancel()
+        if self.turn.state == "working":
+            wait_s = min(AFTER_ERROR_S, self._timeout_s) if self._error else self._timeout_s
+            self._timer = self._ctx.after(wait_s, self._give_up)
+
+    def _give_up(self) -> None:
+        self.end(
+            "failed",
+            self._error
+            or f"nothing came for {self._timeout_s:g} s; expected the message to reach a chat out "
+            "node. Check the wires, or give the chat in node a longer time-out.",
+        )
+        self._ctx.cancel(self.turn.id)
 
 
 __all__ = ("Conversations", "StoreError")

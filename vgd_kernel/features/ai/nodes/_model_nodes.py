@@ -9,10 +9,22 @@ from pydantic import Field
 
 from vgd_kernel.features.ai.chat_models import ModelClient, ModelError, Usage
 from vgd_kernel.model import Context, Message, Receive, code_field, config_field
+from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.pieces import END, piece_of
 
 MESSAGES_PER_PLACE = 4
 """Messages in work for each request that the model takes: some wait for a tool or their session."""
+
+
+COLOR = "#C7B8EA"
+IN_ORDER_FORM: Form = {"in_order": hint(section="Advanced")}
+CHAT_FORM: Form = {
+    "model": hint("", ""),
+    "system": hint(),
+    "stream": hint(),
+    "memory": hint(section="Advanced"),
+    **IN_ORDER_FORM,
+}
 
 
 def model_field() -> Any:

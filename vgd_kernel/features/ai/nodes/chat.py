@@ -5,7 +5,7 @@ from __future__ import annotations
 from vgd_kernel.features.ai.chat_models import model_client
 from vgd_kernel.features.ai.nodes import _model_nodes as shared
 from vgd_kernel.features.ai.nodes._exchange import Exchange
-from vgd_kernel.features.ai.nodes._model_forms import CHAT, COLOR
+from vgd_kernel.features.ai.nodes._model_nodes import CHAT_FORM, COLOR
 from vgd_kernel.features.ai.nodes._sessions import Sessions, session_of
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
 
@@ -42,7 +42,7 @@ class Chat(Node):
         modules=("langchain",),
         extra="ai",
         tags=("llm", "gpt", "claude", "ask", "completion", "vision"),
-        form=CHAT,
+        form=CHAT_FORM,
     )
 
     model: str = shared.model_field()

@@ -8,10 +8,13 @@ from typing import ClassVar, Literal
 from pydantic import Field
 
 from vgd_kernel.features.ai.chat_models import Budget, ChatModels, ModelSettings, Period, Provider
-from vgd_kernel.features.ai.nodes._model_forms import CHAT_MODEL, COLOR
+from vgd_kernel.features.ai.nodes._model_nodes import COLOR
 from vgd_kernel.model import Context, Label, NodeSpec, text_field
 from vgd_kernel.model.credentials import NodeWithCredentials
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import FindService
+
+_PER_MILLION = "Per million tokens. Empty: the list price, if there is one."
 
 
 class ChatModel(NodeWithCredentials):
@@ -49,7 +52,45 @@ class ChatModel(NodeWithCredentials):
         modules=("langchain", "langchain_openai"),
         extra="ai",
         tags=("llm", "openai", "anthropic", "claude", "ollama", "llama", "vllm", "langchain"),
-        form=CHAT_MODEL,
+        form={
+            "provider": hint(
+                labels={
+                    "compatible": "OpenAI-compatible server",
+                    "ollama": "Ollama",
+                    "lmstudio": "LM Studio",
+                    "vllm": "vLLM",
+                    "llamacpp": "llama.cpp",
+                    "openai": "OpenAI",
+                    "anthropic": "Anthropic",
+                    "other": "Other LangChain provider",
+                }
+            ),
+            "url": hint(),
+            "model": hint(widget="offered"),
+            "temperature": hint("", "Empty: the model's own.", section="Answers", half=True),
+            "max_tokens": hint("", "0: the provider's limit.", section="Answers", half=True),
+            "timeout_s": hint("", "Longest silence of the model.", section="Requests", half=True),
+            "retries": hint(section="Requests", half=True),
+            "at_once": hint(section="Requests", half=True),
+            "cache_s": hint("", "0: no cache.", section="Requests", half=True),
+            "input_price": hint("", _PER_MILLION, section="Costs", half=True),
+            "output_price": hint("", _PER_MILLION, section="Costs", half=True),
+            "budget": hint(
+                "", "For all models of the flow. 0: no limit.", section="Costs", half=True
+            ),
+            "budget_tokens": hint(
+                "", "For all models of the flow. 0: no limit.", section="Costs", half=True
+            ),
+            "budget_period": hint(
+                labels={
+                    "hour": "Hour",
+                    "day": "Day",
+                    "month": "Month",
+                    "total": "Lifetime of the flow",
+                },
+                section="Costs",
+            ),
+        },
     )
     credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"key": "password"}
 

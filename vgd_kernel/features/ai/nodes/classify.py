@@ -8,12 +8,13 @@ from pydantic import Field
 
 from vgd_kernel.features.ai.chat_models import model_client
 from vgd_kernel.features.ai.nodes import _model_nodes as shared
-from vgd_kernel.features.ai.nodes._model_forms import CLASSIFY, COLOR
+from vgd_kernel.features.ai.nodes._model_nodes import COLOR, IN_ORDER_FORM
 from vgd_kernel.features.ai.nodes._structured import ask_for_json
 from vgd_kernel.features.ai.nodes._turns import question_turn, system_turns
 from vgd_kernel.model import Context, Message, Node, NodeSpec, OutputsFrom, Receive
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Item, checked
+from vgd_kernel.model.form import hint
 
 
 class Category(Item):
@@ -45,7 +46,7 @@ class Classify(Node):
         modules=("langchain",),
         extra="ai",
         tags=("llm", "route", "label", "intent", "sentiment"),
-        form=CLASSIFY,
+        form={"model": hint("", ""), "categories": hint(), "system": hint(), **IN_ORDER_FORM},
     )
 
     model: str = shared.model_field()

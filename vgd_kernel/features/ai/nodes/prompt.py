@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Self
 
-from vgd_kernel.features.ai.nodes._model_forms import COLOR
-from vgd_kernel.features.ai.nodes._model_nodes import is_whole
+from vgd_kernel.features.ai.nodes._model_nodes import COLOR, is_whole
 from vgd_kernel.features.ai.nodes._turns import as_text, is_untrusted
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive, code_field
 from vgd_kernel.model.errors import ExpressionError, FlowError, explained

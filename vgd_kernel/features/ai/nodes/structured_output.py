@@ -8,13 +8,14 @@ from pydantic import Field
 
 from vgd_kernel.features.ai.chat_models import model_client
 from vgd_kernel.features.ai.nodes import _model_nodes as shared
-from vgd_kernel.features.ai.nodes._model_forms import COLOR, STRUCTURED_OUTPUT
+from vgd_kernel.features.ai.nodes._model_nodes import COLOR, IN_ORDER_FORM
 from vgd_kernel.features.ai.nodes._structured import ask_for_json
 from vgd_kernel.features.ai.nodes._turns import is_untrusted, question_turn, system_turns
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, code_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
-from vgd_kernel.model.schemas import Property, check_rows, object_schema, parse_schema
+from vgd_kernel.model.form import hint
+from vgd_kernel.model.schemas import Property, check_rows, object_schema, parse_schema, rows_form
 
 
 class StructuredOutput(Node):
@@ -38,7 +39,14 @@ class StructuredOutput(Node):
         modules=("langchain",),
         extra="ai",
         tags=("llm", "json", "schema", "extract"),
-        form=STRUCTURED_OUTPUT,
+        form={
+            "model": hint("", ""),
+            "properties": hint(),
+            **rows_form("properties"),
+            "system": hint(),
+            "json_schema": hint(section="Advanced"),
+            **IN_ORDER_FORM,
+        },
     )
 
     model: str = shared.model_field()

@@ -12,13 +12,15 @@ from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec,
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.expressions import Language, compile_expression
 from vgd_kernel.model.fields import NumberText, checked
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.platform_context import platform
-from vgd_kernel.nodes.common._fitness_form import FITNESS
 
 Measure = Literal["errors", "latency", "cpu", "memory", "cost", "value"]
 
 _LARGEST = 1e100
 """Squares of larger values, added up, would be infinite."""
+
+_VALUE = {"measure": ("value",)}
 
 
 class Fitness(Node):
@@ -52,7 +54,34 @@ class Fitness(Node):
         keeps=True,
         forwards=True,
         tags=("canary", "rollout", "a/b test", "health", "slo", "kpi", "judge"),
-        form=FITNESS,
+        form={
+            "measure": hint(
+                labels={
+                    "errors": "Errors (% of messages)",
+                    "latency": "Latency (ms in a node)",
+                    "cpu": "CPU (ms per message)",
+                    "memory": "Memory (MB)",
+                    "cost": "Cost (per message)",
+                    "value": "Value of an expression",
+                }
+            ),
+            "language": hint(
+                labels={"jsonata": "JSONata", "python": "Python"}, when=_VALUE, half=True
+            ),
+            "better": hint(when=_VALUE, half=True),
+            "expression": hint(
+                description="A number, true or false for each message: payload.total in JSONata, "
+                "msg.payload.total in Python.",
+                when=_VALUE,
+            ),
+            "limit": hint(
+                description="In the unit of the measure. Beyond it the flow is unhealthy."
+            ),
+            "tolerance": hint(
+                description="How much worse than the old revision a new one may be.",
+                when={"measure": ("errors", "latency", "cpu", "cost", "value")},
+            ),
+        },
     )
 
     measure: Measure = Field(default="errors", title="Measure")

@@ -17,7 +17,7 @@ from vgd_kernel.features.documents.model import (
     Vectors,
     searchable,
 )
-from vgd_kernel.features.documents.nodes._forms import DEFAULT_FILE
+from vgd_kernel.features.documents.nodes._specs import DEFAULT_FILE
 from vgd_kernel.model import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.folders import FlowFolder, absolute_file

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from vgd_kernel.features.documents.model import documents_of
-from vgd_kernel.features.documents.nodes._forms import COLOR, MODEL_MODULES, embeddings_field
 from vgd_kernel.features.documents.nodes._library import Library
+from vgd_kernel.features.documents.nodes._specs import COLOR, MODEL_MODULES, embeddings_field
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
 
 

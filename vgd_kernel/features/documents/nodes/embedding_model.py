@@ -7,14 +7,18 @@ from typing import ClassVar, Literal, Self
 
 from pydantic import Field
 
-from vgd_kernel.features.documents.model import DEFAULT_EMBEDDINGS, EmbeddingChoice
-from vgd_kernel.features.documents.nodes._forms import COLOR, EMBEDDING_MODEL
+from vgd_kernel.features.documents.model import (
+    DEFAULT_EMBEDDINGS,
+    EmbeddingChoice,
+)
 from vgd_kernel.features.documents.nodes._library import model_location
 from vgd_kernel.features.documents.nodes._questions import check_json_object, json_object
+from vgd_kernel.features.documents.nodes._specs import COLOR
 from vgd_kernel.model import Context, Label, NodeSpec, code_field, text_field
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.folders import NO_FOLDER, FlowFolder, folder_of
+from vgd_kernel.model.form import hint
 
 
 class EmbeddingModel(NodeWithCredentials):
@@ -43,7 +47,25 @@ class EmbeddingModel(NodeWithCredentials):
         config=True,
         labels=(Label("{model}"),),
         tags=("embeddings", "onnx", "minilm", "langchain", "hugging face"),
-        form=EMBEDDING_MODEL,
+        form={
+            "kind": hint(
+                labels={
+                    "local": "In this process",
+                    "provider": "LangChain provider",
+                    "class": "LangChain class",
+                }
+            ),
+            "model": hint(),
+            "url": hint(when={"kind": ("provider", "class")}),
+            "options": hint(when={"kind": ("provider", "class")}),
+            "pooling": hint(
+                labels={"mean": "Mean of all tokens", "first": "First token (CLS)"},
+                when={"kind": ("local",)},
+                section="As the model's card says",
+            ),
+            "question_prefix": hint(section="As the model's card says", half=True),
+            "passage_prefix": hint(section="As the model's card says", half=True),
+        },
     )
     credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"key": "password"}
 

@@ -2,15 +2,26 @@
 
 from __future__ import annotations
 
+import asyncio
+import hashlib
+import os
 import sys
 from collections.abc import Iterable
+from pathlib import Path, PurePath
+from typing import Any, NamedTuple
+from urllib.parse import urlsplit
 
 from pydantic import Field
 
-from vgd_kernel.features.documents.nodes._forms import COLOR, LOAD
-from vgd_kernel.features.documents.nodes._loading import Loading
-from vgd_kernel.model import Context, Label, Node, NodeSpec, Receive, text_field
-from vgd_kernel.model.folders import Input, inputs_named
+from vgd_kernel.features.documents.model import Document, DocumentReader
+from vgd_kernel.features.documents.nodes._library import workplace
+from vgd_kernel.features.documents.nodes._specs import COLOR
+from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, clone, text_field
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.folders import Input, absolute_file, inputs_named
+from vgd_kernel.model.form import hint
+from vgd_kernel.model.node import FindService
+from vgd_kernel.model.well_formed import well_formed
 
 
 class Load(Node):
@@ -48,7 +59,13 @@ class Load(Node):
         modules=("pypdf", "docx", "openpyxl", "markdown_it", "charset_normalizer"),
         extra="vectors",
         tags=("rag", "pdf", "word", "markdown", "html", "excel", "folder", "url", "read"),
-        form=LOAD,
+        form={
+            "path": hint(),
+            "patterns": hint(),
+            "encoding": hint(section="Formats"),
+            "columns": hint(section="Formats"),
+            "metadata": hint(widget="pairs"),
+        },
     )
 
     path: str = text_field(title="Path", description="A file, a folder or a URL.")
@@ -73,3 +90,177 @@ class Load(Node):
     def start(self, ctx: Context) -> Receive:
         """Work without a limit: a full node stops the sources of its flow, and so itself."""
         return ctx.parallel(Loading(ctx, self).work, at_once=sys.maxsize)
+
+
+# What a load node does with a message: find out what is meant, read it, send it file by file.
+
+
+class Item(NamedTuple):
+    """One thing to read, its identity in a store, and its name in citations."""
+
+    content: Path | str | bytes
+    source: str
+    name: str
+
+
+class Plan(NamedTuple):
+    """What a message asks for; `path` is empty unless a store is to mirror it."""
+
+    items: list[Item]
+    path: str = ""
+    is_folder: bool = False
+
+
+class Loading:
+    """The work of one load node."""
+
+    def __init__(self, ctx: Context, config: Load) -> None:
+        """Take the node; nothing is read yet."""
+        service: FindService = ctx.service
+        self._ctx, self._config = ctx, config
+        self._reader: DocumentReader = service(DocumentReader)
+        self._place = workplace(ctx, lambda: self)
+        self._service = service
+        self._base = absolute_file(service, "")
+        self._patterns = _listed(config.patterns)
+        self._turn = asyncio.Lock()
+
+    async def work(self, msg: Message) -> Message:
+        """Send a message for each file but the last, which is returned."""
+        async with self._turn:
+            try:
+                return await self._load(msg)
+            except BaseException:
+                self._ctx.status()
+                raise
+
+    async def _load(self, msg: Message) -> Message:
+        ctx = self._ctx
+        plan = await self._place.call(Loading._plan, msg)
+        id, sources = ctx.new_id(), []
+        skipped: dict[str, str] = {}
+        documents: list[Document] = []
+        sent = 0
+
+        def message(**last: Any) -> Message:
+            result = clone({**msg, "payload": None})
+            if plan.is_folder:
+                count = {"count": sent + 1} if last else {}
+                outer = {"parts": msg["parts"]} if "parts" in msg else {}
+                result["parts"] = {"id": id, "type": "array", "index": sent, **count, **outer}
+            loaded = {"id": id, "are_files": bool(plan.path), **last}
+            return result | {"payload": documents, "loaded": loaded, "untrusted": True}
+
+        for number, item in enumerate(plan.items, 1):
+            ctx.status("blue", "dot", f"{number:,} of {len(plan.items):,}: {item.name}")
+            try:
+                following = await self._place.call(Loading._read, item)
+            except FlowError as error:
+                if not plan.is_folder:
+                    raise
+                ctx.log(str(error), level="warn", msg=msg)
+                skipped[item.source] = str(error)
+                following = []
+            if following or item.source in skipped:
+                sources.append(item.source)  # what a store has of an unreadable file stays
+            if following:
+                self._warn_of_guess(item, following[0], msg)
+                if documents:
+                    ctx.send(message())
+                    sent += 1
+                    await ctx.room()
+                documents = following
+        read = len(sources) - len(skipped)
+        text = f"{read:,} read" + (f", {len(skipped):,} skipped" if skipped else "")
+        ctx.status("yellow" if skipped or not read else "green", "dot", text)
+        return message(path=plan.path, sources=sources, skipped=skipped)
+
+    def _warn_of_guess(self, item: Item, document: Document, msg: Message) -> None:
+        if guess := document["metadata"].get("encoding"):
+            text = (
+                f"{item.name} is not UTF-8 and was read as {guess}. If that is wrong, set Encoding."
+            )
+            self._ctx.log(text, level="warn", msg=msg)
+
+    def _read(self, item: Item) -> list[Document]:
+        config = self._config
+        documents = self._reader.read(
+            item.content,
+            name=item.name,
+            encoding=config.encoding.strip(),
+            columns=_listed(config.columns),
+        )
+        for document in documents:
+            origin = {"source": item.source, "file": item.name}
+            document["metadata"] = config.metadata | document["metadata"] | origin
+        return documents
+
+    def _plan(self, msg: Message) -> Plan:
+        own, payload, filename = self._config.path.strip(), msg.get("payload"), msg.get("filename")
+        filename = filename if isinstance(filename, str) and "\0" not in filename else ""
+        if not own and isinstance(payload, (bytes, bytearray)):
+            name = PurePath(filename).name or f"upload-{hashlib.sha256(payload).hexdigest()[:12]}"
+            return Plan([Item(bytes(payload), f"upload:{name}", name)])
+        name = own or filename or payload  # type: ignore[assignment]  # checked in the next line
+        if not isinstance(name, (str, PurePath)) or not str(name).strip() or "\0" in str(name):
+            raise FlowError(
+                f"saw {str(name)[:60]!r} as what to load; expected a file, a folder or a URL "
+                "in the field Path, in msg.filename or in the payload."
+            )
+        name = str(name).strip()
+        if name.lower().startswith(("http://", "https://")):
+            address = urlsplit(name)
+            public = address._replace(
+                netloc=address.netloc.rpartition("@")[2], fragment=""
+            ).geturl()
+            return Plan([Item(name, public, public)])
+        root = self._absolute(name)
+        self._base = self._base_of(name, root)
+        changed = self._absolute(filename) if own and filename else root
+        is_change = "event" in msg and changed.is_relative_to(root)
+        return self._plan_path(root, changed if is_change else root, may_be_gone="event" in msg)
+
+    def _plan_path(self, root: Path, path: Path, *, may_be_gone: bool) -> Plan:
+        """Return the plan for a path, which is the node's own or a change below it."""
+        is_folder = os.path.isdir(path)  # noqa: PTH112 - pathlib raises for a name that is too long
+        if is_folder:
+            files = self._reader.files(path, self._patterns if path == root else ("*",))
+        elif os.path.lexists(path):
+            files = [path]
+        elif may_be_gone:
+            files = []
+        else:
+            raise FlowError(f"there is no file or folder {str(path)[:300]}. Check the path.")
+        if path != root:
+            includes = self._reader.includes
+            files = [file for file in files if includes(file.relative_to(root), self._patterns)]
+        items = [
+            Item(
+                file,
+                self._source(file),
+                _text(file.relative_to(root) if file != root else file.name),
+            )
+            for file in files
+        ]
+        return Plan(items, self._source(path), is_folder)
+
+    def _absolute(self, name: str) -> Path:
+        return Path(os.path.normpath(absolute_file(self._service, name)))
+
+    def _base_of(self, name: str, path: Path) -> Path:
+        """Return the folder that a name was resolved in, so that a store keeps its source names."""
+        parts = Path(os.path.normpath(name)).parts
+        is_plain = parts and path.parts[-len(parts) :] == parts and not Path(name).is_absolute()
+        return path.parents[len(parts) - 1] if is_plain else absolute_file(self._service, "")
+
+    def _source(self, path: Path) -> str:
+        """Return a path relative to the project where it can be, so that both can move together."""
+        return _text(path.relative_to(self._base) if path.is_relative_to(self._base) else path)
+
+
+def _text(path: PurePath | str) -> str:
+    return str(well_formed(PurePath(path).as_posix()))
+
+
+def _listed(text: str) -> list[str]:
+    return [item.strip() for item in text.split(",") if item.strip()]

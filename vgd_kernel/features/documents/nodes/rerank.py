@@ -12,12 +12,21 @@ from vgd_kernel.features.documents.model import (
     documents_of,
     searchable,
 )
-from vgd_kernel.features.documents.nodes._forms import COLOR, MODEL_MODULES, RERANK
 from vgd_kernel.features.documents.nodes._library import model_location, workplace
 from vgd_kernel.features.documents.nodes._questions import retrieved_question
-from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, clone_value, text_field
+from vgd_kernel.features.documents.nodes._specs import COLOR, MODEL_MODULES
+from vgd_kernel.model import (
+    Context,
+    Message,
+    Node,
+    NodeSpec,
+    Receive,
+    clone_value,
+    text_field,
+)
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.folders import folder_of
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import FindService
 
 MOST_PASSAGES = 1000
@@ -46,7 +55,7 @@ class Rerank(Node):
         modules=MODEL_MODULES,
         extra="vectors",
         tags=("rag", "cross-encoder", "relevance", "rank"),
-        form=RERANK,
+        form={"model": hint(), "count": hint(half=True), "min_score": hint(half=True)},
     )
 
     model: str = text_field(DEFAULT_RERANKER, title="Model")

@@ -9,9 +9,18 @@ from typing import Any
 from pydantic import Field
 
 from vgd_kernel.features.documents.model import Document, Store, documents_of
-from vgd_kernel.features.documents.nodes import _forms
 from vgd_kernel.features.documents.nodes._library import Library, collections_in
 from vgd_kernel.features.documents.nodes._questions import part_of
+from vgd_kernel.features.documents.nodes._specs import (
+    COLOR,
+    DEFAULT_FILE,
+    MODEL_MODULES,
+    STORE_MODULES,
+    VECTOR_STORE,
+    collection_field,
+    embeddings_field,
+    file_field,
+)
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.model.node import FindService
@@ -44,18 +53,18 @@ class VectorStore(Node):
     spec = NodeSpec(
         type="vector store",
         category="documents",
-        color=_forms.COLOR,
+        color=COLOR,
         icon="database",
         labels=(Label("store {collection}"),),
-        modules=(*_forms.STORE_MODULES, *_forms.MODEL_MODULES),
+        modules=(*STORE_MODULES, *MODEL_MODULES),
         extra="vectors",
         tags=("rag", "index", "sqlite-vec", "database", "ingest", "upsert"),
-        form=_forms.VECTOR_STORE,
+        form=VECTOR_STORE,
     )
 
-    file: str = _forms.file_field()
-    collection: str = _forms.collection_field()
-    embeddings: str = _forms.embeddings_field()
+    file: str = file_field()
+    collection: str = collection_field()
+    embeddings: str = embeddings_field()
     prune: bool = Field(default=True, title="Remove files that have left the folder")
 
     async def choices(self, field: str, service: FindService) -> Iterable[str]:
@@ -64,7 +73,7 @@ class VectorStore(Node):
 
     def input_files(self) -> Iterable[Input]:
         """Return the store that it writes."""
-        return inputs_named(self.file or _forms.DEFAULT_FILE, access="append")
+        return inputs_named(self.file or DEFAULT_FILE, access="append")
 
     def start(self, ctx: Context) -> Receive:
         """Return the handler; the counts of a folder add up until its last message."""

@@ -10,8 +10,17 @@ from pydantic import BeforeValidator
 from vgd_kernel.model import Context, Message, hidden_field, text_field, typed_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Item, Text
+from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.typed import compile_input, parse_json
+
+PARAMETERS_FORM: Form = {
+    "parameters": hint(
+        "Parameters", "Others are taken by name from the payload and from earlier steps."
+    ),
+    "parameters.p": hint("Name"),
+    "parameters.v": hint("=", type="str"),
+}
 
 
 class Value(Item):

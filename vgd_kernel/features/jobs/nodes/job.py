@@ -6,12 +6,12 @@ from typing import Any
 
 from pydantic import Field
 
-from vgd_kernel.features.jobs.nodes._forms import JOB
 from vgd_kernel.features.jobs.nodes._steps import handler
-from vgd_kernel.features.jobs.nodes._values import Values, compile_values
+from vgd_kernel.features.jobs.nodes._values import PARAMETERS_FORM, Values, compile_values
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.services import JobStarter, NotebookResult
 
 
@@ -37,7 +37,7 @@ class Job(Node):
         icon="clock",
         step=True,
         tags=("schedule", "run", "workflow", "step", "dag"),
-        form=JOB,
+        form={"job": hint(), **PARAMETERS_FORM},
         labels=(Label("{job}"),),
     )
 

@@ -8,13 +8,13 @@ from typing import Any, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.jobs.nodes._forms import NOTEBOOK
 from vgd_kernel.features.jobs.nodes._steps import handler
-from vgd_kernel.features.jobs.nodes._values import Values, compile_values
+from vgd_kernel.features.jobs.nodes._values import PARAMETERS_FORM, Values, compile_values
 from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.folders import Input, folder_of, inputs_named
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, NotebookRunner
 
 
@@ -45,7 +45,19 @@ class Notebook(Node):
         modules=("papermill",),
         step=True,
         tags=("papermill", "jupyter", "run", "parameters", "workflow", "step", "dag"),
-        form=NOTEBOOK,
+        form={
+            "notebook": hint(),
+            **PARAMETERS_FORM,
+            "inputs": hint(widget="texts"),
+            "reuse": hint(
+                labels={
+                    "resumed": "when the flow is resumed, or run up to a node",
+                    "always": "always",
+                    "never": "never",
+                }
+            ),
+            "output": hint(),
+        },
         labels=(Label("{notebook}"),),
     )
 

@@ -9,7 +9,6 @@ from urllib.parse import urlsplit
 
 from pydantic import Field
 
-from vgd_kernel.features.ai.nodes._model_forms import COLOR
 from vgd_kernel.features.serving.model import Predictions, Where
 from vgd_kernel.model import Context, Message, NodeSpec, Receive, hidden_field, text_field
 from vgd_kernel.model.confinement import Policy
@@ -44,7 +43,7 @@ class Predict(NodeWithCredentials):
     spec = NodeSpec(
         type="predict",
         category="ai",
-        color=COLOR,
+        color="#C7B8EA",
         icon="flask",
         tags=("model", "inference", "onnx", "sklearn", "machine learning", "classify", "score"),
         form={

@@ -9,17 +9,19 @@ from pydantic import Field
 
 from vgd_kernel.features.sql.model import Database, Engine, Output
 from vgd_kernel.features.sql.nodes._sql_batches import MOST_MESSAGES
-from vgd_kernel.features.sql.nodes._sql_form import SQL, SQL_LABELS
 from vgd_kernel.features.sql.nodes._sql_running import handler, shown_in_form
 from vgd_kernel.features.sql.statements import parse_script
-from vgd_kernel.model import Context, NodeSpec, Receive, code_field, config_field, text_field
+from vgd_kernel.model import Context, Label, NodeSpec, Receive, code_field, config_field, text_field
 from vgd_kernel.model.code_paths import database_access, quoted_paths
 from vgd_kernel.model.confinement import Policy, sandbox_field
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.folders import Input, inputs_named
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import FindService
+
+_EMBEDDED = {"engine": ["sqlite", "duckdb"]}
 
 
 class Sql(NodeWithCredentials):
@@ -68,11 +70,54 @@ class Sql(NodeWithCredentials):
         category="storage",
         color="#DEB887",
         icon="database",
-        labels=SQL_LABELS,
+        labels=(Label("SQL on a server", {"engine": ["server"]}), Label("{file}")),
         modules=("apsw", "sqlite_vec"),
         extra="sql",
         tags=("sqlite", "duckdb", "postgresql", "mysql", "database", "query", "vec0", "vector"),
-        form=SQL,
+        form={
+            "engine": hint(
+                labels={
+                    "sqlite": "SQLite",
+                    "duckdb": "DuckDB",
+                    "server": "Server (URL under Credentials)",
+                }
+            ),
+            "file": hint(description="Empty: in memory, for this node alone.", when=_EMBEDDED),
+            "query": hint(
+                description="Values stand as :name or ?, and come from msg.params or payload."
+            ),
+            "sample": hint(widget="database", description='As JSON, such as {"id": 7}.'),
+            "output": hint(
+                labels={
+                    "rows": "A list of rows",
+                    "dataframe": "A DataFrame",
+                    "arrow": "An Arrow table",
+                }
+            ),
+            "read_only": hint(),
+            "setup": hint(description="Runs once, before the first message.", section="Setup"),
+            "transaction": hint(
+                labels={
+                    "message": "One message",
+                    "batch": "A batch of messages",
+                    "sequence": "A sequence (from split or batch)",
+                },
+                section="Transactions",
+            ),
+            "batch_size": hint(when={"transaction": ["batch"]}, section="Transactions", half=True),
+            "wait_s": hint(
+                when={"transaction": ["batch", "sequence"]}, section="Transactions", half=True
+            ),
+            "max_rows": hint(section="Limits", half=True),
+            "timeout_s": hint(section="Limits", half=True),
+            "sandbox": hint(section="Limits"),
+            "embeddings": hint(
+                description="For embed() and similar(). None: all-MiniLM-L6-v2.",
+                when=_EMBEDDED,
+                section="Models",
+            ),
+            "model": hint(description="For complete().", when=_EMBEDDED, section="Models"),
+        },
     )
     credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"url": "password"}
 

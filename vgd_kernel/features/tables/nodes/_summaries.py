@@ -17,6 +17,21 @@ METHODS = {"count": "size", "filled": "count", "distinct": "nunique"}
 """Summaries that pandas has under another name."""
 
 
+SUMMARY_LABELS = {
+    "sum": "Sum",
+    "mean": "Average",
+    "median": "Median",
+    "min": "Smallest",
+    "max": "Largest",
+    "count": "Number of rows",
+    "filled": "Number of filled cells",
+    "distinct": "Number of different values",
+    "std": "Standard deviation",
+    "first": "First",
+    "last": "Last",
+}
+
+
 def summarised(table: Table, name: str, function: Summary, field: str, keys: Sequence[str]) -> str:
     """Return the code of a column in the type that a summary of its groups needs.
 

@@ -7,11 +7,10 @@ from typing import Any, ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._formats.terms import ColumnType
 from vgd_kernel.model import Context, text_field
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.credentials import NodeWithCredentials
-from vgd_kernel.model.fields import Item, Text
+from vgd_kernel.model.fields import Text
 from vgd_kernel.model.folders import Access
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.nodes.storage._files import located
@@ -21,71 +20,19 @@ FORMATS = {
     "feather": "Feather", "json": "JSON", "jsonl": "JSON Lines", "sqlite": "SQLite",
 }  # fmt: skip
 SEPARATORS = {",": "comma", ";": "semicolon", "tab": "tab", "|": "bar", "space": "spaces"}
-_DECIMALS = {"": "Automatic", ".": "point: 1,234.5", ",": "comma: 1.234,5"}
-_ENCODINGS = {
+ENCODINGS = {
     "utf-8": "UTF-8", "utf-8-sig": "UTF-8 with BOM", "utf-16": "UTF-16",
     "cp1252": "Western (Windows)", "cp1250": "Central European", "cp1251": "Cyrillic",
     "cp932": "Japanese", "gb18030": "Chinese", "mac_roman": "Western (Mac)",
 }  # fmt: skip
-_ORDERS = {"": "Automatic", "dmy": "day first", "mdy": "month first", "ymd": "year first"}
-_TYPES = {
-    "": "As guessed",
-    "text": "Text",
-    "number": "Number",
-    "date": "Date",
-    "boolean": "Yes or no",
-}
-_ON_MISFIT = {"warn": "Warn and go on", "fail": "Stop with an error"}
-_AS_TEXT = {"format": ["", "csv"]}
-_WITH_LAYOUT = {"format": ["", "csv", "excel"]}
-_WITH_SHEETS = {"format": ["", "excel", "sqlite", "json"]}
-_S3: Form = {
+AS_TEXT = {"format": ["", "csv"]}
+S3_FORM: Form = {
     "endpoint": hint(section="S3", half=True),
     "region": hint(section="S3", half=True),
     "ownKeys": hint(section="S3"),
 }
 
-READ_TABLE: Form = {
-    "path": hint(widget="file"),
-    "format": hint(labels=FORMATS, half=True),
-    "sheet": hint(widget="guessed", empty="the first", when=_WITH_SHEETS, half=True),
-    "separator": hint(widget="guessed", labels=SEPARATORS, when=_AS_TEXT, half=True),
-    "encoding": hint(widget="guessed", labels=_ENCODINGS, when=_AS_TEXT, half=True),
-    "decimal": hint(labels=_DECIMALS, half=True),
-    "dateOrder": hint(labels=_ORDERS, half=True),
-    "types": hint(),
-    "types.column": hint(widget="column", table="result", half=True),
-    "types.type": hint(labels=_TYPES, half=True),
-    "headerRow": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout", half=True),
-    "headerRows": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout", half=True),
-    "footerRows": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout"),
-    "quoted": hint(when=_AS_TEXT, section="Layout"),
-    "onMisfit": hint(labels=_ON_MISFIT, section="Running"),
-    "atStart": hint(section="Running"),
-    "fileColumn": hint(section="Several files"),
-    "joinColumns": hint(section="Several files"),
-    **_S3,
-}  # fmt: skip
-
-WRITE_TABLE: Form = {
-    "path": hint(widget="file", writes=True),
-    "format": hint(labels=FORMATS),
-    "sheet": hint(when={"format": ["", "excel", "sqlite"]}),
-    "separator": hint(widget="guessed", labels=SEPARATORS, when=_AS_TEXT, half=True),
-    "decimal": hint(labels={".": "point: 1234.5", ",": "comma: 1234,5"}, when=_AS_TEXT, half=True),
-    "encoding": hint(widget="guessed", labels=_ENCODINGS, when=_AS_TEXT),
-    **_S3,
-}
-
 _SEPARATOR_WORDS = {"tab": "\t", "\\t": "\t", "space": " "}
-_SEPARATOR_WORDS |= {word: _SEPARATOR_WORDS.get(key, key) for key, word in SEPARATORS.items()}
-
-
-class TypeOfColumn(Item):
-    """The type that a column is to have."""
-
-    column: Text = text_field("", title="Column")
-    type: ColumnType = Field(default="text", title="Type")
 
 
 class TableFileNode(NodeWithCredentials):
@@ -143,11 +90,11 @@ def locator(ctx: Context, access: Access = "read") -> Callable[[str], str]:
 
 
 __all__ = (
-    "READ_TABLE",
+    "AS_TEXT",
+    "ENCODINGS",
+    "S3_FORM",
     "SEPARATORS",
-    "WRITE_TABLE",
     "TableFileNode",
-    "TypeOfColumn",
     "locator",
     "name_of",
     "separator_of",

@@ -13,11 +13,13 @@ from vgd_kernel.features.tables.nodes._expression_functions import TERMS
 from vgd_kernel.features.tables.nodes._expression_parser import parse
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, constant
 from vgd_kernel.features.tables.nodes._step import TableStep, step_spec
-from vgd_kernel.features.tables.nodes._step_forms import ADD_COLUMN
 from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.preview import FieldError, Term
 from vgd_kernel.model import Label, text_field
 from vgd_kernel.model.fields import Text
+from vgd_kernel.model.form import hint
+
+_CALCULATES = {"mode": ["calculate"]}
 
 
 class AddColumn(TableStep):
@@ -47,7 +49,25 @@ class AddColumn(TableStep):
         icon="plus",
         tags=("formula", "calculate", "compute", "mutate", "assign", "derive", "expression", "new"),
         labels=(Label("add {column}"),),
-        form=ADD_COLUMN,
+        form={
+            "column": hint(half=True),
+            "mode": hint(
+                labels={"calculate": "A calculation", "expression": "An expression"}, half=True
+            ),
+            "left": hint(widget="column", when=_CALCULATES, half=True),
+            "operator": hint(
+                labels={"+": "plus", "-": "minus", "*": "times", "/": "divided by"},
+                when=_CALCULATES,
+                half=True,
+            ),
+            "right": hint(widget="column", empty="a fixed number", when=_CALCULATES),
+            "number": hint(when={**_CALCULATES, "right": [""]}),
+            "expression": hint(
+                description="Such as round(price * quantity, 2).",
+                widget="expression",
+                when={"mode": ["expression"]},
+            ),
+        },
     )
     terms: ClassVar[Sequence[Term]] = TERMS
 

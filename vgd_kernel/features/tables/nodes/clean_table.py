@@ -3,13 +3,137 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._cleaning import Cleaning
-from vgd_kernel.features.tables.nodes._step import TableStep, step_spec
-from vgd_kernel.features.tables.nodes._step_forms import CLEAN_TABLE
-from vgd_kernel.features.tables.nodes._table import Table
+from vgd_kernel.features.tables.nodes._columns import converted, numbers, read_number, texts
+from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, constant
+from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
+from vgd_kernel.features.tables.nodes._table import Table, literal
+from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.model.fields import Item, Text
+from vgd_kernel.model.form import hint
+
+_CLEANINGS = {
+    "fill": "Fill empty cells with a value",
+    "down": "Fill with the value above",
+    "up": "Fill with the value below",
+    "mean": "Fill with the average",
+    "median": "Fill with the median",
+    "interpolate": "Fill between the neighbours",
+    "incomplete": "Remove rows with an empty cell",
+    "blank rows": "Remove empty rows",
+    "blank columns": "Remove empty columns",
+    "trim": "Trim spaces",
+    "replace": "Replace a value",
+    "number": "Convert to numbers",
+    "text": "Convert to texts",
+}
+
+Action = Literal[
+    "fill", "down", "up", "mean", "median", "interpolate", "incomplete", "blank rows",
+    "blank columns", "trim", "replace", "number", "text",
+]  # fmt: skip
+
+_ORNAMENTS = "[\\s\u00a0\u202f'€$£¥]"
+_THOUSANDS = r"(?<=\d)(?<!^0)(?<!^-0)[{}](?=\d{{3}}(?!\d))"
+"""Only before exactly three digits: 1,5 must not become 15."""
+
+_DROPS = {"blank rows": 'how="all"', "blank columns": 'axis="columns", how="all"'}
+
+
+class Cleaning(Item):
+    """One thing to do to some columns."""
+
+    action: Action = Field(default="fill", title="Action")
+    columns: ColumnNames = Field(default=[], title="Columns")
+    value: Text = Field(default="", title="Value")
+    to: Text = Field(default="", title="With", description="Empty: the cell becomes empty.")
+    decimal: Literal[".", ","] = Field(default=".", title="Numbers look like")
+
+    def write(self, table: Table, field: str) -> str:
+        """Return the code of the cleaned table; its variable when there is nothing to do.
+
+        Raises:
+            FieldError: A chosen column is not there or does not suit the rule.
+        """
+        if self.action in ("fill", "replace") and not self.value:
+            return table.name
+        chosen = table.need(self.columns, f"{field}.columns")
+        if self.action == "incomplete" or self.action in _DROPS:
+            return self._dropped(table, chosen)
+        if not chosen and table.frame is None:
+            raise FieldError(
+                "the table is not known, so its columns are not; expected a source that can be "
+                "read. Choose the columns.",
+                field=f"{field}.columns",
+            )
+        codes = {}
+        for name in chosen or _columns(table):
+            try:
+                if chosen or self._applies(table, name):
+                    codes[name] = self._column(table, name, field)
+            except FieldError:
+                if chosen:  # of all columns, a rule takes those that it suits
+                    raise
+        return table.assign(codes)
+
+    def _applies(self, table: Table, name: str) -> bool:
+        """Tell whether a rule for all columns is meant for this one."""
+        kind = table.kind(name)
+        if self.action in ("mean", "median", "interpolate"):
+            return kind == "number"
+        if self.action == "fill":  # 0 is not meant for empty names, nor "none" for empty prices
+            return kind == "unknown" or (kind == "number") == (read_number(self.value) is not None)
+        return kind == "text" or self.action not in ("trim", "number")
+
+    def _dropped(self, table: Table, chosen: list[str]) -> str:
+        is_wide = self.action == "blank columns"
+        if is_wide and table.frame is not None and table.frame.empty:
+            return table.name  # or an empty day would lose all its columns
+        names = _columns(table) if is_wide or not chosen else chosen
+        code = table.assign({name: _with_gaps(table, name) for name in names})
+        subset = [f"subset={literal(chosen)}"] if chosen and not is_wide else []
+        how = [_DROPS[self.action]] if self.action in _DROPS else []
+        return f"{code}.dropna({', '.join(subset + how)})"
+
+    def _column(self, table: Table, name: str, field: str) -> str:
+        match self.action:
+            case "down" | "up":
+                return (
+                    f"{_with_gaps(table, name)}.{'ffill' if self.action == 'down' else 'bfill'}()"
+                )
+            case "mean" | "median" | "interpolate":
+                code = _with_fractions(table, name, numbers(table, name, f"{field}.columns"))
+                if self.action == "interpolate":
+                    return f'{code}.interpolate(limit_area="inside")'
+                return f"{code}.fillna({code}.{self.action}())"
+            case "trim":
+                is_text = table.kind(name) in ("text", "unknown")
+                return f"{texts(table, name)}.str.strip()" if is_text else table.column(name)
+            case "text":
+                return texts(table, name) + ('.astype("string")' if table.frame is None else "")
+            case "number":
+                return self._number(table, name, f"{field}.decimal")
+        value = _cell(table, name, self.value, f"{field}.value")
+        if self.action == "fill":
+            return f"{_taking(table, name, value, _with_gaps(table, name))}.fillna({value.code})"
+        new = _cell(table, name, self.to, f"{field}.to") if self.to else None
+        code = _taking(table, name, new, _plain(table, name))
+        return f"{code}.mask({code}.isin([{value.code}]){f', {new.code}' if new else ''})"
+
+    def _number(self, table: Table, name: str, field: str) -> str:
+        if table.kind(name) != "text" and table.frame is not None:
+            return numbers(table, name, field)
+        thousands = _THOUSANDS.format("," if self.decimal == "." else ".")
+        code = f'{texts(table, name)}.str.replace({literal(_ORNAMENTS)}, "", regex=True)'
+        code += f'.str.replace({literal(thousands)}, "", regex=True)'
+        if self.decimal == ",":
+            code += '.str.replace(",", ".")'
+        code = f'pd.to_numeric({code}, errors="coerce")'
+        advice = "Choose how its numbers look, or another column."
+        return converted(table, name, code, "number", advice, field)
 
 
 class CleanTable(TableStep):
@@ -36,7 +160,20 @@ class CleanTable(TableStep):
             *("missing", "empty", "null", "nan", "blank", "fillna", "dropna", "impute", "replace"),
             *("trim", "convert", "type", "cast", "interpolate"),
         ),
-        form=CLEAN_TABLE,
+        form={
+            "rules": hint(),
+            "rules.action": hint(labels=_CLEANINGS),
+            "rules.columns": hint(
+                widget="columns",
+                empty="all that suit",
+                when={"action": [action for action in _CLEANINGS if action != "blank columns"]},
+            ),
+            "rules.value": hint(when={"action": ["fill", "replace"]}),
+            "rules.to": hint(when={"action": ["replace"]}),
+            "rules.decimal": hint(
+                labels={".": "1,234.5", ",": "1.234,5"}, when={"action": ["number"]}
+            ),
+        },
     )
 
     rules: list[Cleaning] = Field(default=[Cleaning()], title="Rules")
@@ -45,3 +182,60 @@ class CleanTable(TableStep):
         """Yield the table after each rule."""
         for at, rule in enumerate(self.rules):
             yield rule.write(table, f"rules.{at}")
+
+
+# The rules of "fill and clean".
+
+
+def _columns(table: Table) -> list[str]:
+    return [] if table.frame is None else list(table.frame.columns)
+
+
+def _plain(table: Table, name: str) -> str:
+    """Return the code of a column in a type that takes other values of its kind."""
+    return texts(table, name) if table.kind(name) == "text" else table.column(name)
+
+
+def _with_gaps(table: Table, name: str) -> str:
+    """Return the code of a column in which texts without characters are missing."""
+    code = _plain(table, name)
+    if table.frame is not None and table.kind(name) == "text" and table.frame[name].eq("").any():
+        return f'{code}.mask({code}.isin([""]))'
+    return code
+
+
+def _with_fractions(table: Table, name: str, code: str) -> str:
+    """Return the code of numbers in a type that takes fractions."""
+    if table.frame is None:
+        return code
+    column = table.frame[name]
+    needs_none = column.dtype.kind == "f" or (column.dtype.kind in "iu" and not column.hasnans)
+    return code if needs_none else f'{code}.astype("float64")'
+
+
+def _taking(table: Table, name: str, value: Value | None, code: str) -> str:
+    """Return the code of a column in a type that takes a value."""
+    if table.frame is None or value is None:
+        return code
+    if isinstance(value.constant, float) and table.frame[name].dtype.kind in "iu":
+        return f'{code}.astype("float64")'
+    is_void = table.kind(name) == "number" and isinstance(value.constant, str)
+    return f'{code}.astype("string")' if is_void else code
+
+
+def _cell(table: Table, name: str, text: str, field: str) -> Value:
+    """Return what a person has typed as a value of a column's kind."""
+    kind, number, frame = table.kind(name), read_number(text), table.frame
+    if (
+        frame is None
+        or kind in ("unknown", "other")
+        or (kind == "number" and frame[name].isna().all())
+    ):
+        return constant(text if number is None else number)
+    try:
+        value = Scope(table, field).to(kind, constant(text))
+    except FieldError as error:
+        raise FieldError(f'for column "{name}", {error}', field=field) from None
+    if (zone := getattr(frame[name].dtype, "tz", None)) is not None and not value.has_zone:
+        return Value(f"{value.code}.tz_localize({literal(str(zone))})", kind)
+    return value

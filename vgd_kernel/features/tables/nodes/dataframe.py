@@ -7,7 +7,6 @@ from typing import Any, ClassVar, Literal
 
 from pydantic import Field, ValidationInfo, field_validator
 
-from vgd_kernel.features.tables.nodes._forms import DATAFRAME
 from vgd_kernel.features.tables.nodes._frames import (
     column_types,
     names,
@@ -30,11 +29,14 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import NumberText, PathText, Text, field, number, tolerant
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.libraries import load_beside
 from vgd_kernel.model.table_values import own_rows
 
 _TOLD_EACH = 1000
 """Up to so many messages the status tells of each one, then of one in so many."""
+
+_TABLE = {"mode": ["table", "collect"]}
 
 
 class DataFrame(Node):
@@ -67,7 +69,19 @@ class DataFrame(Node):
         keeps=True,
         modules=("pandas",),
         tags=("pandas", "table", "rows", "csv", "collect"),
-        form=DATAFRAME,
+        form={
+            "mode": hint(
+                labels={
+                    "table": "One table per message",
+                    "collect": "One table from many messages",
+                    "rows": "Rows from a table",
+                }
+            ),
+            "columns": hint(when=_TABLE),
+            "types": hint(when=_TABLE),
+            "index": hint(when=_TABLE),
+            "count": hint(when={"mode": ["collect"]}),
+        },
     )
     always_returns: ClassVar[bool] = True
 

@@ -2,22 +2,23 @@
 
 from __future__ import annotations
 
+import re
+from collections import Counter
 from collections.abc import Iterator
 from typing import Literal
 from zoneinfo import ZoneInfo
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._columns import texts
-from vgd_kernel.features.tables.nodes._date_formats import Order, read_dates
+from vgd_kernel.features.tables.nodes._columns import converted, texts, utc
 from vgd_kernel.features.tables.nodes._expression_functions import check_pattern
 from vgd_kernel.features.tables.nodes._expression_values import Scope
 from vgd_kernel.features.tables.nodes._step import TableStep, step_spec
-from vgd_kernel.features.tables.nodes._step_forms import DATES_AND_TEXTS
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import Label, text_field
 from vgd_kernel.model.fields import Text
+from vgd_kernel.model.form import hint
 
 Action = Literal[
     "read", "part", "period", "write", "zone", "lower", "upper", "title", "trim", "length",
@@ -28,6 +29,16 @@ Part = Literal["year", "quarter", "month", "month name", "week", "day", "weekday
 _PARTS = {"month name": "month_name()", "week": "isocalendar().week", "weekday": "day_name()"}
 _PERIODS = {"hour": "h", "day": "D", "week": "W", "month": "M", "quarter": "Q", "year": "Y"}
 _METHODS = {"trim": "strip", "length": "len"}
+
+Order = Literal["auto", "day", "month", "seconds", "excel", "format"]
+
+_LOOKED_AT = 2000
+_TIME = re.compile(r"(,? +|T)\d\d?:\d\d(:\d\d(\.\d+)?)?( ?[AaPp][Mm])?$")
+_NUMERIC = re.compile(r"\d\d?([./-])\d\d?\1(\d{4}|\d\d)")
+_UNMISTAKABLE = (
+    "%Y/%m/%d", "%Y.%m.%d", "%d %b %Y", "%d %B %Y", "%d. %B %Y", "%d-%b-%Y", "%d-%b-%y",
+    "%b %d, %Y", "%B %d, %Y", "%b %d %Y", "%B %Y", "%b %Y",
+)  # fmt: skip
 
 
 class DatesAndTexts(TableStep):
@@ -57,7 +68,48 @@ class DatesAndTexts(TableStep):
             Label("{column} by {period}", {"action": ["period"]}),
             Label("{action} {column}"),
         ),
-        form=DATES_AND_TEXTS,
+        form={
+            "column": hint(widget="column"),
+            "action": hint(
+                labels={
+                    "read": "Read as dates",
+                    "part": "Take a part of the date",
+                    "period": "Move to the start of its period",
+                    "write": "Write dates as texts",
+                    "zone": "Change the time zone",
+                    "lower": "small letters",
+                    "upper": "CAPITAL LETTERS",
+                    "title": "Capital First Letters",
+                    "trim": "Trim spaces",
+                    "length": "Count the characters",
+                    "replace": "Replace a part of the text",
+                    "split": "Split and take one piece",
+                    "extract": "Extract by a pattern",
+                    "pad": "Pad with zeros",
+                }
+            ),
+            "order": hint(
+                labels={
+                    "auto": "Find out",
+                    "day": "Day first: 31/01/2024",
+                    "month": "Month first: 01/31/2024",
+                    "seconds": "Seconds since 1970",
+                    "excel": "Excel's day numbers",
+                    "format": "In the format below",
+                },
+                when={"action": ["read"]},
+            ),
+            "part": hint(when={"action": ["part"]}),
+            "period": hint(when={"action": ["period"]}),
+            "format": hint(when={"action": ["read", "write"]}),
+            "zone": hint(when={"action": ["zone"]}),
+            "find": hint(when={"action": ["replace"]}, half=True),
+            "replacement": hint(when={"action": ["replace"]}, half=True),
+            "separator": hint(when={"action": ["split"]}, half=True),
+            "piece": hint(when={"action": ["split"]}, half=True),
+            "pattern": hint(when={"action": ["extract"]}),
+            "width": hint(when={"action": ["pad"]}),
+        },
     )
 
     column: Text = text_field("", title="Column")
@@ -126,3 +178,78 @@ class DatesAndTexts(TableStep):
             case "pad":
                 return f".str.zfill({self.width})"
         return f".str.{_METHODS.get(self.action, self.action)}()"
+
+
+# Reading a column of texts as dates: one format for the whole column, never one for each cell.
+#
+# pandas' own guess reads 01/02 as January and 13/02 as February in the same column.
+
+
+def read_dates(table: Table, name: str, order: Order, format: str) -> str:
+    """Return the code of a column as dates.
+
+    Args:
+        table: Has the column.
+        name: Of the column.
+        order: Which of day and month comes first; or what its numbers count; or ``format``.
+        format: For ``strptime``.
+
+    Raises:
+        FieldError: Most are no dates, or day and month cannot be told apart.
+    """
+    if table.kind(name) == "date":
+        return f"pd.to_datetime({table.column(name)})"
+    if order in ("seconds", "excel"):
+        unit = 'unit="s"' if order == "seconds" else 'unit="D", origin="1899-12-30"'
+        source, arguments = f'pd.to_numeric({table.column(name)}, errors="coerce")', unit
+    else:
+        format = format if order == "format" else _guess(table, name, order)
+        source, arguments = f"{texts(table, name)}.str.strip()", f"format={literal(format)}"
+        arguments += "" if table.frame is None else utc(table.frame[name])
+    code = f'pd.to_datetime({source}, {arguments}, errors="coerce")'
+    advice = "Choose how the dates are written, or another column."
+    return converted(table, name, code, "date", advice, "order")
+
+
+def _guess(table: Table, name: str, order: Order) -> str:
+    """Return the format that reads most of a column."""
+    import pandas as pd
+
+    if table.frame is None:
+        raise FieldError(
+            "the table is not known, so the format of its dates is not; expected a source that "
+            "can be read. Give the format.",
+            field="order",
+        )
+    values = table.frame[name].dropna().drop_duplicates().astype("string").str.strip()
+    if len(values) > _LOOKED_AT:  # one time of each day: a log's first rows may all be 01/01
+        values = values[~values.str.replace(_TIME.pattern, "", regex=True).duplicated()]
+        values = values.head(_LOOKED_AT)
+    time = next(iter(Counter(map(_time_format, values)).most_common(1)), ("", 0))[0]
+    shapes = Counter((m[1], len(m[2])) for value in values if (m := _NUMERIC.match(value)))
+    sign, digits = next(iter(shapes.most_common(1)), (("/", 4), 0))[0]
+    year = "%Y" if digits == 4 else "%y"
+    day_first, month_first = (
+        sign.join((*two, year)) + time for two in (("%d", "%m"), ("%m", "%d"))
+    )
+    numeric = {"day": [day_first], "month": [month_first]}.get(order, [day_first, month_first])
+    formats = [*numeric, "ISO8601", *(format + time for format in _UNMISTAKABLE)]
+    read = {f: pd.to_datetime(values, format=f, errors="coerce", utc=True) for f in formats}
+    best = max(formats, key=lambda format: read[format].count())
+    if order == "auto" and best == day_first and sign != ".":  # with points, the day is first
+        differs = (read[day_first] != read[month_first]) & read[day_first].notna()
+        if read[day_first].count() == read[month_first].count() and differs.any():
+            raise FieldError(
+                f'in column "{name}", "{values[differs].iloc[0]}" can be read in two ways; '
+                'expected to know which of day and month comes first. Choose it in "Written as".',
+                field="order",
+            )
+    return best
+
+
+def _time_format(text: str) -> str:
+    if (time := _TIME.search(text)) is None:
+        return ""
+    gap, seconds, fraction, half = time.groups()
+    clock = ("%I:%M" if half else "%H:%M") + ":%S" * bool(seconds) + ".%f" * bool(fraction)
+    return gap + clock + (half[:-2] + "%p" if half else "")

@@ -7,21 +7,113 @@ from typing import ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._conditions import Condition
+from vgd_kernel.features.tables.nodes._columns import looks_like_numbers, read_date, read_number
 from vgd_kernel.features.tables.nodes._expression import (
     ExpressionText,
     condition,
     operate,
     value_of,
 )
-from vgd_kernel.features.tables.nodes._expression_functions import TERMS
+from vgd_kernel.features.tables.nodes._expression_functions import TERMS, call
 from vgd_kernel.features.tables.nodes._expression_parser import parse
-from vgd_kernel.features.tables.nodes._expression_values import Scope
+from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, constant
 from vgd_kernel.features.tables.nodes._step import TableStep, step_spec
-from vgd_kernel.features.tables.nodes._step_forms import FILTER_ROWS
 from vgd_kernel.features.tables.nodes._table import Table
-from vgd_kernel.features.tables.preview import Term
+from vgd_kernel.features.tables.preview import FieldError, Term
 from vgd_kernel.model import Label, text_field
+from vgd_kernel.model.fields import Item, Text
+from vgd_kernel.model.form import hint
+
+_TESTS = {
+    "==": "is",
+    "!=": "is not",
+    "<": "is less than",
+    "<=": "is at most",
+    ">": "is more than",
+    ">=": "is at least",
+    "between": "is between",
+    "in": "is one of",
+    "not in": "is none of",
+    "contains": "contains",
+    "not contains": "does not contain",
+    "starts": "starts with",
+    "ends": "ends with",
+    "matches": "matches the pattern",
+    "empty": "is empty",
+    "not empty": "is not empty",
+}
+_WITH_VALUE = [test for test in _TESTS if test.removeprefix("not ") not in ("in", "empty")]
+_BY_RULES = {"mode": ["rules"]}
+
+Test = Literal[
+    "==", "!=", "<", "<=", ">", ">=", "between", "in", "not in", "contains", "not contains",
+    "starts", "ends", "matches", "empty", "not empty",
+]  # fmt: skip
+
+_FUNCTIONS = {
+    "contains": "contains", "starts": "starts_with", "ends": "ends_with", "matches": "matches",
+}  # fmt: skip
+
+
+class Condition(Item):
+    """One test of a column."""
+
+    column: Text = Field(default="", title="Column")
+    test: Test = Field(default="==", title="Test")
+    value: Text = Field(default="", title="Value")
+    value2: Text = Field(default="", title="And")
+    values: list[Text] = Field(default=[], title="Values")
+
+    def write(self, table: Table, field: str) -> Value | None:
+        """Return which rows pass; None while the rule is not filled in.
+
+        Raises:
+            FieldError: The column is not there, or the value does not suit it.
+        """
+        if not self.column:
+            return None
+        scope = Scope(table, f"{field}.column")
+        column = scope.column(self.column, None)
+        test = self.test.removeprefix("not ")
+        scope.field = f"{field}.{'values' if test == 'in' else 'value'}"
+        try:
+            claim = self._claim(scope, test, column)
+        except FieldError as error:
+            if str(error).startswith("column"):
+                raise FieldError(str(error), field=f"{field}.column") from None
+            raise FieldError(f'for column "{self.column}", {error}', field=error.field) from None
+        return claim if claim is None or test == self.test else operate(scope, "not", [claim])
+
+    def _claim(self, scope: Scope, test: str, column: Value) -> Value | None:
+        if test == "empty":
+            return call(scope, "is_empty", [column], None)
+        if test == "in":
+            items = [self._typed(scope.table, text) for text in self.values]
+            return operate(scope, "in", [column, *items]) if items else None
+        if test == "between":
+            ends = ((">=", self.value), ("<=", self.value2))
+            claims = [self._compared(scope, sign, column, text) for sign, text in ends if text]
+            return operate(scope, "and", claims) if claims else None
+        if not self.value:
+            return None
+        if test in _FUNCTIONS:
+            return call(scope, _FUNCTIONS[test], [column, constant(self.value)], None)
+        return self._compared(scope, test, column, self.value)
+
+    def _compared(self, scope: Scope, sign: str, column: Value, text: str) -> Value:
+        is_order, table_is_unknown = sign not in ("==", "!="), scope.table.frame is None
+        may_be_dates = table_is_unknown or (is_order and column.kind == "text")
+        if may_be_dates and read_date(text) is not None:
+            column = scope.to("date", column)
+        return operate(scope, sign, [column, self._typed(scope.table, text, is_order=is_order)])
+
+    def _typed(self, table: Table, text: str, *, is_order: bool = False) -> Value:
+        """Return what a person has typed; the comparison converts it to the column's type."""
+        kind, number = table.kind(self.column), read_number(text)
+        is_number = kind in ("unknown", "other") or (
+            is_order and kind == "text" and looks_like_numbers(table, self.column)
+        )
+        return constant(number if is_number and number is not None else text or None)
 
 
 class FilterRows(TableStep):
@@ -47,7 +139,22 @@ class FilterRows(TableStep):
             Label("remove {expression}", {"mode": ["expression"]}),
             Label("filter by {rules.0.column}"),
         ),
-        form=FILTER_ROWS,
+        form={
+            "action": hint(labels={"keep": "are kept", "drop": "are removed"}, half=True),
+            "mode": hint(labels={"rules": "Rules", "expression": "An expression"}, half=True),
+            "rules": hint(when=_BY_RULES),
+            "rules.column": hint(widget="column", half=True),
+            "rules.test": hint(labels=_TESTS, half=True),
+            "rules.value": hint(widget="value", of="column", when={"test": _WITH_VALUE}),
+            "rules.value2": hint(widget="value", of="column", when={"test": ["between"]}),
+            "rules.values": hint(widget="values", of="column", when={"test": ["in", "not in"]}),
+            "match": hint(labels={"all": "all rules", "any": "at least one rule"}, when=_BY_RULES),
+            "expression": hint(
+                description='Such as price > 100 and city = "Bonn".',
+                widget="expression",
+                when={"mode": ["expression"]},
+            ),
+        },
     )
     terms: ClassVar[Sequence[Term]] = TERMS
 

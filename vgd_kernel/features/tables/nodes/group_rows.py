@@ -7,13 +7,19 @@ from collections.abc import Iterator
 from pydantic import Field
 
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
-from vgd_kernel.features.tables.nodes._step_forms import GROUP_ROWS
-from vgd_kernel.features.tables.nodes._summaries import METHODS, Summary, grouped, summarised
+from vgd_kernel.features.tables.nodes._summaries import (
+    METHODS,
+    SUMMARY_LABELS,
+    Summary,
+    grouped,
+    summarised,
+)
 from vgd_kernel.features.tables.nodes._table import Table, keywords, literal
 from vgd_kernel.features.tables.nodes._text_order import groups_in_order
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import Label
 from vgd_kernel.model.fields import Item, Text
+from vgd_kernel.model.form import hint
 
 
 class Figure(Item):
@@ -45,7 +51,16 @@ class GroupRows(TableStep):
             *("average", "mean", "statistics"),
         ),
         labels=(Label("group by {by.0}, {by.1}"), Label("group by {by.0}")),
-        form=GROUP_ROWS,
+        form={
+            "by": hint(widget="columns", empty="the whole table"),
+            "summaries": hint(),
+            "summaries.function": hint(labels=SUMMARY_LABELS, half=True),
+            "summaries.column": hint(
+                widget="column",
+                when={"function": [name for name in SUMMARY_LABELS if name != "count"]},
+                half=True,
+            ),
+        },
     )
 
     by: ColumnNames = Field(default=[], title="Group by")

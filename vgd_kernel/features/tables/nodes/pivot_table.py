@@ -9,19 +9,27 @@ from pydantic import Field
 
 from vgd_kernel.features.tables.nodes._columns import texts, without_fractions
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
-from vgd_kernel.features.tables.nodes._step_forms import PIVOT_TABLE
-from vgd_kernel.features.tables.nodes._summaries import METHODS, Summary, grouped, summarised
+from vgd_kernel.features.tables.nodes._summaries import (
+    METHODS,
+    SUMMARY_LABELS,
+    Summary,
+    grouped,
+    summarised,
+)
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.nodes._text_order import columns_in_order, groups_in_order
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import Label, text_field
 from vgd_kernel.model.fields import Text
+from vgd_kernel.model.form import hint
 
 MOST_COLUMNS = 2000
 MOST_CELLS = 200_000_000
 """1.6 GB of numbers."""
 
 _NO_HEADING = "(empty)"
+_PIVOTS = {"action": ["pivot"]}
+_UNPIVOTS = {"action": ["unpivot"]}
 
 
 class PivotTable(TableStep):
@@ -43,7 +51,21 @@ class PivotTable(TableStep):
         icon="grid",
         tags=("melt", "reshape", "wide", "long", "crosstab", "spread", "gather", "stack"),
         labels=(Label("unpivot", {"action": ["unpivot"]}), Label("pivot by {column}")),
-        form=PIVOT_TABLE,
+        form={
+            "action": hint(
+                labels={
+                    "pivot": "Pivot: values become columns",
+                    "unpivot": "Unpivot: columns become rows",
+                }
+            ),
+            "rows": hint(widget="columns"),
+            "column": hint(widget="column", when=_PIVOTS),
+            "values": hint(widget="column", empty="the number of rows", when=_PIVOTS, half=True),
+            "function": hint(labels=SUMMARY_LABELS, when=_PIVOTS, half=True),
+            "columns": hint(widget="columns", empty="all others", when=_UNPIVOTS),
+            "namesTo": hint(when=_UNPIVOTS, half=True),
+            "valuesTo": hint(when=_UNPIVOTS, half=True),
+        },
     )
 
     action: Literal["pivot", "unpivot"] = Field(default="pivot", title="Reshape")

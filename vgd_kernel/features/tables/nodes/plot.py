@@ -8,7 +8,6 @@ from typing import Any, ClassVar
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._chart_forms import PLOT
 from vgd_kernel.features.tables.nodes._chart_rows import (
     express_code,
     figure_of,
@@ -22,10 +21,26 @@ from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, paths, text_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import PathText, Text, field
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.table_values import own_rows
 
 MIME = "application/vnd.plotly.v1+json"
 """MIME type under which Jupyter draws a Plotly figure."""
+
+_KINDS = {
+    "line": "Line", "scatter": "Scatter", "bar": "Bar", "histogram": "Histogram", "box": "Box",
+    "area": "Area", "heatmap": "Heat map", "map": "Map",
+}  # fmt: skip
+_SUMMARIES = {
+    "": "Automatic", "sum": "Sum", "mean": "Mean", "median": "Median", "min": "Minimum",
+    "max": "Maximum", "count": "Number of rows",
+}  # fmt: skip
+_MAP = {"kind": ["map"]}
+_COLOURED = {"kind": ["map", "heatmap"]}
+
+
+def _unless(*kinds: str) -> dict[str, list[str]]:
+    return {"kind": [kind for kind in _KINDS if kind not in kinds]}
 
 
 class Plot(Node):
@@ -47,13 +62,51 @@ class Plot(Node):
     """
 
     spec = NodeSpec(
-        type="plot", category="data", color="#B8D8BA", icon="chart", displays=True,
-        labels=(Label("{title}"),), modules=("plotly",), form=PLOT,
+        type="plot",
+        category="data",
+        color="#B8D8BA",
+        icon="chart",
+        displays=True,
+        labels=(Label("{title}"),),
+        modules=("plotly",),
+        form={
+            "kind": hint(labels=_KINDS, half=True),
+            "title": hint(half=True),
+            "xColumn": hint("", "", widget="column", empty="the row number", when=_unless("map")),
+            "yColumns": hint("", "", widget="columns", empty="all numbers", when=_unless("map")),
+            "latitude": hint(
+                widget="column", types=["number"], empty="by its name", when=_MAP, half=True
+            ),
+            "longitude": hint(
+                widget="column", types=["number"], empty="by its name", when=_MAP, half=True
+            ),
+            "region": hint(widget="column", types=["text"], empty="by its name", when=_MAP),
+            "value": hint(widget="column", types=["number"], empty="automatic", when=_COLOURED),
+            "summary": hint(labels=_SUMMARIES, when=_unless("histogram", "box")),
+            "color": hint(
+                "", "", widget="column", empty="none", when=_unless("heatmap"), half=True
+            ),
+            "facet": hint("", "", widget="column", empty="none", half=True),
+            "stacked": hint(when={"kind": ["bar", "histogram"]}),
+            "property": hint(section="Messages", half=True),
+            "window": hint(section="Messages", half=True),
+        },
         tags=(
-            "plotly", "chart", "figure", "graph", "draw", "line", "bar", "scatter", "histogram",
-            "box", "heatmap", "geo", "facets",
+            "plotly",
+            "chart",
+            "figure",
+            "graph",
+            "draw",
+            "line",
+            "bar",
+            "scatter",
+            "histogram",
+            "box",
+            "heatmap",
+            "geo",
+            "facets",
         ),
-    )  # fmt: skip
+    )
     always_returns: ClassVar[bool] = True
 
     kind: Kind = Field(default="line", title="Kind")

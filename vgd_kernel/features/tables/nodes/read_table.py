@@ -7,21 +7,50 @@ from typing import ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._formats.terms import DateOrder, Format, TableError
+from vgd_kernel.features.tables.nodes._formats.terms import (
+    ColumnType,
+    DateOrder,
+    Format,
+    TableError,
+)
 from vgd_kernel.features.tables.nodes._read_work import options_of, preview_of, reader
 from vgd_kernel.features.tables.nodes._table import TABLE_COLOR, PandasCode, Table
 from vgd_kernel.features.tables.nodes._table_files import (
-    READ_TABLE,
+    AS_TEXT,
+    ENCODINGS,
+    FORMATS,
+    S3_FORM,
+    SEPARATORS,
     TableFileNode,
-    TypeOfColumn,
     name_of,
 )
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Label, NodeSpec, Receive, text_field
-from vgd_kernel.model.fields import NumberText, Text, has_environment
+from vgd_kernel.model.fields import Item, NumberText, Text, has_environment
 from vgd_kernel.model.folders import Input, inputs_named
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.libraries import load_beside
 from vgd_kernel.model.node import FiresOn
+
+_DECIMALS = {"": "Automatic", ".": "point: 1,234.5", ",": "comma: 1.234,5"}
+_ORDERS = {"": "Automatic", "dmy": "day first", "mdy": "month first", "ymd": "year first"}
+_TYPES = {
+    "": "As guessed",
+    "text": "Text",
+    "number": "Number",
+    "date": "Date",
+    "boolean": "Yes or no",
+}
+_ON_MISFIT = {"warn": "Warn and go on", "fail": "Stop with an error"}
+_WITH_LAYOUT = {"format": ["", "csv", "excel"]}
+_WITH_SHEETS = {"format": ["", "excel", "sqlite", "json"]}
+
+
+class TypeOfColumn(Item):
+    """The type that a column is to have."""
+
+    column: Text = text_field("", title="Column")
+    type: ColumnType = Field(default="text", title="Type")
 
 
 class ReadTable(TableFileNode):
@@ -43,14 +72,58 @@ class ReadTable(TableFileNode):
     """
 
     spec = NodeSpec(
-        type="read table", category="data", color=TABLE_COLOR, icon="import", button="press",
-        labels=(Label("{path}"),), gives={"payload": ("table",)}, keeps=True,
-        modules=("pandas", "pyarrow"), extra="tables", form=READ_TABLE,
+        type="read table",
+        category="data",
+        color=TABLE_COLOR,
+        icon="import",
+        button="press",
+        labels=(Label("{path}"),),
+        gives={"payload": ("table",)},
+        keeps=True,
+        modules=("pandas", "pyarrow"),
+        extra="tables",
+        form={
+            "path": hint(widget="file"),
+            "format": hint(labels=FORMATS, half=True),
+            "sheet": hint(widget="guessed", empty="the first", when=_WITH_SHEETS, half=True),
+            "separator": hint(widget="guessed", labels=SEPARATORS, when=AS_TEXT, half=True),
+            "encoding": hint(widget="guessed", labels=ENCODINGS, when=AS_TEXT, half=True),
+            "decimal": hint(labels=_DECIMALS, half=True),
+            "dateOrder": hint(labels=_ORDERS, half=True),
+            "types": hint(),
+            "types.column": hint(widget="column", table="result", half=True),
+            "types.type": hint(labels=_TYPES, half=True),
+            "headerRow": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout", half=True),
+            "headerRows": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout", half=True),
+            "footerRows": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout"),
+            "quoted": hint(when=AS_TEXT, section="Layout"),
+            "onMisfit": hint(labels=_ON_MISFIT, section="Running"),
+            "atStart": hint(section="Running"),
+            "fileColumn": hint(section="Several files"),
+            "joinColumns": hint(section="Several files"),
+            **S3_FORM,
+        },
         tags=(
-            "csv", "tsv", "excel", "xlsx", "spreadsheet", "parquet", "feather", "json", "sqlite",
-            "s3", "url", "folder", "file", "open", "load", "import", "input", "dataframe",
+            "csv",
+            "tsv",
+            "excel",
+            "xlsx",
+            "spreadsheet",
+            "parquet",
+            "feather",
+            "json",
+            "sqlite",
+            "s3",
+            "url",
+            "folder",
+            "file",
+            "open",
+            "load",
+            "import",
+            "input",
+            "dataframe",
         ),
-    )  # fmt: skip
+    )
     always_returns: ClassVar[bool] = True
 
     path: Text = text_field(title="File", description="A file, folder, pattern or address.")

@@ -7,7 +7,6 @@ from typing import ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._chart_forms import REPORT
 from vgd_kernel.features.tables.nodes._report_work import Gatherer, part_of
 from vgd_kernel.features.tables.nodes._table import TABLE_COLOR
 from vgd_kernel.features.tables.preview import Arrival, Preview
@@ -15,6 +14,7 @@ from vgd_kernel.model import Context, Label, Node, NodeSpec, Receive, code_field
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.libraries import load_beside
 
 
@@ -38,11 +38,27 @@ class Report(Node):
     """
 
     spec = NodeSpec(
-        type="report", category="data", color=TABLE_COLOR, icon="document", displays=True,
-        labels=(Label("{title}"),), gives={"payload": ("string",)},
-        modules=("pandas", "plotly", "pyarrow", "markdown_it"), extra="tables", form=REPORT,
+        type="report",
+        category="data",
+        color=TABLE_COLOR,
+        icon="document",
+        displays=True,
+        labels=(Label("{title}"),),
+        gives={"payload": ("string",)},
+        modules=("pandas", "plotly", "pyarrow", "markdown_it"),
+        extra="tables",
+        form={
+            "title": hint(),
+            "text": hint(),
+            "columns": hint(half=True),
+            "rows": hint(half=True),
+            "decimal": hint(labels={".": "1,234.5", ",": "1.234,5"}),
+            "pdf": hint(),
+            "path": hint(),
+            "wait": hint(section="Messages"),
+        },
         tags=("page", "html", "pdf", "dashboard", "mail", "export", "print", "document"),
-    )  # fmt: skip
+    )
     knows_senders: ClassVar[bool] = True
 
     title: Text = text_field(title="Title")

@@ -8,10 +8,10 @@ from typing import Literal
 from pydantic import Field
 
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
-from vgd_kernel.features.tables.nodes._step_forms import SELECT_COLUMNS
 from vgd_kernel.features.tables.nodes._table import Table, literal, quoted
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.fields import Item, Text
+from vgd_kernel.model.form import hint
 
 
 class Rename(Item):
@@ -36,7 +36,15 @@ class SelectColumns(TableStep):
         label="select and rename columns",
         icon="table",
         tags=("select", "rename", "drop", "remove", "delete", "keep", "reorder", "choose", "pick"),
-        form=SELECT_COLUMNS,
+        form={
+            "columns": hint(widget="columns", empty="all stay"),
+            "action": hint(
+                labels={"keep": "are kept", "drop": "are removed", "front": "go to the front"}
+            ),
+            "renames": hint(),
+            "renames.column": hint(widget="column", half=True),
+            "renames.to": hint(half=True),
+        },
     )
 
     action: Literal["keep", "drop", "front"] = Field(default="keep", title="Chosen columns")

@@ -8,11 +8,11 @@ from typing import Literal
 from pydantic import Field
 
 from vgd_kernel.features.tables.nodes._step import TableStep, step_spec
-from vgd_kernel.features.tables.nodes._step_forms import SORT_ROWS
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.nodes._text_order import sorted_rows
 from vgd_kernel.model import Label
 from vgd_kernel.model.fields import Item, Text
+from vgd_kernel.model.form import hint
 
 
 class SortKey(Item):
@@ -38,7 +38,17 @@ class SortRows(TableStep):
         icon="sort",
         tags=("order", "order by", "arrange", "rank", "top", "largest", "descending"),
         labels=(Label("sort by {by.0.column}"),),
-        form=SORT_ROWS,
+        form={
+            "by": hint(),
+            "by.column": hint(widget="column", half=True),
+            "by.order": hint(
+                labels={
+                    "ascending": "Smallest first, A to Z",
+                    "descending": "Largest first, Z to A",
+                },
+                half=True,
+            ),
+        },
     )
 
     by: list[SortKey] = Field(default=[SortKey()], title="Sort by")

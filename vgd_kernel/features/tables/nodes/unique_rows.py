@@ -8,9 +8,9 @@ from typing import Literal
 from pydantic import Field
 
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
-from vgd_kernel.features.tables.nodes._step_forms import UNIQUE_ROWS
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.model import Label
+from vgd_kernel.model.form import hint
 
 
 class UniqueRows(TableStep):
@@ -37,7 +37,28 @@ class UniqueRows(TableStep):
             Label("sample {percent} %", {"action": ["share"]}),
             Label("{action} {count} rows"),
         ),
-        form=UNIQUE_ROWS,
+        form={
+            "action": hint(
+                labels={
+                    "unique": "Each row once",
+                    "duplicates": "Only the duplicates",
+                    "first": "The first rows",
+                    "last": "The last rows",
+                    "sample": "A number of random rows",
+                    "share": "A share of random rows",
+                }
+            ),
+            "columns": hint(
+                widget="columns", empty="all", when={"action": ["unique", "duplicates"]}
+            ),
+            "keep": hint(
+                labels={"first": "the first", "last": "the last", "none": "none"},
+                when={"action": ["unique"]},
+            ),
+            "count": hint(when={"action": ["first", "last", "sample"]}),
+            "percent": hint(when={"action": ["share"]}),
+            "seed": hint(when={"action": ["sample", "share"]}),
+        },
     )
 
     action: Literal["unique", "duplicates", "first", "last", "sample", "share"] = Field(

@@ -14,7 +14,11 @@ from vgd_kernel.features.tables.nodes._formats.terms import Format, Options, Tab
 from vgd_kernel.features.tables.nodes._frames import to_frame
 from vgd_kernel.features.tables.nodes._table import TABLE_COLOR, PandasCode, Table, counted
 from vgd_kernel.features.tables.nodes._table_files import (
-    WRITE_TABLE,
+    AS_TEXT,
+    ENCODINGS,
+    FORMATS,
+    S3_FORM,
+    SEPARATORS,
     TableFileNode,
     locator,
     name_of,
@@ -25,6 +29,7 @@ from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, text_fi
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text, has_environment
 from vgd_kernel.model.folders import Input, inputs_named
+from vgd_kernel.model.form import hint
 from vgd_kernel.model.message import READ_FROM
 from vgd_kernel.model.services import limits_of
 
@@ -51,14 +56,44 @@ class WriteTable(TableFileNode):
     """
 
     spec = NodeSpec(
-        type="write table", category="data", color=TABLE_COLOR, icon="export",
-        labels=(Label("{path}"),), accepts={"payload": ("table", "array", "object")}, keeps=True,
-        modules=("pandas", "pyarrow", "openpyxl"), extra="tables", form=WRITE_TABLE,
+        type="write table",
+        category="data",
+        color=TABLE_COLOR,
+        icon="export",
+        labels=(Label("{path}"),),
+        accepts={"payload": ("table", "array", "object")},
+        keeps=True,
+        modules=("pandas", "pyarrow", "openpyxl"),
+        extra="tables",
+        form={
+            "path": hint(widget="file", writes=True),
+            "format": hint(labels=FORMATS),
+            "sheet": hint(when={"format": ["", "excel", "sqlite"]}),
+            "separator": hint(widget="guessed", labels=SEPARATORS, when=AS_TEXT, half=True),
+            "decimal": hint(
+                labels={".": "point: 1234.5", ",": "comma: 1234,5"}, when=AS_TEXT, half=True
+            ),
+            "encoding": hint(widget="guessed", labels=ENCODINGS, when=AS_TEXT),
+            **S3_FORM,
+        },
         tags=(
-            "csv", "tsv", "excel", "xlsx", "spreadsheet", "parquet", "feather", "json", "sqlite",
-            "s3", "file", "save", "export", "output", "dataframe",
+            "csv",
+            "tsv",
+            "excel",
+            "xlsx",
+            "spreadsheet",
+            "parquet",
+            "feather",
+            "json",
+            "sqlite",
+            "s3",
+            "file",
+            "save",
+            "export",
+            "output",
+            "dataframe",
         ),
-    )  # fmt: skip
+    )
     always_returns: ClassVar[bool] = True
 
     path: Text = text_field(title="File", description="Such as result.xlsx or sales-{date}.csv.")
