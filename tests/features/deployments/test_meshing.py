@@ -5,7 +5,9 @@ import socket
 
 import pytest
 from cryptography.hazmat.primitives.hashes import SHA256
-from mesh.members import meshes, two_free_ports, until
+from mesh.members import meshes
+from ports import closed_port, free_port
+from waiting import until
 
 from vgd_kernel.features.deployments.worker.belonging import Belonging
 from vgd_kernel.features.deployments.worker.meshing import WorkerMesh, leading
@@ -20,7 +22,7 @@ pytestmark = pytest.mark.asyncio
 
 HERE = "127.0.0.1"
 SETTINGS = MeshSettings(mesh="on", mesh_port=0, mesh_pace="wan")
-CARD = WorkerCard("edge", HERE, 1, 2, "token", secure=True)
+CARD = WorkerCard("edge", HERE, closed_port(), closed_port(), "token", secure=True)
 
 
 async def test_a_worker_without_an_address_follows_whichever_server_leads(tmp_path):
@@ -105,7 +107,7 @@ async def test_a_mesh_of_another_name_is_left_alone(tmp_path):
 @pytest.mark.parametrize("below", [0, 1])
 async def test_a_port_that_is_taken_is_named_with_its_setting(tmp_path, below):
     async with meshes(tmp_path) as make:
-        port = two_free_ports() + 1
+        port = free_port(2) + 1
         with socket.create_server((HERE, port)):
             settings = MeshSettings(mesh="on", mdns=False, mesh_port=port - below)
             with pytest.raises(PlatformError, match=r"two free ports in a row\. Set VGD_MESH_PORT"):

@@ -25,7 +25,7 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
 )
 from vgd_kernel.features.jobs.running.parameters import in_types
 from vgd_kernel.model import FlowDocument
-from vgd_kernel.model.javascript_values import to_text
+from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.paths import parse_message_path
 from vgd_kernel.nodes.common.inject import Inject
 
