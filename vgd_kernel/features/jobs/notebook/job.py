@@ -252,9 +252,9 @@ def schedule(
         target: Path of the file, absolute or relative to this process's folder.
         when: Cron text with five fields (``"0 6 * * *"``) or six (seconds first); seconds, a
             duration such as ``"15m"`` or a `timedelta` from run to run; a moment for a single run;
-            a job that it starts after; or a trigger as `vgd_kernel.features.jobs.model` has it. The path of a
-            file trigger, ``{"kind": "file", "path": "data/*.csv"}``, starts at the server's root
-            folder.
+            a job that it starts after; or a trigger as `vgd_kernel.features.jobs.model` has it.
+            The path of a file trigger, ``{"kind": "file", "path": "data/*.csv"}``, starts at the
+            server's root folder.
         parameters: Values for the parameters of the target (a notebook's cell tagged
             ``parameters``).
         name: Name of the job; the target's name when absent.
