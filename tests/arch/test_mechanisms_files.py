@@ -16,7 +16,10 @@ MECHANISMS = {
         (),
     ),
     "system.files.atomic_writer or sync_folder": (r"\bos\.fsync\(", ("audit/log.py",)),  # appends
-    "system.files.lock_file": (r"\b(fcntl\.(flock|lockf)|msvcrt\.locking)\b", ()),
+    "system.files.lock_file": (
+        r"\b(fcntl\.(flock|lockf)|msvcrt\.locking)\b",
+        ("nodered/ports.py",),  # locks single bytes, one per port
+    ),
     "system.sqlite.connect": (r"(?m)^[^\"\n]*\bsqlite3\.connect\((?!\":memory:)", ()),
     "system.encodings": (r"(from|import) (charset_normalizer|chardet)\b", ()),
     "model.times": (
