@@ -6,14 +6,16 @@ import logging
 import traceback
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from vgd_kernel.engine.clock import Clock
+from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.readiness import Readiness
 from vgd_kernel.engine.routing import MOST_CATCHES, Routing
 from vgd_kernel.engine.running_node import RunningNode
+from vgd_kernel.engine.tracer import Tracer
 from vgd_kernel.model.confinement import CodeError
-from vgd_kernel.model.errors import FlowError, Problem, RequestError, ThrownError
+from vgd_kernel.model.errors import FlowError, Problem, ThrownError
 from vgd_kernel.model.events import (
     Event,
     LogLevel,
@@ -25,13 +27,7 @@ from vgd_kernel.model.events import (
 )
 from vgd_kernel.model.message import Message
 
-if TYPE_CHECKING:
-    from vgd_kernel.engine.tracer import Tracer
-
 logger = logging.getLogger(__name__)
-
-CODE = "<node"
-"""Begin of the file name of code that stands in a node."""
 
 STACK_FRAMES = 6
 """Frames of a node's exception that go into ``msg.error.stack``: the node's own ones."""
@@ -209,26 +205,4 @@ def _details(error: str | BaseException) -> dict[str, Any]:
     return details
 
 
-def error_text(error: str | BaseException) -> str:
-    """Return the text of an error: our own as it is, others with the name of their type."""
-    if isinstance(error, str):
-        return error
-    if isinstance(error, FlowError):
-        return str(error)
-    if isinstance(error, RequestError):
-        return f"{error.name}: {error}"
-    text = f"{type(error).__name__}: {error}" if str(error) else type(error).__name__
-    return f"{text}{_line(error)}"
-
-
-def _line(error: BaseException) -> str:
-    """Return where in the code of a node an error came up, as Node-RED's function nodes say it."""
-    lines = [
-        line
-        for frame, line in traceback.walk_tb(error.__traceback__)
-        if frame.f_code.co_filename.startswith(CODE)
-    ]
-    return f" (line {lines[-1]})" if lines else ""
-
-
-__all__ = ("Observer", "OnError", "Reports", "error_text")
+__all__ = ("Observer", "OnError", "Reports")

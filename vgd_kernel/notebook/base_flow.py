@@ -33,8 +33,8 @@ from vgd_kernel.notebook.drawn.flow_edits import FlowEdits
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, running_cell, this_notebook
 from vgd_kernel.notebook.node_ref import NodeLike, NodeRef, check_names, check_ports, function_code
 from vgd_kernel.notebook.revisions import Differences, Revisions, revision_store
-from vgd_kernel.notebook.whole_files import write_whole
 from vgd_kernel.services.revisions import FlowRevision
+from vgd_kernel.system.files import write_whole
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.canvas import Canvas

@@ -6,6 +6,7 @@ import time
 from dataclasses import replace
 
 import pytest
+from ports import closed_port
 
 from vgd_kernel.features.deployments.channel import Channel
 from vgd_kernel.features.deployments.errors import WorkerRefusedError
@@ -17,7 +18,7 @@ from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.cluster.card import PROTOCOL, WorkerCard
 from vgd_kernel.services.security.authority import Authority
 
-NOWHERE = "tls://127.0.0.1:9"
+NOWHERE = f"tls://127.0.0.1:{closed_port()}"
 
 
 @pytest.fixture

@@ -23,7 +23,7 @@ from vgd_kernel.features.mesh.roster import Member
 from vgd_kernel.features.mesh.settings import MeshSettings, join_address
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.cluster.tasks import TaskSet
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 if TYPE_CHECKING:
     from vgd_kernel.features.mesh.node import Mesh

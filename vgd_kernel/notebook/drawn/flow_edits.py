@@ -11,8 +11,8 @@ from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.revisions.difference import differences
 from vgd_kernel.notebook.drawn.edits import count
 from vgd_kernel.notebook.drawn.notebook import notebook_shell
-from vgd_kernel.notebook.whole_files import write_whole
 from vgd_kernel.services.inspection import Ask
+from vgd_kernel.system.files import write_whole
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.drawn.drawn import Drawn

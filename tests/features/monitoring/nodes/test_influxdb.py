@@ -10,8 +10,9 @@ import time
 from types import SimpleNamespace
 
 import pytest
-from counterparts import free_port, until
+from ports import closed_port
 from series_servers import influxdb, influxql, metricsql, victoria
+from waiting import wait_until
 
 from vgd_kernel.features.monitoring.series.config import SeriesSettings
 from vgd_kernel.features.monitoring.series.recorder import Recorder
@@ -106,7 +107,7 @@ async def test_failures_name_their_cause(plant, influx, database):
 
 async def test_an_outbox_bridges_an_outage_and_points_keep_their_times(plant, influx, tmp_path):
     box = {"id": "box", "type": "outbox", "wires": [["write"]]}
-    async with plant(server(f":{free_port()}", "bridged"), WRITE, box) as flow:
+    async with plant(server(f":{closed_port()}", "bridged"), WRITE, box) as flow:
         for number in range(3):
             flow.run.send("box", {"payload": number})
         await flow.shows("box", "3 waiting: no answer from")
@@ -125,7 +126,7 @@ async def test_victoria_metrics_takes_points_also_by_the_api_of_version_2(plant,
     now_ms, query = int(time.time() - 5) * 1000, f'm_t{{version="{version}"}}[1h]'
     async with plant(config, asked, WRITE, READ | {"influxdb": "asked"}, WRITTEN) as flow:
         await flow.answer("write", payload=[{"t": 21.5, "time": now_ms}, {"version": version}])
-        await asyncio.to_thread(until, lambda: metricsql(metrics, query))
+        await asyncio.to_thread(wait_until, lambda: metricsql(metrics, query))
         (row,) = (await flow.answer("read", query=query))["payload"]
     assert row == {"__name__": "m_t", "version": version, "time": now_ms, "value": 21.5}
 
@@ -160,7 +161,7 @@ def snapshot(time_s, flows=("plant",)):
 async def test_metrics_wait_for_a_database_that_is_away_across_a_restart(
     influx, database, tmp_path
 ):
-    async with recording(tmp_path, influx_url=f"http://127.0.0.1:{free_port()}") as recorder:
+    async with recording(tmp_path, influx_url=f"http://127.0.0.1:{closed_port()}") as recorder:
         for time_s in (100, 105, 1e12, 50):  # the clock jumps ahead, out of range, and back
             await recorder.take(snapshot(time_s))
         await recorder.export.send()
@@ -187,5 +188,5 @@ async def test_victoria_metrics_has_the_metrics_under_their_own_names(metrics, t
         recorder.start()
         await recorder.take(snapshot(time.time() - 5))
         query = "vgd_flow_errors_total[1h]"
-        (series,) = await asyncio.to_thread(until, lambda: metricsql(metrics, query))
+        (series,) = await asyncio.to_thread(wait_until, lambda: metricsql(metrics, query))
     assert series["metric"] == {"__name__": "vgd_flow_errors_total", "flow": "plant"}

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 FILE = "vgd-hub.json"
 

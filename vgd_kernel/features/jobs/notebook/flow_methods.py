@@ -18,8 +18,8 @@ from vgd_kernel.model.secretless import secrets_of
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere
 from vgd_kernel.notebook.server import connect, known_server
-from vgd_kernel.notebook.whole_files import write_whole
 from vgd_kernel.services.finding import path_on_server
+from vgd_kernel.system.files import write_whole
 
 if TYPE_CHECKING:
     from vgd_kernel.features.jobs.exporting import Workflow

@@ -12,6 +12,7 @@ from vgd_kernel.feature import extended
 from vgd_kernel.features.jobs.client import job_target
 from vgd_kernel.features.jobs.notebook.base_job import BaseJob, show_warnings
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.times import to_number
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.services.local_zone import moment_in
 
@@ -48,10 +49,11 @@ def schedule(
 
     Args:
         target: Path of the file, absolute or relative to this process's folder.
-        when: Cron text with five fields (``"0 6 * * *"``) or six (seconds first); seconds or a
-            `timedelta` from run to run; a moment for a single run; a job that it starts after; or
-            a trigger as `vgd_kernel.features.jobs.model` has it. The path of a file trigger,
-            ``{"kind": "file", "path": "data/*.csv"}``, starts at the server's root folder.
+        when: Cron text with five fields (``"0 6 * * *"``) or six (seconds first); seconds, a
+            duration such as ``"15m"`` or a `timedelta` from run to run; a moment for a single run;
+            a job that it starts after; or a trigger as `vgd_kernel.features.jobs.model` has it.
+            The path of a file trigger, ``{"kind": "file", "path": "data/*.csv"}``, starts at the
+            server's root folder.
         parameters: Values for the parameters of the target (a notebook's cell tagged
             ``parameters``).
         name: Name of the job; the target's name when absent.
@@ -95,6 +97,8 @@ def trigger_of(
     """
     trigger: dict[str, Any]
     match when:
+        case str() if when.strip()[-1:].isalpha() and (every_s := to_number(when)) != when:
+            trigger = {"kind": "interval", "every_s": every_s}
         case str():
             trigger = {"kind": "cron", "cron": when}
         case timedelta():
