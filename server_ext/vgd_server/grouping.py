@@ -16,6 +16,7 @@ from vgd_kernel.features.servers.member import Member
 from vgd_kernel.features.servers.replica import NOTHING
 from vgd_kernel.features.servers.seat import Address
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.system.process import last_lines
 from vgd_server.leading import GroupKeeper
 
 FOUNDING_LIMIT_S = 25.0
@@ -37,12 +38,12 @@ async def begin_group(group: GroupKeeper, platform: Platform) -> None:
     except BaseException as error:
         await group.close()
         log = member.keys.key.with_name("etcd.log")
-        lines = log.read_text("utf-8", "replace").strip().splitlines() if log.exists() else []
+        reason = last_lines(log.read_bytes())[:300] if log.exists() else ""
         forget(member)
         if not isinstance(error, TimeoutError):
             raise
         raise PlatformError(
-            f"etcd did not start ({lines[-1][:300] if lines else member.process.problem}); "
+            f"etcd did not start ({reason or member.process.problem}); "
             "expected version 3.4 or newer. This server goes on alone."
         ) from None
     await asyncio.to_thread(platform.store.sequence_by, term)

@@ -150,3 +150,13 @@ def test_an_exit_is_described():
     assert process.describe_exit(-9, explain_signal=True).startswith("was ended by signal 9 (Kill")
     assert process.last_lines(b"one\r\ntwo\n\xff\n\n", 2) == "two\n\ufffd"
     assert process.last_lines(b"") == ""
+
+
+@pytest.mark.parametrize(
+    ("steady_s", "delays_s"), [(3600, [0, 0, 0, 1, 2, 4, 8, 16, 30, 30]), (0, [0] * 10)]
+)
+def test_only_a_process_that_keeps_dying_young_waits_for_its_restart(steady_s, delays_s):
+    restarts = process.Restarts(steady_s)
+    for delay_s in delays_s:
+        restarts.started()
+        assert restarts.failed() == delay_s

@@ -15,6 +15,7 @@ import socket
 import subprocess
 import sys
 import threading
+import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from subprocess import DEVNULL, PIPE, STDOUT, TimeoutExpired
@@ -292,6 +293,31 @@ def end_tree(pid: int) -> None:
         process.kill()
 
 
+def restart_delay_s(failures: int) -> float:
+    """Return how long to wait before a restart, after so many ends in quick succession."""
+    return 0.0 if failures <= 3 else float(min(30, 2 ** (failures - 4)))
+
+
+class Restarts:
+    """Paces the restarts of a process: at once at first, later and later if it keeps dying."""
+
+    def __init__(self, steady_s: float) -> None:
+        """Take how long a process must have lived for its earlier failures to be forgotten."""
+        self._steady_s = steady_s
+        self._started_s = 0.0
+        self._failures = 0
+
+    def started(self) -> None:
+        """Record that the process is being started."""
+        self._started_s = time.monotonic()
+
+    def failed(self) -> float:
+        """Record that it has died, and return the seconds to wait before the next start."""
+        is_steady = time.monotonic() - self._started_s >= self._steady_s
+        self._failures = 1 if is_steady else self._failures + 1
+        return restart_delay_s(self._failures)
+
+
 def describe_exit(code: int, *, explain_signal: bool = False) -> str:
     """Return how a process ended, to follow its name in a sentence.
 
@@ -319,6 +345,7 @@ __all__ = (
     "PIPE",
     "STDOUT",
     "Process",
+    "Restarts",
     "TimeoutExpired",
     "descendants",
     "describe_exit",

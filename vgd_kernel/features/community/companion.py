@@ -12,7 +12,6 @@ from __future__ import annotations
 import asyncio
 import itertools
 import json
-import time
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -31,7 +30,8 @@ from vgd_kernel.model.message import Message
 from vgd_kernel.model.network import HttpServer
 from vgd_kernel.model.node import Receive
 from vgd_kernel.model.platform_context import PlatformContext
-from vgd_kernel.services.nodejs.process import Ending, Handlers, NodeProcess, restart_delay_s
+from vgd_kernel.services.nodejs.process import Ending, Handlers, NodeProcess
+from vgd_kernel.system.process import Restarts
 
 if TYPE_CHECKING:
     from vgd_kernel.features.community.catalogue import Catalogue
@@ -124,15 +124,14 @@ class Companion:
     async def _supervise(self) -> None:
         """Keep a process running while there are guests."""
         quarters = self._quarters = Quarters(self._catalogue.installation)
-        failures = 0
+        restarts = Restarts(STEADY_S)
         try:
             while self._needs_process():
-                began_s = time.monotonic()
+                restarts.started()
                 ending = await self._run_process(quarters)
                 if ending is not None:
-                    failures = failures + 1 if time.monotonic() - began_s < STEADY_S else 1
                     self._after_failure(ending, quarters.mark())
-                    if delay_s := restart_delay_s(failures):
+                    if delay_s := restarts.failed():
                         self._seats.notice(
                             "red", f"Node.js {ending.reason}; next try in {delay_s:g} s"
                         )

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import logging
 import sqlite3
-import time
 from collections.abc import Callable, Mapping
 from contextlib import closing, suppress
 from dataclasses import asdict, dataclass
@@ -15,7 +14,8 @@ from vgd_kernel.features.libp2p import census
 from vgd_kernel.features.libp2p.identity import Identity
 from vgd_kernel.features.libp2p.model import MOST_BYTES, Arrival, PeerOptions
 from vgd_kernel.model.errors import PeerError, VgdError
-from vgd_kernel.services.nodejs.process import Launch, NodeProcess, restart_delay_s
+from vgd_kernel.services.nodejs.process import Launch, NodeProcess
+from vgd_kernel.system.process import Restarts
 from vgd_kernel.system.rpc import PendingRequests
 
 logger = logging.getLogger(__name__)
@@ -114,9 +114,10 @@ class RunningPeer:
         self._settled.set()
 
     async def _supervise(self) -> None:
-        failures = 0
+        restarts = Restarts(STEADY_S)
         while not self._leaving.is_set():
-            began_s, delay_s = time.monotonic(), LOOK_AGAIN_S
+            restarts.started()
+            delay_s = LOOK_AGAIN_S
             try:
                 launch, identity = await asyncio.to_thread(self._prepare, self._options.identity)
             except (VgdError, OSError, sqlite3.Error) as error:
@@ -124,8 +125,7 @@ class RunningPeer:
             else:
                 with closing(identity.hold):
                     await self._run(launch, identity)
-                failures = failures + 1 if time.monotonic() - began_s < STEADY_S else 1
-                delay_s = restart_delay_s(failures)
+                delay_s = restarts.failed()
             with suppress(TimeoutError):
                 await asyncio.wait_for(self._leaving.wait(), delay_s)
 

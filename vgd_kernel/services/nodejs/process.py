@@ -323,9 +323,4 @@ class NodeProcess:
         self.ended.set_result(Ending(self._kill_reason or reason, self._is_hung, output))
 
 
-def restart_delay_s(failures: int) -> float:
-    """Return how long to wait before a restart, after so many ends in quick succession."""
-    return 0.0 if failures <= 3 else float(min(30, 2 ** (failures - 4)))
-
-
-__all__ = ("SCRIPTS", "Ending", "Handlers", "Launch", "NodeProcess", "restart_delay_s")
+__all__ = ("SCRIPTS", "Ending", "Handlers", "Launch", "NodeProcess")

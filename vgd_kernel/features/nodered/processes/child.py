@@ -20,8 +20,7 @@ from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChange
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.network import HttpServer
-from vgd_kernel.services.nodejs.process import restart_delay_s
-from vgd_kernel.system.process import describe_exit, kill_group, start
+from vgd_kernel.system.process import Restarts, describe_exit, kill_group, start
 
 logger = logging.getLogger(__name__)
 
@@ -128,9 +127,9 @@ class Child:
         self.problems = tuple(Problem(**fields) for fields in problems or ())
 
     async def _supervise(self) -> None:
-        failures = 0
+        pacing = Restarts(STEADY_S)
         while not self._leaving.is_set():
-            began_s = time.monotonic()
+            pacing.started()
             try:
                 ending = await self._run()
             except OSError as error:
@@ -140,8 +139,7 @@ class Child:
             if self._leaving.is_set():
                 return
             self.restarts += 1
-            failures = failures + 1 if time.monotonic() - began_s < STEADY_S else 1
-            delay_s = restart_delay_s(failures)
+            delay_s = pacing.failed()
             when = f"in {delay_s:g} s" if delay_s else "now"
             text = f"Process {self.number} {ending}; its flows start again {when}"
             self._parent.observe(LogRecord("error", "", text, "", time.time()))  # editors show it

@@ -27,8 +27,8 @@ from vgd_kernel.services.nodejs.process import (
     Handlers,
     Launch,
     NodeProcess,
-    restart_delay_s,
 )
+from vgd_kernel.system.process import Restarts
 
 LOOK_S = 0.05
 """Time between two looks at the memory while a call lasts; between calls it is a second."""
@@ -77,8 +77,8 @@ class FunctionCompanion:
         self._reply: tuple[str, str] | None = None
         self._effects: list[str] = []
         self._is_waiting = self._is_in_callback = False
-        self._calls = self._calls_at_rest = self._failures = self._effects_before_reply = 0
-        self._started_s = 0.0
+        self._calls = self._calls_at_rest = self._effects_before_reply = 0
+        self._restarts = Restarts(STEADY_S)
         self._rested = asyncio.Event()
 
     def answer(self, answer: Callable[[bytes], bytes]) -> None:
@@ -177,7 +177,8 @@ class FunctionCompanion:
             is_current(self._on_received),
             is_current(self._on_bytes),
         )
-        self._process, self._started_s = process, monotonic()
+        self._process = process
+        self._restarts.started()
         self._calls = self._calls_at_rest = 0
         process.ended.add_done_callback(lambda ended: self._on_end(process, ended.result()))
         self._weigh(process)
@@ -251,11 +252,9 @@ class FunctionCompanion:
         if process is not self._process:
             return
         self.close()
-        is_steady = monotonic() - self._started_s > STEADY_S
-        self._failures = 1 if is_steady else self._failures + 1
         effects, self._effects = _joined(self._effects), []
         self._listener.on_effects(effects.encode())
-        self._listener.on_end(reason, restart_delay_s(self._failures))
+        self._listener.on_end(reason, self._restarts.failed())
 
     def _forget(self) -> NodeProcess | None:
         process, self._process, self._is_in_callback = self._process, None, False
