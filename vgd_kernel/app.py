@@ -201,7 +201,6 @@ class Platform:
             PlatformError: Another process holds the state folder, or it cannot be read.
         """
         # a process that only runs flows starts without these
-        from vgd_kernel.services.cluster.addresses import is_local
         from vgd_kernel.services.cluster.cluster import DaskCluster
         from vgd_kernel.services.cluster.deployments import Deployments
         from vgd_kernel.services.cluster.embedded import EmbeddedCluster
@@ -225,6 +224,7 @@ class Platform:
         from vgd_kernel.services.telemetry.series.recorder import Recorder
         from vgd_kernel.services.usage.meter import Meter
         from vgd_kernel.services.usage.service import Usage
+        from vgd_kernel.system.http import is_loopback
 
         self.root = root.resolve()
         folder = state_folder(settings, root)
@@ -271,7 +271,7 @@ class Platform:
             series=self.series, alerts=self.alerts, most_workers=settings.cluster.most_workers,
         )  # fmt: skip
         self.survey = Survey(self.deployments, folder, servers=lambda: self.servers())
-        self._listens = not is_local(settings.cluster.listen) or (
+        self._listens = not is_loopback(settings.cluster.listen) or (
             trust is not None and is_wanted(settings.mesh, settings.cluster.listen)
         )
         client = settings.cluster.client_identity or identity_folder(settings)

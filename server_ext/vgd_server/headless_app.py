@@ -18,9 +18,8 @@ from traitlets.config import Config
 from vgd_kernel.services.finding import PRIVATE
 from vgd_kernel.services.headless import Order
 from vgd_kernel.services.telemetry.logs import fields_of
+from vgd_kernel.system.http import LOOPBACK
 from vgd_server.local_users import LocalUsers
-
-LOOPBACK = "127.0.0.1"
 
 REFUSED = 400
 """HTTP status from which on a request has failed."""

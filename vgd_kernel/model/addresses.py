@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from urllib.parse import urlsplit
 
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.hosts import is_loopback
 
 LONGEST = 8192
 """Characters; web servers take no longer request line."""
@@ -24,7 +25,6 @@ _OVER_HTTP = ("mcp", "a2a")
 _PROTOCOLS = {"https": "http", "mqtts": "mqtt"}
 _PORTS = {"http": 80, "https": 443, "mqtt": 1883, "mqtts": 8883}
 _SCHEME = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*)://")
-_LOOPBACK = re.compile(r"localhost|127(\.\d+){3}|::1")
 
 
 class AddressError(FlowError):
@@ -82,7 +82,7 @@ class Address:
         if protocol and name in ("http", "https"):
             name, carrier = protocol, name
         if name in _OVER_HTTP:
-            carrier = carrier or ("http" if _LOOPBACK.fullmatch(host) else "https")
+            carrier = carrier or ("http" if is_loopback(host) else "https")
         if (protocol and name != protocol) or (name in _OVER_HTTP and carrier[:4] != "http"):
             raise AddressError(f"the address begins with {scheme[0]}; expected http(s)://.")
         return cls(_PROTOCOLS.get(name, name), f"{carrier or name}://{rest}", operation)
@@ -110,7 +110,7 @@ class Address:
     @property
     def is_local(self) -> bool:
         """Whether it names this machine's loopback."""
-        return bool(_LOOPBACK.fullmatch(urlsplit(self.url).hostname or ""))
+        return is_loopback(urlsplit(self.url).hostname or "")
 
     @property
     def place(self) -> tuple[str, str]:

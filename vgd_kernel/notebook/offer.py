@@ -12,6 +12,7 @@ from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.offers import address_of_entry
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.notebook.server import connect
+from vgd_kernel.system.http import origin_of
 
 if TYPE_CHECKING:
     from langchain_core.tools import BaseTool
@@ -109,8 +110,7 @@ def offer_of_flow(flow: Flow, id: str) -> Offer:
 
     def base() -> str:
         where = live()._inquire("run.http", node=id)
-        host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(where["host"], where["host"])  # noqa: S104
-        origin = f"http://{f'[{host}]' if ':' in host else host}:{where['port']}"
+        origin = origin_of(where["host"], where["port"])
         return "/".join(filter(None, (origin, where["root"].strip("/"), "offers")))
 
     def ask(node: str, question: str, /, **args: Any) -> Any:

@@ -17,6 +17,7 @@ import httpx
 
 from vgd_kernel.operator.document import too_large
 from vgd_kernel.operator.spec import GitFile, ResourceError
+from vgd_kernel.system.http import read_limited
 
 MOST_REDIRECTS = 5
 
@@ -71,12 +72,8 @@ class Fetcher:
             raise _failed(url, f"{answer.status_code} {answer.reason_phrase}")
         if (encoding := answer.headers.get("Content-Encoding", "identity")) != "identity":
             raise _failed(url, f"it came as {encoding[:20]}, though it was asked for uncompressed")
-        body = bytearray()
-        async for chunk in answer.aiter_raw():
-            body += chunk
-            if len(body) > self.limit_bytes:
-                raise too_large(f"the file at {_shown(url)} is too long", self.limit_bytes)
-        return bytes(body)
+        error = too_large(f"the file at {_shown(url)} is too long", self.limit_bytes)
+        return await read_limited(answer.aiter_raw(), self.limit_bytes, error)
 
     async def from_git(self, file: GitFile, authorization: str = "") -> bytes:
         """Return a file of one commit; nothing is checked out."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ipaddress
 import socket
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
@@ -16,6 +15,7 @@ from yarl import URL
 from vgd_kernel.app import Platform
 from vgd_kernel.model.errors import FlowError, PeerError
 from vgd_kernel.services.finding import ServerPlace
+from vgd_kernel.system.http import ANY_ADDRESS, is_loopback
 from vgd_server.access import allowed
 from vgd_server.base import Body, BodyError, VGDHandler
 from vgd_server.forwarding import ANSWER_S, API, ElsewhereError, who_asks
@@ -23,7 +23,6 @@ from vgd_server.page_proxy import Upstream, tickets_of
 from vgd_server.people import person_of
 
 _PATH = r"^(/[\w~@+-][\w.~@+-]*)*$"
-_ANY_ADDRESS = {"": "127.0.0.1", "0.0.0.0": "127.0.0.1", "::": "::1"}  # noqa: S104 - only read
 
 Find = Callable[[], Awaitable[Upstream]]
 
@@ -76,7 +75,7 @@ class PagesHandler(VGDHandler):
         # never the address that the request names: a ticket leads to this machine alone
         own = self.settings["vgd_settings"]().network.http_host
         host = own if listening["host"] == own else "127.0.0.1"
-        upstream = Upstream(_origin(_ANY_ADDRESS.get(host, host), listening["port"]))
+        upstream = Upstream(_origin(ANY_ADDRESS.get(host, host), listening["port"]))
         return below_root(listening, body.path), partial(_always, upstream)
 
     async def _of_deployment(self, body: PageBody) -> tuple[str, Find]:
@@ -124,16 +123,16 @@ async def deployed_upstream(platform: Platform, body: PageBody) -> Upstream:
     listening = await deployments.ask(body.deployment, "run.http", {"node": body.node})
     host = listening["host"]
     if listening["machine"] == socket.gethostname():
-        return Upstream(_origin(_ANY_ADDRESS.get(host, host), listening["port"]))
-    if _is_loopback(host) and (base := deployments.gateway.base_of(body.deployment)):
+        return Upstream(_origin(ANY_ADDRESS.get(host, host), listening["port"]))
+    if is_loopback(host) and (base := deployments.gateway.base_of(body.deployment)):
         return Upstream(base)
-    if _is_loopback(host):
+    if is_loopback(host):
         raise FlowError(
             f'"{body.deployment}" runs on {listening["machine"]} and listens on {host} only; '
             "expected an address that this server can reach. Upgrade its worker, or start it with "
             "VGD_HTTP_HOST=0.0.0.0, which opens the flow's port to that network."
         )
-    if host in _ANY_ADDRESS:
+    if host in ANY_ADDRESS:
         names = str(deployments.describe(body.deployment)["worker"]).split(", ")
         cards = [w for w in deployments.workers()["workers"] if w["name"] in names]
         host = cards[0]["address"].rpartition(":")[0] if len(cards) == 1 else listening["machine"]
@@ -148,13 +147,6 @@ def below_root(listening: Mapping[str, Any], path: str) -> str:
     """Return a path of a flow as its port serves it."""
     root = str(listening["root"]).strip("/")
     return f"/{root}{path}" if root else path
-
-
-def _is_loopback(host: str) -> bool:
-    try:
-        return ipaddress.ip_address(host).is_loopback
-    except ValueError:
-        return host == "localhost"
 
 
 ROUTES = [("/pages", PagesHandler)]

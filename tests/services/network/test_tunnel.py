@@ -7,9 +7,10 @@ from functools import partial
 import aiohttp
 import pytest
 
-from vgd_kernel.services.network.asgi import Routes, read_all
+from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.http_server import Listener, bind
 from vgd_kernel.services.network.tunnel import Tunnel, open_tunnel, read_frame, serve_tunnel
+from vgd_kernel.system.http import read_all
 
 pytestmark = pytest.mark.asyncio
 

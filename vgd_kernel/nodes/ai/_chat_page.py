@@ -16,7 +16,6 @@ import gzip
 import hashlib
 import json
 import re
-from collections import deque
 from collections.abc import Awaitable, Callable, Mapping
 from functools import cache
 from importlib.resources import files
@@ -25,6 +24,7 @@ from typing import Any
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.nodes.ai._chat_conversations import Conversations, StoreError
 from vgd_kernel.nodes.ai._chat_desk import DOING, IMAGE_BYTES, READING, ChatDesk
+from vgd_kernel.system.http import RateLimiter, TooLargeError, read_all
 
 PER_MINUTE_OF_ONE = 20
 PER_MINUTE_OF_ALL = 120
@@ -88,7 +88,8 @@ class ChatPage:
     def __init__(self, chat: Conversations) -> None:
         """Take the node's conversations."""
         self._chat = chat
-        self._messages: deque[tuple[float, str]] = deque()
+        self._rate_of_one = RateLimiter(PER_MINUTE_OF_ONE, strict=True)
+        self._rate_of_all = RateLimiter(PER_MINUTE_OF_ALL, strict=True)
         self._requests = 0
         # a character is at most two escapes of six bytes
         image_bytes = IMAGE_BYTES * 4 // 3 if chat.config.images else 0
@@ -135,27 +136,23 @@ class ChatPage:
             self._count_message(visitor)
         return _json(200, {"value": await ChatDesk(self._chat, visitor).question(name)(**args)})
 
-    async def _body(self, headers: Mapping[bytes, bytes], receive: Receive) -> bytearray:
-        body, length = bytearray(), int(headers.get(b"content-length", 0))
+    async def _body(self, headers: Mapping[bytes, bytes], receive: Receive) -> bytes:
+        length = headers.get(b"content-length", b"").decode("latin-1")
         try:
             async with asyncio.timeout(BODY_S):
-                while max(length, len(body)) <= self._most_bytes:
-                    event = await receive()
-                    body += event.get("body", b"")
-                    if not event.get("more_body") and len(body) <= self._most_bytes:
-                        return body
+                return await read_all(receive, self._most_bytes, length) or b""
         except TimeoutError:
             raise _RefusedError(408, f"the request took more than {BODY_S:g} s.") from None
-        raise _RefusedError(413, f"the request is larger than {self._most_bytes:,} bytes.")
+        except TooLargeError:
+            text = f"the request is larger than {self._most_bytes:,} bytes."
+            raise _RefusedError(413, text) from None
 
     def _count_message(self, visitor: str) -> None:
-        now_s, messages = self._chat.ctx.now(), self._messages
-        while messages and messages[0][0] <= now_s - 60:
-            messages.popleft()
-        own = sum(sender == visitor for _, sender in messages)
-        if own >= PER_MINUTE_OF_ONE or len(messages) >= PER_MINUTE_OF_ALL:
+        now_s = self._chat.ctx.now()
+        if self._rate_of_one.wait_s(visitor, now_s) or self._rate_of_all.wait_s("", now_s):
             raise _RefusedError(429, "too many messages were sent. Wait a minute.")
-        messages.append((now_s, visitor))
+        self._rate_of_one.count(visitor, now_s)
+        self._rate_of_all.count("", now_s)
 
 
 async def _page(headers: Mapping[bytes, bytes]) -> Answer:
@@ -169,7 +166,7 @@ async def _page(headers: Mapping[bytes, bytes]) -> Answer:
     return 200, own, page
 
 
-def _question(body: bytearray) -> tuple[str, dict[str, Any]]:
+def _question(body: bytes) -> tuple[str, dict[str, Any]]:
     try:
         asked = json.loads(body)
     except (ValueError, RecursionError):

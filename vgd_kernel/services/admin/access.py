@@ -13,12 +13,12 @@ from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from vgd_kernel.services.admin.pages import refuse_strange_pages
 from vgd_kernel.services.admin.request import User
 from vgd_kernel.services.rights.passwords import password_matches
 from vgd_kernel.services.runtime.config import ServeSettings
 from vgd_kernel.services.runtime.errors import RefusedError
 from vgd_kernel.services.runtime.files import RuntimeFiles
+from vgd_kernel.system.http import host_name, is_local_host, is_own_origin
 
 TOKEN_BYTES = 128
 """Random bytes of a token; Node-RED has as many."""
@@ -102,10 +102,22 @@ class Access:
         Raises:
             RefusedError: It is such a request.
         """
-        if not self.is_guarded and not self._settings.insecure:
-            cors, origin = self._settings.admin_cors, str(headers.get("origin", ""))
-            named = cors is not None and cors.names(origin)
-            refuse_strange_pages(headers, self._own_name, friend=origin if named else "")
+        if self.is_guarded or self._settings.insecure:
+            return
+        host, origin = str(headers.get("host", "")), headers.get("origin")
+        cors = self._settings.admin_cors
+        if host and not is_local_host(host, listens_on=self._own_name):
+            seen = f'is for the host "{host_name(host) or host}"; expected an address or localhost'
+        elif is_own_origin(origin, host) or (cors is not None and cors.names(str(origin))):
+            return
+        else:
+            seen = f"comes from a page of {origin}; expected none"
+        raise RefusedError(
+            f"the request {seen}, because nobody logs in here. Set VGD_ADMIN_TOKEN, or give "
+            "--insecure.",
+            status=403,
+            code="forbidden",
+        )
 
     def user(self, token: str | None, permission: str) -> User | None:
         """Return who asks; None when nobody has to log in.

@@ -13,13 +13,13 @@ from vgd_kernel.services.admin.access import UnauthorizedError
 from vgd_kernel.services.admin.api import AdminApi
 from vgd_kernel.services.admin.request import LIMIT_BYTES, AdminRequest, error_answer
 from vgd_kernel.services.admin.table import METRICS, ROUTES, WELCOME, AdminRoute
-from vgd_kernel.services.network.asgi import Answer, Receive, Serve, read_all
-from vgd_kernel.services.network.bodies import TooLargeError
+from vgd_kernel.services.network.asgi import Answer, Receive, Serve
 from vgd_kernel.services.network.cors import CorsSettings, with_headers
 from vgd_kernel.services.network.query import parse_query
 from vgd_kernel.services.network.requests import read_headers
 from vgd_kernel.services.network.routes import Match, allowed_methods, below, compile_route
 from vgd_kernel.services.runtime.errors import RefusedError
+from vgd_kernel.system.http import TooLargeError, read_all
 
 logger = logging.getLogger(__name__)
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ipaddress
 import logging
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager
@@ -22,6 +21,7 @@ from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.services.runtime import Runtime, RuntimeFiles
 from vgd_kernel.services.runtime.config import ServeSettings
 from vgd_kernel.services.runtime.entry_texts import EntryTexts
+from vgd_kernel.system.http import is_loopback
 
 logger = logging.getLogger(__name__)
 
@@ -113,7 +113,7 @@ class ServedRuntime:
         return Front(self._server, reserved if self._serve.admin else []).open(folder)
 
     def _refuse_strangers(self) -> None:
-        if self._serve.is_guarded or _is_loopback(self._host):
+        if self._serve.is_guarded or is_loopback(self._host):
             return
         open_to = f"the admin API on {self._host} is open to everybody who reaches this machine"
         if not self._serve.insecure:
@@ -144,13 +144,6 @@ class _Nothing:
 
     def find_socket(self, scope: object) -> None:
         """Return nothing."""
-
-
-def _is_loopback(host: str) -> bool:
-    try:
-        return ipaddress.ip_address(host).is_loopback
-    except ValueError:
-        return host == "localhost"
 
 
 __all__ = ("ServedRuntime",)

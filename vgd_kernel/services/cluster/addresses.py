@@ -7,21 +7,10 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.security.reasons import JOIN
+from vgd_kernel.system.http import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity
-
-LOOPBACK = "127.0.0.1"
-
-
-def is_local(host: str) -> bool:
-    """Tell whether only this machine can be reached at a host, or reaches it."""
-    if host == "localhost":
-        return True
-    try:
-        return ipaddress.ip_address(host.strip("[]")).is_loopback
-    except ValueError:
-        return False
 
 
 def overlap(first: str, second: str) -> bool:
@@ -45,7 +34,7 @@ def choose_identity(address: str, identity: Identity | None) -> Identity | None:
         PlatformError: The address needs an identity and there is none, or it is one without TLS.
     """
     if not address.startswith("tls://"):
-        if is_local(host_of(address)):
+        if is_loopback(host_of(address)):
             return None
         if identity is not None:
             raise PlatformError(
@@ -60,4 +49,4 @@ def choose_identity(address: str, identity: Identity | None) -> Identity | None:
     return identity
 
 
-__all__ = ("LOOPBACK", "choose_identity", "host_of", "is_local", "overlap")
+__all__ = ("choose_identity", "host_of", "overlap")

@@ -7,13 +7,14 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING, Protocol
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.cluster.addresses import choose_identity, is_local
+from vgd_kernel.services.cluster.addresses import choose_identity
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.cluster.dashboard import PAGE, has_bokeh
 from vgd_kernel.services.cluster.directory import DaskDirectory, OnCards, Sightings
 from vgd_kernel.services.cluster.embedded import EmbeddedCluster
 from vgd_kernel.services.cluster.meshing import leading
+from vgd_kernel.system.http import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.services.cluster.trust import Trust
@@ -152,7 +153,7 @@ class DaskCluster:
         """Let new machines join while the block runs, when others reach this one; give the port."""
         trust, host, port = self._trust, self._settings.listen, self._settings.join_port
         is_asked_for = self._mesh_settings is not None and self._mesh_settings.mesh == "on"
-        if trust is None or trust.authority is None or (is_local(host) and not is_asked_for):
+        if trust is None or trust.authority is None or (is_loopback(host) and not is_asked_for):
             yield 0
             return
         from vgd_kernel.services.cluster.joining import Door

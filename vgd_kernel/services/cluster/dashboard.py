@@ -13,7 +13,7 @@ from importlib.util import find_spec
 from typing import Any
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.cluster.addresses import LOOPBACK
+from vgd_kernel.system.http import LOOPBACK
 
 PAGE = "dashboard/status"
 """Where the Jupyter server has the first page, below its API."""

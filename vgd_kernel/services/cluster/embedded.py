@@ -21,7 +21,6 @@ from typing import IO, TYPE_CHECKING, Any
 import psutil  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.cluster.addresses import LOOPBACK, is_local
 from vgd_kernel.services.cluster.announcing import await_card
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings
@@ -29,6 +28,7 @@ from vgd_kernel.services.cluster.dashboard import Dashboard
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.services.cluster.ending import runs
 from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.system.http import LOOPBACK, is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.services.cluster.trust import Trust
@@ -97,7 +97,7 @@ class EmbeddedCluster:
         Raises:
             PlatformError: The scheduler cannot be started.
         """
-        if self._trust is None and not is_local(self._settings.listen):
+        if self._trust is None and not is_loopback(self._settings.listen):
             raise PlatformError(
                 f"VGD_LISTEN is {self._settings.listen}, which other machines reach, and this one "
                 "has no identity. Run `vgd ca init`, start the server again, and let each worker "
@@ -249,7 +249,7 @@ class EmbeddedCluster:
             "--scratch", str(self._scratch),
             "--embedded",
         ]  # fmt: skip
-        if is_local(self._settings.listen):
+        if is_loopback(self._settings.listen):
             arguments += ["--host", LOOPBACK]
         if self._trust is not None:
             folder = self._folder / "identities"

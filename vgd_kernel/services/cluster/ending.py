@@ -8,8 +8,8 @@ import time
 
 import psutil  # type: ignore[import-untyped]  # it has no types
 
-from vgd_kernel.services.cluster.addresses import is_local
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.system.http import is_loopback
 
 REFUSAL_LIMIT_S = 1.0
 """A machine that is there refuses a connection to a closed port at once."""
@@ -24,7 +24,7 @@ async def has_ended(card: WorkerCard, *, spare: bool = False) -> bool:
     On this machine it is ended, unless it is to be spared. On another one nobody listens on the
     port of a process that has ended, and its system says so.
     """
-    if is_local(card.host):
+    if is_loopback(card.host):
         return await asyncio.to_thread(_end, card.pid, spare=spare)
     try:
         async with asyncio.timeout(REFUSAL_LIMIT_S):

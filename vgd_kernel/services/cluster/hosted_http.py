@@ -18,15 +18,10 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.network import AsgiApp, HttpRoute, MessageSocket
 from vgd_kernel.services.cluster.addresses import overlap
 from vgd_kernel.services.network.answers import Receive, Send
-from vgd_kernel.services.network.http_server import (
-    LOOPBACK,
-    FlowHttpServer,
-    Listener,
-    bind,
-    routes_of,
-)
+from vgd_kernel.services.network.http_server import FlowHttpServer, Listener, bind, routes_of
 from vgd_kernel.services.network.port_holders import Holder, Role
 from vgd_kernel.services.network.tunnel import refuse
+from vgd_kernel.system.http import LOOPBACK
 
 RETRY_S = 1.0
 """How often a worker tries to get a port that it wants."""

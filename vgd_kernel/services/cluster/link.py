@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, Any, Self
 
 from vgd_kernel.model import errors
 from vgd_kernel.model.errors import FlowError, VgdError, WorkerLostError
-from vgd_kernel.services.cluster.addresses import is_local
 from vgd_kernel.services.cluster.card import PROTOCOL, WorkerCard
 from vgd_kernel.services.cluster.channel import Channel
 from vgd_kernel.services.cluster.errors import WorkerRefusedError
 from vgd_kernel.services.cluster.pulse import listen_to_pulse
 from vgd_kernel.services.network.tunnel import Streams, open_tunnel
 from vgd_kernel.services.security.reasons import JOIN, tls_reason
+from vgd_kernel.system.http import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity
@@ -230,7 +230,7 @@ def _context_for(card: WorkerCard, identity: Identity | None) -> ssl.SSLContext 
             f"the worker {card.name} has an identity, and this server has none; expected one of "
             "the same authority. Run `vgd ca init` here, and let the worker join again."
         )
-    if not is_local(card.host):
+    if not is_loopback(card.host):
         raise WorkerRefusedError(
             f"the worker {card.name} at {card.address} has no identity; expected one, since it is "
             f"on another machine. {JOIN}"

@@ -10,11 +10,11 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.services.cluster.addresses import LOOPBACK
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.security.reasons import tls_reason
+from vgd_kernel.system.http import LOOPBACK
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity

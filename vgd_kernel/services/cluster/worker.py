@@ -26,7 +26,6 @@ from vgd_kernel.model.edge_tables import EdgeTables
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.services import HeavyWork
-from vgd_kernel.services.cluster.addresses import LOOPBACK
 from vgd_kernel.services.cluster.announcing import leave_card
 from vgd_kernel.services.cluster.autonomy import Autonomy
 from vgd_kernel.services.cluster.card import CAPABILITIES, PROTOCOL, WorkerCard
@@ -53,6 +52,7 @@ from vgd_kernel.services.telemetry.readings import worker_samples
 from vgd_kernel.services.wires import Exchange
 from vgd_kernel.services.wires.sockets import Authorize
 from vgd_kernel.services.wires.spill import own_folder
+from vgd_kernel.system.http import LOOPBACK
 
 if TYPE_CHECKING:
     pass

@@ -10,13 +10,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.cluster.addresses import LOOPBACK, choose_identity, is_local
+from vgd_kernel.services.cluster.addresses import choose_identity
 from vgd_kernel.services.cluster.home import Home
 from vgd_kernel.services.cluster.reaching import route_to
 from vgd_kernel.services.edge_tables.table_file import TableFile
 from vgd_kernel.services.mesh.config import MeshSettings
 from vgd_kernel.services.security.reasons import JOIN
 from vgd_kernel.services.telemetry.config import TelemetrySettings
+from vgd_kernel.system.http import LOOPBACK, is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity
@@ -86,7 +87,7 @@ def used_identity(scheduler: str, identity: Identity | None) -> Identity | None:
 def _identity_for(options: WorkerOptions, address: str) -> Identity | None:
     identity = used_identity(options.scheduler, options.identity)
     if identity is None:
-        if not is_local(address):
+        if not is_loopback(address):
             raise PlatformError(
                 f"this worker would listen on {address} without an identity; expected an address "
                 f"of this machine alone. {JOIN}"

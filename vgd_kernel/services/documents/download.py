@@ -7,6 +7,8 @@ from typing import NamedTuple
 
 import httpx
 
+from vgd_kernel.system.http import limited
+
 TIMEOUT_S = 60.0
 
 
@@ -31,10 +33,9 @@ def download(url: str, most_bytes: int) -> Download:
                 raise ValueError(
                     f"its server answered {response.status_code} {response.reason_phrase}"
                 )
-            for part in response.iter_bytes():
+            too_large = ValueError(f"it is larger than {most_bytes >> 20} MB")
+            for part in limited(response.iter_bytes(), most_bytes, too_large):
                 data += part
-                if len(data) > most_bytes:
-                    raise ValueError(f"it is larger than {most_bytes >> 20} MB")
                 if time.monotonic() > deadline_s:
                     raise ValueError(f"it did not arrive within {TIMEOUT_S:g} s")
     except (httpx.HTTPError, httpx.InvalidURL) as error:

@@ -19,7 +19,6 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.network import AsgiApp
-from vgd_kernel.services.cluster.addresses import is_local
 from vgd_kernel.services.cluster.card import HTTP_TUNNEL
 from vgd_kernel.services.cluster.copies import Copy
 from vgd_kernel.services.cluster.errors import RouteConflictError
@@ -31,8 +30,9 @@ from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.claims import Claim
 from vgd_kernel.services.network.front import FrontLink
-from vgd_kernel.services.network.http_server import origin_of, root_of
+from vgd_kernel.services.network.http_server import root_of
 from vgd_kernel.services.network.tunnel import Tunnel, UnreachableError, refuse
+from vgd_kernel.system.http import is_loopback, origin_of
 
 if TYPE_CHECKING:
     from vgd_kernel.services.cluster.catalogue import Catalogue
@@ -240,14 +240,14 @@ class Gateway:
 
     def _is_here(self, worker: _Worker) -> bool:
         card = worker.link.card
-        return card.embedded or is_local(card.host) or card.host == worker.link.local_host
+        return card.embedded or is_loopback(card.host) or card.host == worker.link.local_host
 
     def _is_main_ceded(self, ports: Ports) -> bool:
         """Tell whether a worker of this machine opens ``http_port`` to callers that we do not."""
         settings = ports.settings
-        return is_local(settings.http_host) and any(
+        return is_loopback(settings.http_host) and any(
             worker.address[1] == settings.http_port != 0
-            and not is_local(worker.address[0])
+            and not is_loopback(worker.address[0])
             and not worker.link.card.embedded
             and self._is_here(worker)
             for worker in self._workers.values()
@@ -366,7 +366,9 @@ class Gateway:
 
     def _update_ports(self, ports: Ports) -> None:
         links = self._controller.links.values()
-        has_old_worker = any(is_local(e.card.host) and not e.card.can(HTTP_TUNNEL) for e in links)
+        has_old_worker = any(
+            is_loopback(e.card.host) and not e.card.can(HTTP_TUNNEL) for e in links
+        )
 
         # An older worker on this machine needs the port for itself. At the first start after an
         # upgrade it may have it already, before it is linked.

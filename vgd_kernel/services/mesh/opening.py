@@ -8,9 +8,9 @@ import logging
 from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.cluster.addresses import is_local
 from vgd_kernel.services.mesh.config import MeshSettings
 from vgd_kernel.services.security.reasons import JOIN
+from vgd_kernel.system.http import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.services.mesh.node import Mesh
@@ -22,7 +22,7 @@ logger = logging.getLogger(__name__)
 def is_wanted(settings: MeshSettings, host: str) -> bool:
     """Tell whether a process that listens on a host joins the mesh, if it has an identity."""
     if settings.mesh == "auto":
-        return bool(settings.bootstrap) or not is_local(host)
+        return bool(settings.bootstrap) or not is_loopback(host)
     return settings.mesh == "on"
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import html
 import logging
-import sys
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, Protocol
 
@@ -22,13 +21,7 @@ from vgd_kernel.model.streamed_body import StreamedBody
 from vgd_kernel.services.network.answers import Answer, Receive, Send, send_answer, until_gone
 from vgd_kernel.services.network.apps import Apps
 from vgd_kernel.services.network.asgi_socket import AsgiSocket
-from vgd_kernel.services.network.bodies import (
-    LIMIT_BYTES,
-    UPLOAD_LIMIT_BYTES,
-    TooLargeError,
-    is_parsed,
-    read_body,
-)
+from vgd_kernel.services.network.bodies import LIMIT_BYTES, UPLOAD_LIMIT_BYTES, is_parsed, read_body
 from vgd_kernel.services.network.claims import Claim
 from vgd_kernel.services.network.cors import CorsSettings, with_headers
 from vgd_kernel.services.network.requests import BODY_METHODS, describe, read_headers
@@ -39,6 +32,7 @@ from vgd_kernel.services.network.routes import (
     below,
     compile_route,
 )
+from vgd_kernel.system.http import TooLargeError, read_all
 
 logger = logging.getLogger(__name__)
 
@@ -389,35 +383,6 @@ class Routes:
             await opened.close()
 
 
-async def read_all(
-    receive: Receive, limit: int = sys.maxsize, length: str | None = None
-) -> bytes | None:
-    """Return the body of a request, None when its client went away.
-
-    Args:
-        receive: Gives the parts.
-        limit: Most bytes.
-        length: What the request says of it, its Content-Length.
-
-    Raises:
-        TooLargeError: It has more, or says so; what the client still sends is not kept.
-    """
-    if length and length.isdecimal() and int(length) > limit:
-        raise TooLargeError(int(length), limit)
-    parts, size = [], 0
-    while True:
-        event = await receive()
-        if event["type"] == "http.disconnect":
-            return None
-        if part := event.get("body", b""):
-            parts.append(part)  # one part alone is not copied below
-            size += len(part)
-        if size > limit:
-            raise TooLargeError(None, limit)
-        if not event.get("more_body"):
-            return b"".join(parts)
-
-
 __all__ = (
     "WATCH_AFTER_S",
     "Answer",
@@ -426,5 +391,4 @@ __all__ = (
     "Receive",
     "Routes",
     "Serve",
-    "read_all",
 )

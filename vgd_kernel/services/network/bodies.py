@@ -10,6 +10,7 @@ from vgd_kernel.model.errors import ExpressionError, FlowError
 from vgd_kernel.model.typed import parse_json
 from vgd_kernel.services.network.form_fields import put_field
 from vgd_kernel.services.network.query import parse_query
+from vgd_kernel.system.http import TooLargeError
 
 LIMIT_BYTES = 5 * 1024 * 1024
 """Largest JSON or form body; Node-RED's ``apiMaxLength`` has the same default."""
@@ -26,15 +27,6 @@ _MARK = "\ufeff"
 _WORD = r"[!#$%&'*+.^_`|~0-9a-zA-Z-]+"
 _KIND = re.compile(rf"{_WORD}/{_WORD}")
 _PARAMETERS = re.compile(rf'(?: *{_WORD} *= *(?:"(?:[^"\\]|\\.)*"|{_WORD}) *(?:;|\Z))*')
-
-
-class TooLargeError(FlowError):
-    """The body of a request is larger than is taken."""
-
-    def __init__(self, size: int | None, most: int) -> None:
-        """Take the size, when it is known, and the limit, both in bytes."""
-        seen = "the body" if size is None else f"a body of {size:,} bytes"
-        super().__init__(f"request entity too large: {seen}; expected at most {most:,} bytes.")
 
 
 def is_parsed(headers: dict[str, Any]) -> bool:
@@ -198,4 +190,4 @@ def _parts(content_type: str, body: bytes) -> tuple[dict[str, Any], list[dict[st
     return fields, files
 
 
-__all__ = ("LIMIT_BYTES", "UPLOAD_LIMIT_BYTES", "TooLargeError", "is_parsed", "read_body")
+__all__ = ("LIMIT_BYTES", "UPLOAD_LIMIT_BYTES", "is_parsed", "read_body")

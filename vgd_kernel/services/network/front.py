@@ -19,7 +19,7 @@ from typing import Any
 from vgd_kernel.model.network import AsgiApp
 from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.claims import Claim
-from vgd_kernel.services.network.http_server import LOOPBACK, FlowHttpServer
+from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.services.network.port_holders import Holder
 from vgd_kernel.services.network.tunnel import (
     Streams,
@@ -31,6 +31,7 @@ from vgd_kernel.services.network.tunnel import (
     serve_tunnel,
     write_frame,
 )
+from vgd_kernel.system.http import LOOPBACK
 
 HELLO_LIMIT_S = 5.0
 """A connection that does not show its token within this time is closed."""

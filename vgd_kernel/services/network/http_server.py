@@ -20,6 +20,7 @@ from vgd_kernel.model.network import AsgiApp, HttpRoute, MessageSocket
 from vgd_kernel.services.network.asgi import Mount, Routes
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.port_holders import Holder, PortHolders, Role
+from vgd_kernel.system.http import origin_of
 
 logger = logging.getLogger(__name__)
 
@@ -36,10 +37,6 @@ KEEP_ALIVE_S = 5
 CHECK_S = 5.0
 """How often is looked for requests that take too long; Node.js does it every 30 s."""
 
-LOOPBACK = "127.0.0.1"
-
-_ANY_ADDRESS = {"": LOOPBACK, "0.0.0.0": LOOPBACK, "::": "::1"}  # noqa: S104 - only read
-
 
 def root_of(settings: NetworkSettings) -> str:
     """Return what precedes all paths of flows, such as ``/api``; empty when nothing does."""
@@ -55,16 +52,6 @@ def routes_of(settings: NetworkSettings) -> Routes:
         cors=settings.http_node_cors,
         socket_wait_s=settings.inbound_websocket_timeout_s,
     )
-
-
-def origin_of(host: str, port: int) -> str:
-    """Return the URL at which a listening address is reached from its own machine.
-
-    >>> origin_of("0.0.0.0", 1880), origin_of("::", 80)
-    ('http://127.0.0.1:1880', 'http://[::1]:80')
-    """
-    host = _ANY_ADDRESS.get(host, host)
-    return f"http://[{host}]:{port}" if ":" in host else f"http://{host}:{port}"
 
 
 class FlowHttpServer:
@@ -301,11 +288,9 @@ __all__ = (
     "BACKLOG",
     "KEEP_ALIVE_S",
     "LARGEST_MESSAGE_BYTES",
-    "LOOPBACK",
     "FlowHttpServer",
     "Listener",
     "bind",
-    "origin_of",
     "root_of",
     "routes_of",
 )

@@ -23,9 +23,9 @@ import httpx
 
 from vgd_kernel.model.confinement import listed
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.cluster.addresses import is_local
 from vgd_kernel.services.secrets.config import SecretSettings
 from vgd_kernel.services.secrets.files import MOST_BYTES, read_secret
+from vgd_kernel.system.http import is_loopback, limited
 
 _OF_VAULT_ITSELF = frozenset({"auth", "sys", "identity", "cubbyhole"})
 """``auth/token/lookup-self`` would hand out our own token."""
@@ -53,7 +53,7 @@ class VaultApi:
         except httpx.InvalidURL:
             url = httpx.URL()
         if not url.host or not (
-            url.scheme == "https" or (url.scheme == "http" and is_local(url.host))
+            url.scheme == "https" or (url.scheme == "http" and is_loopback(url.host))
         ):
             raise PlatformError(
                 f"VGD_VAULT_ADDRESS is {settings.vault_address!r}; expected https://HOST:PORT of a "
@@ -121,16 +121,14 @@ class VaultApi:
                 f"{settings.vault_ca_file} cannot be used: {error}; expected certificates in PEM. "
                 "Correct VGD_VAULT_CA_FILE."
             ) from None
-        body = b""
+        too_large = PlatformError("Vault's answer has more than 1 MiB; expected less.")
         try:
             with httpx.stream(
                 method, f"{settings.vault_address.rstrip('/')}/v1/{path}", verify=trust,
                 headers={name.encode(): value.encode() for name, value in headers.items() if value},
                 timeout=settings.vault_timeout_s, trust_env=False, **request,
             ) as answer:  # fmt: skip
-                for chunk in answer.iter_bytes():
-                    if len(body := body + chunk) > MOST_BYTES:
-                        raise PlatformError("Vault's answer has more than 1 MiB; expected less.")
+                body = b"".join(limited(answer.iter_bytes(), MOST_BYTES, too_large))
         except httpx.HTTPError as error:
             raise _AwayError(
                 f"Vault does not answer at {settings.vault_address}: {error or 'no reason'}; "

@@ -23,7 +23,6 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.hashes import SHA256
 
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.services.cluster.addresses import is_local
 from vgd_kernel.services.security.identity import AUTHORITY
 from vgd_kernel.services.security.names import check_name
 from vgd_kernel.services.servers import etcd as steps
@@ -38,6 +37,7 @@ from vgd_kernel.services.servers.seat import Address, Seat, choose_place, own_fo
 from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.services.store.lock import lock
 from vgd_kernel.services.store.recording import is_replica
+from vgd_kernel.system.http import is_loopback
 
 SECRET_BYTES = 16
 FINGERPRINT_BYTES = 32
@@ -257,7 +257,7 @@ def _require_room(new: Status, others: list[Status]) -> None:
                 f"and address (VGD_SERVER_NAME, VGD_SERVER_PORT). If this one replaces it, run "
                 f"`vgd servers remove {other.name}` first."
             )
-        if is_local(address.host) != is_local(Address.parse(other.address).host):
+        if is_loopback(address.host) != is_loopback(Address.parse(other.address).host):
             raise GroupError(
                 f"{address} and {other.address} cannot reach each other; expected addresses of one "
                 "network. Set VGD_LISTEN to the address at which the others reach this machine."

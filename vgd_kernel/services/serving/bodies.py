@@ -6,11 +6,12 @@ import asyncio
 from typing import Annotated, Any, TypeVar
 
 import msgspec
-from starlette.requests import ClientDisconnect, Request
+from starlette.requests import Request
 from starlette.responses import Response
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.serving.errors import DataError, TooLargeError, brief
+from vgd_kernel.system import http
 
 BodyT = TypeVar("BodyT")
 
@@ -49,18 +50,17 @@ async def read(request: Request, kind: type[BodyT]) -> BodyT:
     Raises:
         DataError: It is too large, too slow, or not of this kind.
     """
-    body, size = bytearray(), int(request.headers.get("content-length", 0))
+    length = request.headers.get("content-length")
     try:
         async with asyncio.timeout(BODY_LIMIT_S):
-            if size <= MOST_BODY_BYTES:
-                async for chunk in request.stream():
-                    body += chunk
-                    if (size := len(body)) > MOST_BODY_BYTES:
-                        break
-    except (TimeoutError, ClientDisconnect):
-        raise DataError(f"the request did not arrive whole within {BODY_LIMIT_S:g} s.") from None
-    if size > MOST_BODY_BYTES:
-        raise TooLargeError("the request has more than 16 MiB. Send its rows in several requests.")
+            body = await http.read_all(request.receive, MOST_BODY_BYTES, length)
+    except TimeoutError:
+        body = None
+    except http.TooLargeError:
+        text = "the request has more than 16 MiB. Send its rows in several requests."
+        raise TooLargeError(text) from None
+    if body is None:
+        raise DataError(f"the request did not arrive whole within {BODY_LIMIT_S:g} s.")
     try:
         return msgspec.json.decode(body.removeprefix(b"\xef\xbb\xbf"), type=kind)
     except RecursionError:

@@ -7,21 +7,14 @@ and refuses what a web page of elsewhere makes a browser send there.
 from __future__ import annotations
 
 import hmac
-import ipaddress
 
 from starlette.responses import JSONResponse
 from starlette.types import ASGIApp, Receive, Scope, Send
 
+from vgd_kernel.system.http import is_local_host, is_own_origin
+
 OPEN_PATHS = frozenset({"/health", "/v2/health/live", "/v2/health/ready", "/docs", "/openapi.json"})
 """Probes carry no token, and the documentation is where people enter theirs."""
-
-
-def is_loopback(host: str) -> bool:
-    """Tell whether a host can only be this machine."""
-    try:
-        return ipaddress.ip_address(host.strip("[]")).is_loopback
-    except ValueError:
-        return host.lower() == "localhost"
 
 
 class Gate:
@@ -44,9 +37,9 @@ class Gate:
                 return None
             error = "the token is missing or wrong; expected the header Authorization: Bearer TOKEN"
             return JSONResponse({"error": error}, 401, {"WWW-Authenticate": "Bearer"})
-        host, origin = headers.get(b"host", b"localhost"), headers.get(b"origin")
-        name = (host if host.endswith(b"]") else host.rsplit(b":", 1)[0]).decode("latin-1")
-        if (name == "127.0.0.1" or is_loopback(name)) and origin in (None, b"http://" + host):
+        host, origin = headers.get(b"host", b"localhost").decode("latin-1"), headers.get(b"origin")
+        page = None if origin is None else origin.decode("latin-1")
+        if is_local_host(host) and is_own_origin(page, host):
             return None
         error = (
             "the request names another host or origin; expected localhost, since this service has "
@@ -55,4 +48,4 @@ class Gate:
         return JSONResponse({"error": error}, 403)
 
 
-__all__ = ("OPEN_PATHS", "Gate", "is_loopback")
+__all__ = ("OPEN_PATHS", "Gate")

@@ -17,6 +17,7 @@ from vgd_kernel.services.serving.errors import brief
 from vgd_kernel.services.serving.mlflow_files import Imported, files_of, read_model
 from vgd_kernel.services.serving.registry import Registry
 from vgd_kernel.services.serving.versions import Version
+from vgd_kernel.system.http import limited
 
 EXPERIMENT = "VisualGridDev"
 """Holds a run for each exported version, since MLflow keeps files and metrics with runs."""
@@ -174,21 +175,19 @@ class _Server:
         return _object(self._request("POST", f"api/2.0/mlflow/{method}", json=body), strict=True)
 
     def _request(self, verb: str, path: str, **request: Any) -> bytes:
-        where, body = f"the MLflow server at {self._client.base_url.netloc.decode()}", bytearray()
+        where = f"the MLflow server at {self._client.base_url.netloc.decode()}"
+        too_large = RequestError(f"{where} sends more than 2 GiB for one file.")
         try:
             with self._client.stream(verb, path, **request) as response:
-                for chunk in response.iter_bytes():
-                    body += chunk
-                    if len(body) > MOST_FILE_BYTES:
-                        raise RequestError(f"{where} sends more than 2 GiB for one file.")
+                body = b"".join(limited(response.iter_bytes(), MOST_FILE_BYTES, too_large))
         except httpx.HTTPError as error:
             raise RequestError(f"{where} cannot be reached: {brief(error)}.") from None
         if response.status_code != 200:
-            refusal = _object(bytes(body), strict=False)
+            refusal = _object(body, strict=False)
             reason = refusal.get("message") or response.reason_phrase
             code = str(refusal.get("error_code", ""))
             raise RequestError(f"{where} answered {response.status_code}: {reason}", code=code)
-        return bytes(body)
+        return body
 
 
 def _object(body: bytes, *, strict: bool) -> dict[str, Any]:

@@ -19,11 +19,11 @@ from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.serving.api import make_app
 from vgd_kernel.services.serving.batching import Capacity
 from vgd_kernel.services.serving.dask_replicas import DaskReplicas
-from vgd_kernel.services.serving.gate import is_loopback
 from vgd_kernel.services.serving.jobs import Jobs
 from vgd_kernel.services.serving.predictor import Predictor
 from vgd_kernel.services.serving.registry import Registry
 from vgd_kernel.services.serving.replicas import StartReplica, ThreadReplica
+from vgd_kernel.system.http import is_loopback
 
 DRAIN_LIMIT_S = 10
 """How long requests under way may take when the service ends."""

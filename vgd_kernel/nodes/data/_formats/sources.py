@@ -19,6 +19,7 @@ from urllib.parse import unquote, urlsplit
 
 from vgd_kernel.model.folders import current
 from vgd_kernel.nodes.data._formats.terms import Format, Options, TableError, listed
+from vgd_kernel.system.http import limited
 
 SUFFIXES: dict[str, Format] = {
     **dict.fromkeys((".csv", ".tsv", ".tab", ".txt"), "csv"),
@@ -216,11 +217,10 @@ def _saved(
     name: str, origin: str, pieces: Iterable[bytes], scratch: Path, options: Options
 ) -> Source:
     path, size = scratch / str(len(list(scratch.iterdir()))), 0
+    too_large = TableError(f"{name} has more than {MOST_BYTES // 2**30} GiB. Split it.")
     with path.open("wb") as file:
-        for piece in pieces:
+        for piece in limited(pieces, MOST_BYTES, too_large):
             size += file.write(piece)
-            if size > MOST_BYTES:
-                raise TableError(f"{name} has more than {MOST_BYTES // 2**30} GiB. Split it.")
             options.progress(f"{name}: {size / 1e6:,.0f} MB")
     return Source(name, path, origin)
 

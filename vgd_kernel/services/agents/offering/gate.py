@@ -9,19 +9,18 @@ from __future__ import annotations
 
 import hashlib
 import hmac
-import ipaddress
 import math
 import secrets
 from collections.abc import Mapping
 from dataclasses import dataclass
-from urllib.parse import urlsplit
 
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.offers import Terms
+from vgd_kernel.system.http import RateLimiter, is_local_host, is_loopback, is_own_origin
 
 MOST_CALLERS = 10_000
-"""Whose rate and token are remembered; beyond these the oldest is forgotten."""
+"""Whose token is remembered; beyond these the oldest is forgotten."""
 
 PASS_DAYS = 1 / 24
 
@@ -70,7 +69,7 @@ class Gate:
         self._signing = hashlib.sha256(f"vgd offer {terms.key}".encode()).digest()
         self._passing = secrets.token_bytes(32)
         self._known: dict[str, Caller] = {}
-        self._allowances: dict[str, tuple[float, float]] = {}
+        self._rate = RateLimiter(terms.per_minute)
 
     def token(self, caller: str, days: float = 30) -> str:
         """Return a token that names a caller; a new key ends all of them.
@@ -147,15 +146,14 @@ class Gate:
 
     def _check_keyless(self, headers: Mapping[str, str], peer: str) -> None:
         """Keep other machines out, and pages in a browser that reach here by DNS rebinding."""
-        host, origin = _host(f"//{headers.get('host', '')}"), headers.get("origin")
-        if not self._terms.is_public and not (_is_loopback(peer) and _is_loopback(host)):
+        host, origin = headers.get("host", ""), headers.get("origin")
+        if not self._terms.is_public and not (is_loopback(peer) and is_local_host(host)):
             raise RefusalError(
                 403,
                 "the offer has no key, so only its own machine may call it, as localhost. Give it "
                 "a key, or let other machines in.",
             )
-        is_own = origin is None or _host(origin) == host
-        if not is_own and not (_is_loopback(host) and _is_loopback(_host(origin or ""))):
+        if not is_own_origin(origin, host, any_port=True):
             text = "a page of another site calls an offer that has no key; expected a key."
             raise RefusalError(403, text)
 
@@ -169,29 +167,10 @@ class Gate:
         if not most:
             return
         name = f"{ANONYMOUS} {peer}" if caller.name == ANONYMOUS else caller.name
-        left, then_s = self._allowances.pop(name, (most, now_s))
-        left = min(most, left + (now_s - then_s) * most / 60)
-        self._allowances[name] = (left - 1 if left >= 1 else left, now_s)
-        if len(self._allowances) > MOST_CALLERS:
-            del self._allowances[next(iter(self._allowances))]
-        if left < 1:
-            wait_s = math.ceil((1 - left) * 60 / most)
+        if wait_s := math.ceil(self._rate.wait_s(name, now_s)):
             text = f"too many requests; expected at most {most:,} a minute. Wait {wait_s} s."
             raise RefusalError(429, text, {"Retry-After": str(wait_s)})
-
-
-def _host(url: str) -> str:
-    try:
-        return urlsplit(url).hostname or ""
-    except ValueError:
-        return ""
-
-
-def _is_loopback(host: str) -> bool:
-    try:
-        return ipaddress.ip_address(host.removeprefix("::ffff:")).is_loopback
-    except ValueError:
-        return host == "localhost"
+        self._rate.count(name, now_s)
 
 
 __all__ = ("ANONYMOUS", "Caller", "Gate", "RefusalError")

@@ -19,6 +19,7 @@ from vgd_kernel.services.agents.offering.calls import Calls
 from vgd_kernel.services.agents.offering.catalogue import Catalogue
 from vgd_kernel.services.agents.offering.gate import Gate, RefusalError
 from vgd_kernel.services.agents.offering.offering import BASE, CALLER, CARD, Offering
+from vgd_kernel.system.http import TooLargeError, read_all
 
 MOST_REQUEST_BYTES = 4 * 1024 * 1024
 """The limit of MCP's SDKs."""
@@ -164,19 +165,14 @@ class Front:
 
 async def _whole_body(headers: Mapping[str, str], receive: Receive) -> Receive:
     """Read the body up to its limit; return what gives it once more, and then what follows."""
-    declared = headers.get("content-length", "")
-    body, message = bytearray(), {"type": "http.request", "more_body": True}
-    while message.get("more_body"):
-        if max(len(body), int(declared) if declared.isdecimal() else 0) > MOST_REQUEST_BYTES:
-            break
-        message = dict(await receive())
-        if message["type"] != "http.request":
-            raise RefusalError(400, "the caller left before its request was complete.")
-        body += message.get("body", b"")  # type: ignore[arg-type]
-    if message.get("more_body") or len(body) > MOST_REQUEST_BYTES:
+    try:
+        body = await read_all(receive, MOST_REQUEST_BYTES, headers.get("content-length"))
+    except TooLargeError:
         text = f"the request is too large; expected at most {MOST_REQUEST_BYTES // 2**20} MB."
-        raise RefusalError(413, text)
-    pending = [{"type": "http.request", "body": bytes(body), "more_body": False}]
+        raise RefusalError(413, text) from None
+    if body is None:
+        raise RefusalError(400, "the caller left before its request was complete.")
+    pending = [{"type": "http.request", "body": body, "more_body": False}]
 
     async def replay() -> Mapping[str, Any]:
         return pending.pop() if pending else await receive()

@@ -1,0 +1,204 @@
+"""What HTTP servers and clients share: the host and origin guard, size limits and rate limits.
+
+A server without authentication has to keep other sites' web pages out, because a browser sends the
+requests of any page to this machine. Such a page is recognized by its ``Origin`` header, and a page
+whose own name was pointed at this machine (DNS rebinding) by its ``Host`` header. Programs send no
+``Origin`` and ask for an IP address or for ``localhost``. Malformed headers are refused.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+import sys
+from collections import OrderedDict, deque
+from collections.abc import AsyncIterable, Awaitable, Callable, Iterable, Iterator, Mapping
+from typing import Any
+from urllib.parse import urlsplit
+
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.hosts import is_loopback
+
+LOOPBACK = "127.0.0.1"
+
+ANY_ADDRESS = {"": LOOPBACK, "0.0.0.0": LOOPBACK, "::": "::1"}  # noqa: S104 - only read
+"""The wildcard addresses, each with the address that reaches its listener on the same machine."""
+
+MOST_CLIENTS = 10_000
+"""How many clients a `RateLimiter` tracks; beyond that it forgets the least recent one."""
+
+_DEFAULT_PORTS = {"http": 80, "https": 443}
+
+
+def origin_of(host: str, port: int) -> str:
+    """Return the URL at which a listening address is reached from its own machine.
+
+    >>> origin_of("0.0.0.0", 1880), origin_of("::", 80)
+    ('http://127.0.0.1:1880', 'http://[::1]:80')
+    """
+    host = ANY_ADDRESS.get(host, host)
+    return f"http://[{host}]:{port}" if ":" in host else f"http://{host}:{port}"
+
+
+def _split(authority: str) -> tuple[str, int | None]:
+    """Split ``HOST[:PORT]``; the host is lowercase, and empty if the text is anything else."""
+    try:
+        parts = urlsplit(f"//{authority}")
+        if parts.netloc == authority and "@" not in authority:
+            return parts.hostname or "", parts.port
+    except ValueError:
+        pass
+    return "", None
+
+
+def host_name(host: str) -> str:
+    """Return the lowercase name or address in a ``Host`` header; empty if it is malformed."""
+    return _split(host)[0]
+
+
+def is_local_host(host: str, *, listens_on: str | None = None) -> bool:
+    """Return whether a ``Host`` header names this machine in a way that DNS rebinding cannot.
+
+    Args:
+        host: The header.
+        listens_on: For a server that may be reached in other ways than by loopback, the host it was
+            told to listen on. That name, every IP address and ``*.localhost`` are then accepted.
+    """
+    name = host_name(host)
+    if is_loopback(name) or name == "localhost.":
+        return True
+    if listens_on is None or not name:
+        return False
+    try:
+        ipaddress.ip_address(name)
+    except ValueError:
+        return name == listens_on.lower() or name.removesuffix(".").endswith(".localhost")
+    return True
+
+
+def is_own_origin(origin: str | None, host: str, *, any_port: bool = False) -> bool:
+    """Return whether a request comes from a program or from one of the server's own pages.
+
+    Args:
+        origin: The ``Origin`` header, None if there is none.
+        host: The ``Host`` header.
+        any_port: Also accept pages of other servers on the same host, under any loopback name.
+    """
+    if origin is None:
+        return True
+    scheme, _, authority = origin.lower().partition("://")
+    (page, page_port), (name, port) = _split(authority), _split(host)
+    if not page:
+        return False
+    if any_port:
+        return page == name or (is_local_host(authority) and is_local_host(host))
+    default = _DEFAULT_PORTS.get(scheme)
+    return (page, page_port or default) == (name, port or default)
+
+
+def limited(chunks: Iterable[bytes], limit: int, too_large: Exception) -> Iterator[bytes]:
+    """Yield the chunks of a download, and raise an error once they exceed a limit in bytes."""
+    for chunk in chunks:
+        if (limit := limit - len(chunk)) < 0:
+            raise too_large
+        yield chunk
+
+
+async def read_limited(chunks: AsyncIterable[bytes], limit: int, too_large: Exception) -> bytes:
+    """Return a whole asynchronous download; see `limited`."""
+    body = bytearray()
+    async for chunk in chunks:
+        body += chunk
+        if len(body) > limit:
+            raise too_large
+    return bytes(body)
+
+
+class TooLargeError(FlowError):
+    """The body of a request is larger than is taken."""
+
+    def __init__(self, size: int | None, most: int) -> None:
+        """Take the size, when it is known, and the limit, both in bytes."""
+        seen = "the body" if size is None else f"a body of {size:,} bytes"
+        super().__init__(f"request entity too large: {seen}; expected at most {most:,} bytes.")
+
+
+async def read_all(
+    receive: Callable[[], Awaitable[Mapping[str, Any]]],
+    limit: int = sys.maxsize,
+    length: str | None = None,
+) -> bytes | None:
+    """Return the body of an ASGI request, None when its client went away.
+
+    Args:
+        receive: Gives the parts.
+        limit: Most bytes.
+        length: What the request says of it, its Content-Length.
+
+    Raises:
+        TooLargeError: It has more, or says so; what the client still sends is not kept.
+    """
+    if length and length.isdecimal() and int(length) > limit:
+        raise TooLargeError(int(length), limit)
+    parts, size = [], 0
+    while True:
+        event = await receive()
+        if event["type"] == "http.disconnect":
+            return None
+        if part := event.get("body", b""):
+            parts.append(part)  # one part alone is not copied below
+            size += len(part)
+        if size > limit:
+            raise TooLargeError(None, limit)
+        if not event.get("more_body"):
+            return b"".join(parts)
+
+
+class RateLimiter:
+    """Gives each client a number of slots; an admitted request occupies one for a while."""
+
+    def __init__(self, per_minute: int, *, strict: bool = False) -> None:
+        """Set the rate.
+
+        Args:
+            per_minute: The number of slots; positive.
+            strict: A slot is free after 60 s, so no minute has more requests (a sliding window).
+                Otherwise slots become free evenly, also right after a burst (a token bucket).
+        """
+        self._per_minute = per_minute
+        self._strict = strict
+        self._free_at: OrderedDict[str, deque[float]] = OrderedDict()
+
+    def wait_s(self, client: str, now_s: float) -> float:
+        """Return how long a client has to wait before its next request; 0 if it need not."""
+        slots = self._free_at.get(client, ())
+        return max(0.0, slots[0] - now_s) if len(slots) == self._per_minute else 0.0
+
+    def count(self, client: str, now_s: float) -> None:
+        """Record a request that was admitted."""
+        clients = self._free_at
+        slots = clients.pop(client, None) or deque(maxlen=self._per_minute)
+        if self._strict:
+            slots.append(now_s + 60)
+        else:
+            slots.append(max(now_s, slots[-1] if slots else now_s) + 60 / self._per_minute)
+        while slots[0] < now_s:
+            slots.popleft()
+        clients[client] = slots
+        while len(clients) > MOST_CLIENTS or next(iter(clients.values()))[-1] < now_s:
+            clients.popitem(last=False)
+
+
+__all__ = (
+    "ANY_ADDRESS",
+    "LOOPBACK",
+    "RateLimiter",
+    "TooLargeError",
+    "host_name",
+    "is_local_host",
+    "is_loopback",
+    "is_own_origin",
+    "limited",
+    "origin_of",
+    "read_all",
+    "read_limited",
+)
