@@ -36,6 +36,7 @@ from vgd_kernel.operator.status import (
 from vgd_kernel.services.cluster.catalogue import check_placing
 from vgd_kernel.services.kubernetes.api import FLOW, Json, KubernetesApi, KubernetesError
 from vgd_kernel.services.security.certificates import key_to_pem, make_request, new_key, to_pem
+from vgd_kernel.system.retry import backoff_s
 
 FINALIZER = "visualgriddev.io/deployment"
 
@@ -98,9 +99,9 @@ class Reconciler:
 
     async def run(self) -> None:
         """Make passes until the resource is gone."""
-        pause_s, synced_s = 0.0, time.monotonic()
+        failures, synced_s = 0, time.monotonic()
         while True:
-            if pause_s or time.monotonic() - synced_s > RESYNC_S:
+            if failures or time.monotonic() - synced_s > RESYNC_S:
                 self._objects.forget()
                 self._certified, synced_s = (0, None, ""), time.monotonic()
             self._woken.clear()
@@ -110,14 +111,14 @@ class Reconciler:
                     await self._pass(resource)
                 elif not self._woken.is_set():
                     return
-                pause_s = 0.0
+                failures = 0
             except Exception as error:  # noqa: BLE001 - boundary: one flow does not stop the others
-                pause_s = min(LONGEST_PAUSE_S, max(GATHER_S, 2 * pause_s))
+                failures += 1
                 self._deploying.retry()
                 await self._report_failure(error)
-            await asyncio.sleep(pause_s or GATHER_S)
+            await asyncio.sleep(backoff_s(max(0, failures - 1), GATHER_S, LONGEST_PAUSE_S))
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(0 if pause_s else self._look_s - GATHER_S):
+                async with asyncio.timeout(0 if failures else self._look_s - GATHER_S):
                     await self._woken.wait()
 
     async def _pass(self, resource: Json) -> None:

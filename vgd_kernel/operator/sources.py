@@ -11,6 +11,7 @@ from vgd_kernel.operator.fetching import Fetcher
 from vgd_kernel.operator.manifests import PART_OF
 from vgd_kernel.operator.objects import Objects
 from vgd_kernel.operator.spec import FlowFrom, KeyRef, ResourceError
+from vgd_kernel.system.retry import backoff_s
 
 RETRY_S = 10.0
 """Until a fetch that failed is tried again; twice as long each time, up to its interval."""
@@ -26,7 +27,7 @@ class Sources:
         self._asked: tuple[FlowFrom, str] | None = None
         self._fetched: bytes | ResourceError = b""
         self._due_s = -math.inf
-        self._retry_s = RETRY_S
+        self._failures = 0
 
     async def flow_file(self, source: FlowFrom) -> str:
         """Return the text of a flow file; one from the network is fetched once an interval."""
@@ -58,10 +59,10 @@ class Sources:
                 self._fetched = await self._fetcher.from_url(source.url, header)
             else:
                 self._fetched = await self._fetcher.from_git(source.git, header)
-            self._retry_s = RETRY_S
+            self._failures = 0
         except ResourceError as error:
-            self._fetched, pause_s = error, min(pause_s, self._retry_s)
-            self._retry_s = 2 * pause_s
+            self._fetched, pause_s = error, backoff_s(self._failures, RETRY_S, pause_s)
+            self._failures += 1
         self._asked, self._due_s = (source, header), time.monotonic() + pause_s
 
     async def _value(self, kind: str, reference: KeyRef) -> bytes:

@@ -25,6 +25,7 @@ from typing import IO, Any, NamedTuple
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.telemetry.logs import about
+from vgd_kernel.system.retry import backoff_s
 
 START_LIMIT_S = 60.0
 """Time until it listens; two to five seconds are usual."""
@@ -197,7 +198,7 @@ async def keep_running(start: Callable[[], HeadlessServer]) -> None:
     Args:
         start: Starts it; called in a thread, again whenever the server has ended.
     """
-    pause_s = 0.5
+    short_lives = 0
     while True:
         began = time.monotonic()
         try:
@@ -211,8 +212,8 @@ async def keep_running(start: Callable[[], HeadlessServer]) -> None:
         except ServerError as error:
             logger.warning("%s", error)
         lived_s = time.monotonic() - began
-        pause_s = 0.5 if lived_s > START_LIMIT_S else min(LONGEST_PAUSE_S, 2 * pause_s)
-        await asyncio.sleep(pause_s)
+        short_lives = 0 if lived_s > START_LIMIT_S else short_lives + 1
+        await asyncio.sleep(backoff_s(short_lives, 0.5, LONGEST_PAUSE_S))
 
 
 __all__ = (

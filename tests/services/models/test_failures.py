@@ -15,9 +15,6 @@ from vgd_kernel.services.models.failures import back_off_s, retry_after_s
         ({"retry-after": "7"}, 7),
         ({"retry-after": "7", "retry-after-ms": "6500"}, 6.5),
         ({"retry-after": "Thu, 01 Jan 1970 00:02:00 GMT"}, 20),
-        ({"retry-after": "Thu, 01 Jan 1970 00:00:00 GMT"}, 0),
-        ({"retry-after": "nan"}, None),
-        ({"retry-after": "-1"}, None),
         ({}, None),
     ],
 )

@@ -20,6 +20,7 @@ from vgd_kernel.model.people import LASTING
 from vgd_kernel.model.pieces import TEXT, Pieces
 from vgd_kernel.nodes.agents._calling import CallingNode, answered, router_of
 from vgd_kernel.nodes.agents._remote_agent import RemoteAgent
+from vgd_kernel.system.retry import backoff_s
 
 MOST_TASKS = 10_000
 """Open at one node; further messages wait, and with them the sources of the flow."""
@@ -142,7 +143,7 @@ class OpenTasks:
         agent = self._agent
         push = {"url": agent.push_url, "token": task.token} if agent.push_url else None
         patience_s = min(PATIENCE_S, agent.link.target.policy.timeout_s / 2)
-        pause_s, complaint = 0.25, ""
+        first_s, looks, complaint = 0.25, 0, ""
         while True:
             follows = pieces.is_heard or not (task.id or push)
             options = {"push": push, "patience_s": patience_s * follows, "said": task.said}
@@ -168,7 +169,7 @@ class OpenTasks:
                     return reply
                 push, complaint = None, ""  # the agent has the address now
                 if agent.push_url:
-                    pause_s = agent.look_every_s
+                    first_s = agent.look_every_s
             left_s = task.time + self._limit_s - self._ctx.time()
             if left_s <= 0:
                 raise CallFailedError(
@@ -177,10 +178,11 @@ class OpenTasks:
                     "ETIMEDOUT",
                 )
             if not (follows and pieces.is_heard):
+                pause_s = backoff_s(looks, first_s, agent.look_every_s)
                 with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(min(pause_s, agent.look_every_s, left_s)):
+                    async with asyncio.timeout(min(pause_s, left_s)):
                         await task.notified.wait()
-                pause_s = min(2 * pause_s, agent.look_every_s)
+                looks += 1
 
     def _thread(self, msg: Message) -> dict[str, str]:
         """Return the context that a message goes on with, and the task that it answers."""

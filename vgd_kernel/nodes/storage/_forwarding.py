@@ -17,6 +17,7 @@ from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.receipts import Receipt, Route, route_behind
 from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.nodes.storage._storing import Storing
+from vgd_kernel.system.retry import backoff_s
 
 BATCH = 100
 LONGEST_PAUSE_S = 60.0
@@ -139,11 +140,11 @@ class Forwarding:
                 self._send(delivery)
             await self._wait(timeout_s, lambda: not any(it.is_waiting for it in group))  # noqa: B023 - called at once
             if any(it.is_waiting for it in group):
-                timeout_s = min(2 * timeout_s, LONGEST_WAIT_S)
+                timeout_s = backoff_s(1, timeout_s, LONGEST_WAIT_S)
             group = [it for it in group if not self._is_settled(it)]
             if group:
                 self._show(group[0].error if self._route.ends else "not wired to anything")
-                pause_s = min(2.0 ** min(failures, 10), LONGEST_PAUSE_S)
+                pause_s = backoff_s(failures, 1.0, LONGEST_PAUSE_S)
                 await self._wait(pause_s, lambda: all(it.is_delivered for it in group))  # noqa: B023 - as above
                 group = [it for it in group if not self._is_settled(it)]
                 failures += 1

@@ -13,6 +13,7 @@ from vgd_kernel.services.cluster.home import Home
 from vgd_kernel.services.cluster.host import FlowHost
 from vgd_kernel.services.cluster.membership import Membership
 from vgd_kernel.services.cluster.self_report import SelfReport
+from vgd_kernel.system.retry import backoff_s
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity
@@ -59,13 +60,13 @@ class Autonomy:
         from vgd_kernel.services.cluster.returning import knock
 
         assert self._identity is not None
-        pause_s = KNOCK_S[0]
+        knocks = 0
         while not self.is_revoked:
-            await asyncio.sleep(pause_s)
+            await asyncio.sleep(backoff_s(knocks, *KNOCK_S))
             if not self.is_alone:
-                pause_s, self._refusal = KNOCK_S[0], ""
+                knocks, self._refusal = 0, ""
                 continue
-            pause_s = min(2 * pause_s, KNOCK_S[1])
+            knocks += 1
             welcome = await knock(self._identity)
             if welcome.problem not in ("", self._refusal):
                 logger.warning("%s", welcome.problem)

@@ -29,6 +29,7 @@ from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.services.cluster.ending import runs
 from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.system.http import LOOPBACK, is_loopback
+from vgd_kernel.system.retry import backoff_s
 
 if TYPE_CHECKING:
     from vgd_kernel.services.cluster.trust import Trust
@@ -209,7 +210,7 @@ class EmbeddedCluster:
             short_lives, is_replacement = short_lives + 1 if is_short else 0, True
             if short_lives:
                 with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(min(LONGEST_PAUSE_S, 0.25 * 2**short_lives)):
+                    async with asyncio.timeout(backoff_s(short_lives, 0.25, LONGEST_PAUSE_S)):
                         await self._closing.wait()
 
     async def _live(self, name: str, *, is_replacement: bool) -> bool:

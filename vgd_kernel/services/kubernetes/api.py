@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import ssl
+import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Self
@@ -12,6 +13,7 @@ from typing import Any, Self
 import httpx
 
 from vgd_kernel.model.errors import PeerError, PlatformError
+from vgd_kernel.system.retry import parse_retry_after
 
 Json = dict[str, Any]
 
@@ -199,8 +201,8 @@ def _cause(answer: httpx.Response) -> str:
 
 
 def _asked_s(answer: httpx.Response) -> float:
-    text = answer.headers.get("Retry-After", "")
-    return min(float(text), LONGEST_PAUSE_S) if text.isdecimal() else 0.0
+    asked_s = parse_retry_after(answer.headers.get("Retry-After", ""), time.time())
+    return min(asked_s or 0.0, LONGEST_PAUSE_S)
 
 
 def manifest(kind: str, name: str, labels: Mapping[str, str], **fields: Any) -> Json:

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from contextlib import suppress
-from email.utils import parsedate_to_datetime
 from typing import Any
 
 from vgd_kernel.model.chat_models import ModelError, ModelSettings
+from vgd_kernel.system.retry import backoff_s, parse_retry_after
 
 TRANSIENT = frozenset({"unreachable", "rate-limit", "server", "cut"})
 """Codes that are worth another try. A time-out is not: a slow model would only get more to do."""
@@ -104,17 +103,14 @@ def retry_after_s(error: Exception, now: float) -> float | None:
         now: Seconds of the epoch.
     """
     headers: Mapping[str, str] = getattr(getattr(error, "response", None), "headers", None) or {}
-    for name, unit_s in (("retry-after-ms", 0.001), ("retry-after", 1.0)):
-        if re.fullmatch(r"\d{1,12}(\.\d+)?", headers.get(name, "")):
-            return float(headers[name]) * unit_s
-    with suppress(ValueError):
-        return max(0.0, parsedate_to_datetime(headers.get("retry-after", "")).timestamp() - now)
-    return None
+    if re.fullmatch(r"\d{1,12}(\.\d+)?", headers.get("retry-after-ms", "")):
+        return float(headers["retry-after-ms"]) / 1000
+    return parse_retry_after(headers.get("retry-after", ""), now)
 
 
 def back_off_s(attempt: int, chance: float) -> float:
     """Return the wait after a failed attempt (from 0); ``chance`` in [0, 1) spreads clients."""
-    return min(FIRST_DELAY_S * 2.0**attempt, LONGEST_DELAY_S) * (1 - chance / 4)
+    return backoff_s(attempt, FIRST_DELAY_S, LONGEST_DELAY_S) * (1 - chance / 4)
 
 
 def _is_unconnected(error: BaseException | None) -> bool:

@@ -28,6 +28,7 @@ from vgd_kernel.services.nodejs.channel import Channel, selector_of
 from vgd_kernel.services.nodejs.codec import Codec
 from vgd_kernel.services.nodejs.executable import NodeJs
 from vgd_kernel.services.nodejs.lifeline import lifeline
+from vgd_kernel.system.retry import backoff_s
 
 logger = logging.getLogger(__name__)
 
@@ -340,7 +341,7 @@ def _signalled(number: int) -> str:
 
 def restart_delay_s(failures: int) -> float:
     """Return how long to wait before a restart, after so many ends in quick succession."""
-    return 0.0 if failures <= 3 else float(min(30, 2 ** (failures - 4)))
+    return 0.0 if failures <= 3 else backoff_s(failures - 4, 1.0, 30.0)
 
 
 __all__ = ("SCRIPTS", "Ending", "Handlers", "Launch", "NodeProcess", "restart_delay_s")

@@ -19,6 +19,7 @@ from vgd_kernel.model.job import (
 )
 from vgd_kernel.services.schedule.timetable import due_text, next_due
 from vgd_kernel.services.store import DueJob, Turn
+from vgd_kernel.system.retry import backoff_s
 
 CORRECTION_S = 3 * 3600.0
 """A clock that is set back by more was wrong before, and what it says now counts; as in Debian's
@@ -180,10 +181,7 @@ def next_try_s(job: Job, run: JobRun) -> float | None:
     if run.attempt > job.retries.times:
         return None
     retries = job.retries
-    try:
-        return min(retries.most_s, retries.delay_s * retries.factor ** (run.attempt - 1))
-    except OverflowError:
-        return retries.most_s
+    return backoff_s(run.attempt - 1, retries.delay_s, retries.most_s, factor=retries.factor)
 
 
 def due_by(found: DueJob, now: float) -> float | None:

@@ -18,6 +18,7 @@ from vgd_kernel.services.servers.etcd import Etcd, Json
 from vgd_kernel.services.servers.keys import Keys
 from vgd_kernel.services.servers.log import MAX_ENTRY_BYTES
 from vgd_kernel.services.servers.seat import CLIENTS, MEMBERS, Address, Seat
+from vgd_kernel.system.retry import backoff_s
 
 LOOK_S = 0.2
 """How often the process is looked at."""
@@ -62,18 +63,18 @@ class EtcdProcess:
 
     def run(self, stop: threading.Event) -> None:
         """Keep it running until an event is set."""
-        pause_s = LOOK_S
+        short_lives = 0
         while not stop.is_set():
             began_s = time.monotonic()
             try:
                 self._run_once(self._enrol(), stop)
             except (NoMajorityError, EtcdRefusedError) as error:
-                self.problem, pause_s = f"its etcd waits to be admitted ({error})", LOOK_S
+                self.problem, short_lives = f"its etcd waits to be admitted ({error})", 0
             except OSError as error:
                 self._report(f"its etcd cannot be started: {error}")
             has_lived = time.monotonic() - began_s > 2 * LONGEST_PAUSE_S
-            pause_s = LOOK_S if has_lived else min(LONGEST_PAUSE_S, 2 * pause_s)
-            stop.wait(pause_s)
+            short_lives = 0 if has_lived else short_lives + 1
+            stop.wait(backoff_s(short_lives, LOOK_S, LONGEST_PAUSE_S))
 
     def _enrol(self) -> list[str]:
         """Return the options that tell a member without data who the others are.

@@ -37,6 +37,7 @@ from vgd_kernel.services.agents.calling.sdk_http import (
     open_client,
     wire_failure,
 )
+from vgd_kernel.system.retry import backoff_s
 
 CARD_PATH = ".well-known/agent-card.json"
 BINDINGS = ["JSONRPC", "HTTP+JSON"]
@@ -172,7 +173,7 @@ class _Following:
         self._shown: tuple[str, str] | None = None
 
     async def run(self) -> None:
-        view, client, pause_s = self._view, self._client, _FIRST_LOOK_S
+        view, client, looks = self._view, self._client, 0
         if not view.task.id:
             if waiting := self._call.options.get("taskId"):
                 asked = types.GetTaskRequest(id=waiting, history_length=0)
@@ -187,8 +188,8 @@ class _Following:
                 push.task_id = view.task.id
                 await client.create_task_push_notification_config(push)
         while view.is_at_work and (left_s := self._until_s - time.monotonic()) > 0:
-            await asyncio.sleep(min(pause_s, left_s))
-            pause_s = min(2 * pause_s, _LAST_LOOK_S)
+            await asyncio.sleep(min(backoff_s(looks, _FIRST_LOOK_S, _LAST_LOOK_S), left_s))
+            looks += 1
             if self._can.streaming:
                 with contextlib.suppress(UnsupportedOperationError):  # it has ended meanwhile
                     await self._read(

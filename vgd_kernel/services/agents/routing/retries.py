@@ -13,6 +13,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from vgd_kernel.model.calls import CallFailedError, Policy
+from vgd_kernel.system.retry import backoff_s
 
 LONGEST_PAUSE_S = 60.0
 """Pauses grow no further; a target that asks for a longer one is not waited for."""
@@ -50,7 +51,7 @@ class Retries:
         is_over = self.failures >= self.policy.attempts or error.retry_after_s > LONGEST_PAUSE_S
         if is_over or not is_safe:
             return None
-        longest_s = min(LONGEST_PAUSE_S, self.policy.backoff_s * 2.0 ** (self.failures - 1))
+        longest_s = backoff_s(self.failures - 1, self.policy.backoff_s, LONGEST_PAUSE_S)
         return max(error.retry_after_s, longest_s * (1 + chance) / 2)
 
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping
-from email.utils import mktime_tz, parsedate_tz
 from http.client import responses
 from typing import Any
 
 from vgd_kernel.model.calls import CallFailedError, Outcome
+from vgd_kernel.system.retry import parse_retry_after
 
 _OUTCOMES: Mapping[int, Outcome] = {
     408: "unsent", 429: "unsent", 503: "unsent", 500: "unknown", 502: "unknown", 504: "unknown",
@@ -33,7 +33,7 @@ def status_failure(status: int, headers: Mapping[str, Any], body: str = "") -> C
         error = CallFailedError(text, "ESTATUS")
     else:
         outcome = _OUTCOMES.get(status, "refused")
-        delay_s = _delay_s(str(headers.get("retry-after", "")).strip())
+        delay_s = parse_retry_after(str(headers.get("retry-after", "")), time.time()) or 0.0
         error = CallFailedError(f"{text}; expected a success.", "ESTATUS", outcome, delay_s)
     error.cause["status"] = status
     return error
@@ -48,17 +48,6 @@ def network_failure(text: str, code: str) -> CallFailedError:
         advice = "expected an answer. The service may have stopped; see its log."
         return CallFailedError(f"the connection broke ({text}); {advice}", code, "unknown")
     return CallFailedError(f"{text}; expected a valid answer. Check address and TLS.", code)
-
-
-def _delay_s(text: str) -> float:
-    """Read ``Retry-After``: seconds or a date (RFC 9110, 10.2.3)."""
-    if text.isascii() and text.isdigit():
-        return float(text)
-    try:
-        date = parsedate_tz(text)
-        return max(0.0, mktime_tz(date) - time.time()) if date else 0.0
-    except (ValueError, OverflowError):
-        return 0.0
 
 
 __all__ = ("network_failure", "status_failure")
