@@ -19,6 +19,7 @@ from vgd_kernel.services.store import StateInUseError
 from vgd_kernel.services.store.lock import lock
 from vgd_kernel.services.store.recording import is_replica
 from vgd_kernel.settings import Settings, state_folder
+from vgd_kernel.system.tasks import cancel_and_wait
 from vgd_server.forwarding import ElsewhereError
 
 if TYPE_CHECKING:
@@ -187,9 +188,7 @@ class PlatformKeeper:
             else:
                 await grouping.remove_others(group)
             async with self._lock:
-                assert self._grouping is not None
-                self._grouping.cancel()
-                await asyncio.wait([self._grouping])
+                await cancel_and_wait(self._grouping)
                 self._platform = await group.release()
                 await self._leave_seat(then=grouping.forget)
             await self._open()

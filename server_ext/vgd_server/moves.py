@@ -29,6 +29,7 @@ from jupyter_server.services.contents.filemanager import FileContentsManager
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.moves import Move
+from vgd_kernel.system.tasks import cancel_and_wait
 from vgd_server.flow_files import flows_on_disk
 from vgd_server.forwarding import ElsewhereError
 
@@ -91,9 +92,7 @@ class MoveFollower:
     async def close(self) -> None:
         """Make a last attempt, and log what could not be reported."""
         await self.settled()
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.wait([self._task])
+        await cancel_and_wait(self._task)
         for old, new in self._unreported:
             _log_failure(old, new, "the server stopped before it could be reported")
 

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from vgd_kernel.services.headless import Waiting
     from vgd_kernel.settings import Settings
 from vgd_kernel.cli.terminal import visible
+from vgd_kernel.system.tasks import cancel_and_wait
 
 NAME = "serve"
 HELP = "keep a folder's flows, jobs and deployments running; with a file, run it like Node-RED"
@@ -184,9 +185,7 @@ async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
         ):
             await ended.wait()
     finally:
-        if beside is not None:
-            beside.cancel()
-            await asyncio.wait([beside])
+        await cancel_and_wait(beside)
         collector.end()
         await served.close()
         end_for_certain(arguments)

@@ -14,8 +14,8 @@ from typing import Any
 import kopf
 
 from vgd_kernel.operator.reconciler import RESYNC_S, Reconciler, World
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.kubernetes.api import FLOW, KINDS, KubernetesError, connection_info
+from vgd_kernel.system.tasks import TaskSet, every
 
 WATCHED = (FLOW, "StatefulSet", "Service", "ConfigMap", "Secret")
 
@@ -52,12 +52,6 @@ class Reconcilers:
         for name in names:
             self._begin(name)
 
-    async def keep_listing(self) -> None:
-        """Find what a stalled watch has not told of, until cancelled."""
-        while True:
-            await asyncio.sleep(RESYNC_S)
-            await self.list_once()
-
     def _begin(self, name: str) -> None:
         async def run() -> None:
             await self._running[name].run()
@@ -78,7 +72,7 @@ async def operate(world: World, health_url: str | None) -> None:
     settings.networking.error_backoffs = (0.5, 1, 2, *[4] * 30)
     try:
         await reconcilers.list_once()
-        tasks.spawn(reconcilers.keep_listing())
+        tasks.spawn(every(RESYNC_S, reconcilers.list_once))  # finds what a stalled watch missed
         await kopf.operator(
             registry=_registry(reconcilers),
             settings=settings,

@@ -33,6 +33,7 @@ from vgd_kernel.model.events import (
     StatusShape,
 )
 from vgd_kernel.model.message import UNDEFINED, Message, clone, clone_value
+from vgd_kernel.system.tasks import cancel_and_wait
 from vgd_kernel.testing.clock import VirtualAlarm, VirtualClock
 from vgd_kernel.testing.engines import engines
 
@@ -129,9 +130,7 @@ class FakeContext(Cooperating):
 
     async def close(self) -> None:
         """Do what a run does at stop: cancel work, then call the closers in reverse order."""
-        for task in self._tasks:
-            task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await cancel_and_wait(*self._tasks, ignore_errors=True)
         for call in reversed(self._closers):
             closing = call()
             if inspect.isawaitable(closing):

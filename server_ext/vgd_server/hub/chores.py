@@ -19,7 +19,6 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.sizes import size_text
 from vgd_kernel.services.backup.command import BackupCommand
 from vgd_kernel.services.backup.plans import read_plan, write_plan
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.spaces import SpaceSettings
 from vgd_kernel.services.spaces.hub_note import SERVICE_LOCK, HubNote, write_note
@@ -27,6 +26,7 @@ from vgd_kernel.services.store.lock import lock
 from vgd_kernel.services.usage.limits import table_json
 from vgd_kernel.services.usage.of_hub import ASK_EVERY_S, HubUsage, SpaceReport
 from vgd_kernel.settings import process_environment
+from vgd_kernel.system.tasks import TaskSet
 from vgd_server.forwarding import API, Forwarder
 from vgd_server.hub.running_spaces import RunningSpaces
 

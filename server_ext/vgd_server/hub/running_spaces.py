@@ -19,6 +19,7 @@ from vgd_kernel.services.hub.space_lists import KNOWN, RUNNING, read_names, writ
 from vgd_kernel.services.spaces import home_of
 from vgd_kernel.services.spaces.locks import SpaceLocks
 from vgd_kernel.settings import Settings
+from vgd_kernel.system.tasks import cancel_and_wait, every
 from vgd_server.hub.lost_roles import enforce, rule, work_of
 from vgd_server.hub.owners import HubUser, Owners
 from vgd_server.hub.space_pods import SpacePod, SpacePods
@@ -105,9 +106,7 @@ class RunningSpaces:
 
         While the hub restarts their workers are left, which go on with the flows meanwhile.
         """
-        if self._watching is not None:
-            self._watching.cancel()
-            await asyncio.wait([self._watching])
+        await cancel_and_wait(self._watching)
         # pods outlive the service
         servers = [s.server for s in self._spaces.values() if isinstance(s.server, HeadlessServer)]
         is_restart = (self._folder / HAND_OVER).exists()
@@ -142,12 +141,9 @@ class RunningSpaces:
         for name in before:
             await self._keep(name)
             self._starting.discard(name)
-        while True:
-            await asyncio.sleep(self._settings.hub.hub_look_every_s)
-            try:
-                await self._look()
-            except Exception:  # boundary: else nobody who leaves would be noticed again
-                logger.exception("the spaces were not looked after")
+        # a failure must not end the loop, or nobody who leaves would be noticed again
+        interval_s = self._settings.hub.hub_look_every_s
+        await every(interval_s, self._look, log_failure="the spaces were not looked after")
 
     async def _look(self) -> None:
         """Lock the spaces of who has left, end what nobody may run, and let idle spaces rest."""

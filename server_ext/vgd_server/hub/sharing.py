@@ -12,6 +12,7 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.sharing import Share, Thing
 from vgd_kernel.services.audit import AuditLog
 from vgd_kernel.services.rights.shares import Shares
+from vgd_kernel.system.tasks import cancel_and_wait, every
 
 LOOK_EVERY_S = 15.0
 """How often the hub is asked whether the people of the shares are still there."""
@@ -112,22 +113,19 @@ class Sharing:
 
     def begin(self) -> None:
         """Look after the shares from now on."""
-        self._watching = asyncio.get_running_loop().create_task(self._watch())
+        self._watching = asyncio.get_running_loop().create_task(every(LOOK_EVERY_S, self._watch))
 
     async def close(self) -> None:
         """Stop looking."""
-        if self._watching is not None:
-            self._watching.cancel()
-            await asyncio.wait([self._watching])
+        await cancel_and_wait(self._watching)
 
     async def _watch(self) -> None:
-        while True:
-            await asyncio.sleep(LOOK_EVERY_S)  # the hub tells nobody whom it deletes
-            try:
-                await self.forget_who_left()
-            except VgdError as error:
-                logger.warning("%s", error)
-            await self.check_watchers()
+        # the hub tells nobody whom it deletes
+        try:
+            await self.forget_who_left()
+        except VgdError as error:
+            logger.warning("%s", error)
+        await self.check_watchers()
 
     def _note(
         self, what: str, before: Share | None, after: Share | None, who: str, address: str

@@ -6,13 +6,13 @@ import socket
 
 from processes import a_free_port
 
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.mesh.config import MeshSettings, split_address
 from vgd_kernel.services.mesh.connection import Stream
 from vgd_kernel.services.mesh.kinship_gossip import KinshipGossip
 from vgd_kernel.services.mesh.listener import Listener
 from vgd_kernel.services.mesh.node import Mesh
 from vgd_kernel.services.security.authority import Authority
+from vgd_kernel.system.tasks import TaskSet
 
 
 async def until(condition, limit_s=60):

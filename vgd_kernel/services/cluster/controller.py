@@ -46,11 +46,11 @@ from vgd_kernel.services.cluster.machine_events import (
 from vgd_kernel.services.cluster.orders import Orders
 from vgd_kernel.services.cluster.packages import as_modules
 from vgd_kernel.services.cluster.states import StateBook
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.cluster.vitals import Vitals, keep_beating
 from vgd_kernel.services.cluster.wirer import Wirer
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.store import PlacedCopy, Store
+from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
 
 if TYPE_CHECKING:
     from vgd_kernel.services.cluster.trust import Trust
@@ -248,9 +248,7 @@ class Controller:
                 partial(self._on_push, address), silent_after_s=self._silent_after_s
             )
         finally:
-            for task in tasks:
-                task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+            await cancel_and_wait(*tasks, ignore_errors=True)
             heard_s = self.vitals.pop(address).heard_s
         del self.links[address]
         self.on_link(address, None)

@@ -17,12 +17,12 @@ from vgd_kernel.services.cluster.deployment_changes import NAME_RULE, Deployment
 from vgd_kernel.services.cluster.describing import state_frame
 from vgd_kernel.services.cluster.journals import JournalBook
 from vgd_kernel.services.cluster.scaling import Scaler
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.cluster.watching import Frame, Watchers
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.gateway.service import Gateway
 from vgd_kernel.services.rollouts.service import Rollouts
 from vgd_kernel.services.store import Store
+from vgd_kernel.system.tasks import TaskSet
 
 
 class Deployments(DeploymentChanges):

@@ -13,8 +13,8 @@ from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.services.cluster.membership import CARD_KEY
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.security.reasons import tls_reason
+from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     from vgd_kernel.services.mesh.node import Mesh

@@ -27,9 +27,9 @@ from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.cluster.dashboard import Dashboard
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.services.cluster.ending import runs
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.system.http import LOOPBACK, is_loopback
 from vgd_kernel.system.retry import backoff_s
+from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     from vgd_kernel.services.cluster.trust import Trust

@@ -29,11 +29,11 @@ from vgd_kernel.services.cluster.meshing import WorkerMesh
 from vgd_kernel.services.cluster.modules import installed_modules
 from vgd_kernel.services.cluster.packages import Stock
 from vgd_kernel.services.cluster.states import from_rows
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.cluster.vitals import OwnVitals
 from vgd_kernel.services.network.tunnel import serve_tunnel
 from vgd_kernel.services.store import StateKey
 from vgd_kernel.services.telemetry.readings import read_worker
+from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     from vgd_kernel.services.mesh.config import MeshSettings

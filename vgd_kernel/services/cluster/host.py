@@ -27,9 +27,9 @@ from vgd_kernel.services.cluster.folders import folder_on_worker
 from vgd_kernel.services.cluster.home import Home
 from vgd_kernel.services.cluster.hosted import HostedFlow, Order
 from vgd_kernel.services.cluster.hosted_http import WorkerHttp
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.services.wires import Exchange
+from vgd_kernel.system.tasks import TaskSet
 
 STOP_LIMIT_S = 5.0
 """A run that takes longer to stop is left to itself; Node-RED waits 15 s for a node to close."""

@@ -18,6 +18,7 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.cluster.lease import LEASE_CHECK_S, LEASE_S, boot_clock
 from vgd_kernel.services.cluster.link import Link
 from vgd_kernel.services.interrupts import STOP_GRACE_S
+from vgd_kernel.system.tasks import cancel_and_wait
 
 LOOK_S = 0.1
 """How soon a term that has lapsed is noticed; well within the margin of a worker's lease."""
@@ -123,8 +124,7 @@ class Leading:
             try:
                 await changed.wait()
             finally:
-                beating.cancel()
-                await asyncio.gather(beating, return_exceptions=True)
+                await cancel_and_wait(beating, ignore_errors=True)
 
     async def leases_over(self) -> bool:
         """Wait until no lease can run that an earlier leader gave; False with a single server."""

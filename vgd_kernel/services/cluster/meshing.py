@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.services.cluster.belonging import Belonging
 from vgd_kernel.services.cluster.card import WorkerCard
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.mesh.opening import open_mesh
+from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     from vgd_kernel.services.cluster.directory import OnCards

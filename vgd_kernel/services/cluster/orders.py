@@ -31,13 +31,13 @@ from vgd_kernel.services.cluster.machine_events import (
 )
 from vgd_kernel.services.cluster.packages import bring_packages
 from vgd_kernel.services.cluster.states import StateBook, parts, to_rows
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.cluster.type_names import named_for
 from vgd_kernel.services.cluster.wirer import Wirer
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.serving.registry import Registry
 from vgd_kernel.services.serving.shipping import ship
 from vgd_kernel.services.store import Revision, Store
+from vgd_kernel.system.tasks import TaskSet
 
 FOLLOW_AGAIN_S = 2.0
 """Pause after a state that could not be written."""

@@ -34,10 +34,10 @@ from vgd_kernel.cli.pairs import read_pairs
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.services import HeavyWork
 from vgd_kernel.services.cluster.membership import CARD_KEY
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.cluster.worker import WorkerOptions, host_flows, settled
 from vgd_kernel.services.security.identity import Identity
 from vgd_kernel.settings import identity_folder, process_environment, read_settings
+from vgd_kernel.system.tasks import TaskSet
 
 logger = logging.getLogger(__name__)
 

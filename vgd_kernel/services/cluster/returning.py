@@ -15,6 +15,7 @@ from vgd_kernel.services.cluster.joining import LIMIT_S, ask_door
 from vgd_kernel.services.security.certificates import to_pem
 from vgd_kernel.services.security.identity import Identity
 from vgd_kernel.services.security.reasons import tls_reason
+from vgd_kernel.system.tasks import cancel_and_wait
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,9 +44,7 @@ async def knock(identity: Identity) -> Welcome:
                 return welcome
             problem = welcome.problem or problem
     finally:
-        for task in asking:
-            task.cancel()
-        await asyncio.gather(*asking, return_exceptions=True)
+        await cancel_and_wait(*asking, ignore_errors=True)
     return Welcome(problem=problem)
 
 

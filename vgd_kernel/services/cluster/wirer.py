@@ -15,9 +15,9 @@ from vgd_kernel.services.cluster.catalogue import Catalogue
 from vgd_kernel.services.cluster.copies import Copy, deployment_of
 from vgd_kernel.services.cluster.link import Link
 from vgd_kernel.services.cluster.machine import PlacementMachine
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.cluster.wiring import unled, wiring_of
 from vgd_kernel.services.store import Revision
+from vgd_kernel.system.tasks import TaskSet
 
 logger = logging.getLogger(__name__)
 

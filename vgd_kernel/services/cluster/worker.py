@@ -36,7 +36,6 @@ from vgd_kernel.services.cluster.membership import Membership
 from vgd_kernel.services.cluster.pulse import Pulse
 from vgd_kernel.services.cluster.reaching import Reach
 from vgd_kernel.services.cluster.table_sharing import share_tables
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.cluster.worker_options import (
     WorkerOptions,
     local_address,
@@ -53,6 +52,7 @@ from vgd_kernel.services.wires import Exchange
 from vgd_kernel.services.wires.sockets import Authorize
 from vgd_kernel.services.wires.spill import own_folder
 from vgd_kernel.system.http import LOOPBACK
+from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     pass

@@ -13,8 +13,8 @@ from collections.abc import Awaitable, Callable, Collection, Mapping
 from typing import Any
 
 from vgd_kernel.model.errors import PeerError, VgdError
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.edge_tables.table_file import TableFile
+from vgd_kernel.system.tasks import TaskSet
 
 TOPIC = "tables"
 

@@ -22,7 +22,6 @@ from vgd_kernel.model.network import AsgiApp
 from vgd_kernel.services.cluster.card import HTTP_TUNNEL
 from vgd_kernel.services.cluster.copies import Copy
 from vgd_kernel.services.cluster.errors import RouteConflictError
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.gateway.declared import Route, declared_routes
 from vgd_kernel.services.gateway.ports import Ports
 from vgd_kernel.services.gateway.table import Row, Table, qualified_prefix
@@ -33,6 +32,7 @@ from vgd_kernel.services.network.front import FrontLink
 from vgd_kernel.services.network.http_server import root_of
 from vgd_kernel.services.network.tunnel import Tunnel, UnreachableError, refuse
 from vgd_kernel.system.http import is_loopback, origin_of
+from vgd_kernel.system.tasks import TaskSet, every
 
 if TYPE_CHECKING:
     from vgd_kernel.services.cluster.catalogue import Catalogue
@@ -127,7 +127,7 @@ class Gateway:
         await self._look_for_front(ports)
         self._ports = ports
         await self._settle()
-        self._tasks.spawn(self._check_periodically(ports))
+        self._tasks.spawn(every(CHECK_S, lambda: self._check(ports)))  # no event for a free port
 
     async def close(self) -> None:
         """Stop listening."""
@@ -277,12 +277,10 @@ class Gateway:
             self._front = None
             is_settled.set()
 
-    async def _check_periodically(self, ports: Ports) -> None:
-        while True:
-            await asyncio.sleep(CHECK_S)  # nothing announces a free port
-            if self._table.rows:
-                await self._look_for_front(ports)
-                await self._settle()
+    async def _check(self, ports: Ports) -> None:
+        if self._table.rows:
+            await self._look_for_front(ports)
+            await self._settle()
 
     # the table
 

@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.cluster.errors import DeploymentStateError, UnknownDeploymentError
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.healing import machine
 from vgd_kernel.services.healing.analysis import Analysis
 from vgd_kernel.services.healing.by_hand import choose
@@ -31,6 +30,7 @@ from vgd_kernel.services.healing.readings import Observation
 from vgd_kernel.services.healing.remedies import Remedies
 from vgd_kernel.services.healing.telling import Alerts, Teller
 from vgd_kernel.services.telemetry.snapshot import Snapshot
+from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     from vgd_kernel.services.cluster.deployments import Deployments

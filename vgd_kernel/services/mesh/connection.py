@@ -16,7 +16,7 @@ from typing import Any
 import msgspec
 
 from vgd_kernel.model.errors import PeerError, VgdError
-from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.system.tasks import TaskSet
 
 MOST_BYTES = 16 * 1024 * 1024
 """Largest request or answer; much data belongs on wires, or into several requests."""

@@ -12,8 +12,8 @@ import socket
 import ssl
 from collections.abc import Awaitable, Callable
 
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.mesh.connection import Stream
+from vgd_kernel.system.tasks import TaskSet
 
 HANDSHAKE_LIMIT_S = 10.0
 """Time for a handshake; asyncio would wait a minute."""

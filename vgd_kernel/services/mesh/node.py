@@ -20,7 +20,6 @@ import msgspec
 
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.cluster.card import PROTOCOL
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.mesh.config import USUAL_PORT, MeshSettings, join_address, own_address
 from vgd_kernel.services.mesh.connection import Caller, Stream, answer_requests
 from vgd_kernel.services.mesh.detour import RelayDetour
@@ -31,6 +30,7 @@ from vgd_kernel.services.mesh.roster import GossipKey, Greeting, Member, Roster,
 from vgd_kernel.services.mesh.scout import Scout
 from vgd_kernel.services.security.certificates import number_of
 from vgd_kernel.services.security.names import Peer, Role
+from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity

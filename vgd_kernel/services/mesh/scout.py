@@ -18,12 +18,12 @@ from typing import TYPE_CHECKING, Any
 from cryptography.hazmat.primitives.hashes import SHA256
 
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.mesh.config import MeshSettings, join_address
 from vgd_kernel.services.mesh.gossip import Gossip, Rumour
 from vgd_kernel.services.mesh.paths import DIAL_LIMIT_S, StrangerError
 from vgd_kernel.services.mesh.roster import Member
 from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     from vgd_kernel.services.mesh.node import Mesh

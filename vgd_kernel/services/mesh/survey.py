@@ -19,10 +19,10 @@ from msgspec.structs import replace
 
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
 from vgd_kernel.services.cluster.copies import deployment_of
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.mesh.drawing import Drawing, Report
 from vgd_kernel.services.mesh.history import History
 from vgd_kernel.services.mesh.picture import Connection, Machine, Picture, PlacedPart, changes
+from vgd_kernel.system.tasks import TaskSet, every
 
 if TYPE_CHECKING:
     from vgd_kernel.services.cluster.deployments import Deployments
@@ -83,20 +83,17 @@ class Survey:
 
     def start(self) -> None:
         """Take pictures from now on, whenever there is a cluster."""
-        self._tasks.spawn(self._run())
+        # workers report what they like, so a round may fail and the next one succeed
+        failure = "the picture of the mesh cannot be taken"
+        self._tasks.spawn(every(EVERY_S, self._survey, log_failure=failure))
 
     async def close(self) -> None:
         """Take no more."""
         await self._tasks.close()
 
-    async def _run(self) -> None:
-        while True:
-            await asyncio.sleep(EVERY_S)
-            if self._deployments.cluster.scheduler:
-                try:
-                    await self.now()
-                except Exception:  # boundary: workers report what they like; the next may do
-                    logger.exception("the picture of the mesh cannot be taken")
+    async def _survey(self) -> None:
+        if self._deployments.cluster.scheduler:
+            await self.now()
 
     async def now(self) -> Picture:
         """Return how it is now."""

@@ -32,6 +32,7 @@ from vgd_kernel.services.network.tunnel import (
     write_frame,
 )
 from vgd_kernel.system.http import LOOPBACK
+from vgd_kernel.system.tasks import TaskSet
 
 HELLO_LIMIT_S = 5.0
 """A connection that does not show its token within this time is closed."""
@@ -40,7 +41,7 @@ HELLO_LIMIT_S = 5.0
 @contextlib.asynccontextmanager
 async def _listening(token: str, serve: Callable[[Streams], Any]) -> AsyncIterator[int]:
     """Serve loopback connections that show a token while the block runs; yield the port."""
-    tasks: set[asyncio.Task[None]] = set()
+    tasks = TaskSet("front")
 
     async def admit(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.closing(writer), contextlib.suppress(TimeoutError):
@@ -50,18 +51,14 @@ async def _listening(token: str, serve: Callable[[Streams], Any]) -> AsyncIterat
                 await serve((reader, writer))
 
     def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        task = asyncio.ensure_future(admit(reader, writer))
-        tasks.add(task)
-        task.add_done_callback(tasks.discard)
+        tasks.spawn(admit(reader, writer))
 
     server = await asyncio.start_server(accept, LOOPBACK, 0)
     try:
         yield server.sockets[0].getsockname()[1]
     finally:
         server.close()
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        await tasks.close()
 
 
 def _claims(rows: Iterable[Sequence[Any]]) -> list[Claim]:

@@ -18,6 +18,7 @@ from typing import Any
 
 from vgd_kernel.model.network import AsgiApp
 from vgd_kernel.services.network.answers import Receive, Send, send_answer
+from vgd_kernel.system.tasks import TaskSet
 
 logger = logging.getLogger(__name__)
 
@@ -222,7 +223,7 @@ async def serve_tunnel(streams: Streams, find: Callable[[str], AsgiApp | None]) 
 class _Request:
     """One request at the serving side."""
 
-    _running: set[asyncio.Task[None]] = set()  # noqa: RUF012 - the loop holds tasks only weakly
+    _running = TaskSet("tunnel")  # the loop holds tasks only weakly
 
     def __init__(self, writer: asyncio.StreamWriter, opening: Event, app: AsgiApp | None) -> None:
         self._writer = writer
@@ -232,9 +233,7 @@ class _Request:
         scope |= {key: scope[key].encode("latin-1") for key in _BYTES}
         scope |= {key: tuple(scope[key]) for key in ("client", "server") if scope.get(key)}
         self._disconnect = {"type": f"{scope['type']}.disconnect", "code": 1006}
-        task = asyncio.ensure_future(self._run(app))
-        self._running.add(task)
-        task.add_done_callback(self._running.discard)
+        self._running.spawn(self._run(app))
 
     async def deliver(self, event: Event) -> None:
         if not self._has_ended:

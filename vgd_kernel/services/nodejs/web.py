@@ -20,6 +20,7 @@ from yarl import URL
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.network.answers import Receive, Send, send_answer, until_gone
 from vgd_kernel.services.network.http_server import LARGEST_MESSAGE_BYTES
+from vgd_kernel.system.tasks import cancel_and_wait
 
 ADMIN_S = 30.0
 """Longest wait for a route of a form; some scan a network."""
@@ -184,9 +185,7 @@ async def _first_of(*works: Coroutine[Any, Any, None]) -> None:
     try:
         await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
     finally:
-        for task in tasks:
-            task.cancel()
-        await asyncio.wait(tasks)
+        await cancel_and_wait(*tasks)
     for task in tasks:
         with suppress(aiohttp.ClientError, OSError, asyncio.CancelledError):
             task.result()

@@ -28,6 +28,7 @@ from vgd_kernel.model.network import (
 from vgd_kernel.model.streamed_body import StreamedBody
 from vgd_kernel.services.network.routes import compile_route
 from vgd_kernel.services.processes.link import Link, LinkError
+from vgd_kernel.system.tasks import TaskSet
 
 logger = logging.getLogger(__name__)
 
@@ -55,7 +56,7 @@ class FarRoutes:
         self._responses: WeakValueDictionary[int, HttpResponse] = WeakValueDictionary()
         self._streams: dict[int, StreamedBody] = {}
         self._sockets: dict[int, MessageSocket] = {}
-        self._closing: set[asyncio.Future[None]] = set()
+        self._closing = TaskSet("WebSocket relay")
 
     def attach(self, link: Link) -> None:
         """Serve a process that begins."""
@@ -168,9 +169,7 @@ class FarRoutes:
 
     def _hang_up(self, number: int) -> None:
         if (socket := self._sockets.pop(number, None)) is not None:
-            closing = asyncio.ensure_future(socket.close())
-            self._closing.add(closing)
-            closing.add_done_callback(self._closing.discard)
+            self._closing.spawn(socket.close())
 
 
 class FarServer:

@@ -19,7 +19,6 @@ from vgd_kernel.model.rollouts import RolloutPlan
 from vgd_kernel.model.shifting import canary_partition
 from vgd_kernel.services.cluster.copies import copy_id, is_canary, partition_of
 from vgd_kernel.services.cluster.errors import DeploymentStateError
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.rollouts.course import Course
 from vgd_kernel.services.rollouts.goals import goals_of
 from vgd_kernel.services.rollouts.judge import Trial
@@ -28,6 +27,7 @@ from vgd_kernel.services.rollouts.outcomes import Outcome
 from vgd_kernel.services.rollouts.splitting import Splitting, splitting
 from vgd_kernel.services.rollouts.watching import Watching
 from vgd_kernel.services.store import Revision
+from vgd_kernel.system.tasks import TaskSet
 
 LOOK_EVERY_S = 1.0
 """How often a rollout is judged."""

@@ -13,6 +13,7 @@ from vgd_kernel.services.schedule.decisions import Limits, due_by, turn
 from vgd_kernel.services.schedule.execution import Execution
 from vgd_kernel.services.schedule.timetable import CronError
 from vgd_kernel.services.store import DueJob, JobTable, Turn, UnwritableError
+from vgd_kernel.system.tasks import cancel_and_wait
 
 LONGEST_WAIT_S = 60.0
 """The clock is looked at this often at least, so that a changed system time is noticed."""
@@ -57,9 +58,7 @@ class DueTimes:
 
     async def close(self) -> None:
         """Look no more."""
-        if self._timer is not None:
-            self._timer.cancel()
-            await asyncio.wait({self._timer})
+        await cancel_and_wait(self._timer)
 
     async def _watch_clock(self) -> None:
         """Begin what is due; sleep until the next due time or a change of the jobs."""

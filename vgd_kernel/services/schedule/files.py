@@ -30,6 +30,7 @@ from vgd_kernel.services.schedule.file_events import FileEvents, Place, place_of
 from vgd_kernel.services.schedule.running.folder import RUNS
 from vgd_kernel.services.schedule.running.written import written_in
 from vgd_kernel.services.store import Marks, Store
+from vgd_kernel.system.tasks import cancel_and_wait
 
 LARGEST_SHARE = 0.1
 """Looks take at most so much of the time: 50,000 files are looked at every few seconds. Only
@@ -162,9 +163,7 @@ class Files:
 
     async def close(self) -> None:
         """Look no more."""
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.wait({self._task})
+        await cancel_and_wait(self._task)
         await self._events.close()
 
     async def _watch(self) -> None:

@@ -18,6 +18,7 @@ from vgd_kernel.services.schedule.enclosing import enclose
 from vgd_kernel.services.schedule.run_report import RunReport
 from vgd_kernel.services.schedule.telling import link, subject, text
 from vgd_kernel.services.store import NoticeTable
+from vgd_kernel.system.tasks import cancel_and_wait
 
 logger = logging.getLogger(__name__)
 
@@ -58,10 +59,7 @@ class Notifier:
 
     async def close(self) -> None:
         """Stop; what was not told is told by the next server."""
-        tasks = [*self._telling.values()]
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        await cancel_and_wait(*self._telling.values(), ignore_errors=True)
 
     async def _tell(self, number: int, notice: Notice) -> None:
         try:

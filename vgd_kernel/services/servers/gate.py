@@ -24,10 +24,10 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from vgd_kernel.model.errors import PeerError, VgdError
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.servers.keys import Keys
 from vgd_kernel.services.servers.replica import Replica
 from vgd_kernel.services.servers.seat import Address
+from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
 
 Json = dict[str, Any]
 
@@ -214,9 +214,7 @@ async def _join_streams(
     try:
         await asyncio.wait(ways, return_when=asyncio.FIRST_COMPLETED)
     finally:
-        for way in ways:
-            way.cancel()
-        await asyncio.gather(*ways, return_exceptions=True)
+        await cancel_and_wait(*ways, ignore_errors=True)
 
 
 @contextlib.asynccontextmanager

@@ -21,6 +21,7 @@ from vgd_kernel.services.serving.replicas import Replica, StartReplica
 from vgd_kernel.services.serving.rows import Outputs, Rows
 from vgd_kernel.services.serving.scaling import Scaler
 from vgd_kernel.services.serving.versions import Version
+from vgd_kernel.system.tasks import cancel_and_wait
 
 BATCH_ROWS = 64
 """Requests are joined up to so many rows; a larger request is a batch by itself."""
@@ -110,9 +111,7 @@ class Batcher:
 
     async def close(self) -> None:
         """Unload all replicas; requests that still wait fail."""
-        if self._scaling is not None:
-            self._scaling.cancel()
-            await asyncio.wait([self._scaling])
+        await cancel_and_wait(self._scaling)
         for replica in tuple(self._working):
             await self._dismiss(replica)
         _fail(list(self._queue), _stopped())

@@ -16,6 +16,7 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.serving.batching import Batcher
 from vgd_kernel.services.serving.errors import BusyError, UnknownModelError
 from vgd_kernel.services.serving.rows import Outputs, Rows, prediction_of
+from vgd_kernel.system.tasks import cancel_and_wait
 
 MOST_RUNNING = 8
 MOST_JOBS = 64
@@ -108,9 +109,7 @@ class Jobs:
 
     async def close(self) -> None:
         """Cancel all."""
-        for task in self._running.values():
-            task.cancel()
-        await asyncio.gather(*self._running.values(), return_exceptions=True)
+        await cancel_and_wait(*self._running.values(), ignore_errors=True)
 
     def _forget(self, *, room: int) -> None:
         for job in [job for job in self._jobs.values() if job.ended.is_set()]:

@@ -19,6 +19,7 @@ from vgd_kernel.services.serving.errors import BusyError
 from vgd_kernel.services.serving.replicas import StartReplica
 from vgd_kernel.services.serving.rows import plain, prediction_of, rows_of
 from vgd_kernel.services.serving.versions import Split, Traffic, Version
+from vgd_kernel.system.tasks import cancel_and_wait, every
 
 FOLLOW_EVERY_S = 1.0
 """How soon a change in the registry is noticed."""
@@ -113,13 +114,11 @@ class Predictor:
                 self._split = Split(traffic)
             self.problem = ""
         if self._following is None:
-            self._following = asyncio.ensure_future(self._follow())
+            self._following = asyncio.ensure_future(every(FOLLOW_EVERY_S, self._follow))
 
     async def close(self) -> None:
         """Unload everything."""
-        if self._following is not None:
-            self._following.cancel()
-            await asyncio.wait([self._following])
+        await cancel_and_wait(self._following)
         while self.batchers:
             await self.batchers.popitem()[1].close()
 
@@ -140,20 +139,18 @@ class Predictor:
         self.batchers[number] = Batcher(version, replica, self._start, self._capacity)
 
     async def _follow(self) -> None:
-        while True:
-            await asyncio.sleep(FOLLOW_EVERY_S)
-            try:
-                await self.refresh()
-            except VgdError as error:
-                problem = f"{self.name} stays at version {_listed(self.traffic)}: {error}"
-                if problem != self.problem:
-                    self.problem = problem
-                    self._warn(problem)
-            async with self._loading:
-                for number, batcher in tuple(self.batchers.items()):
-                    is_idle = time.monotonic() - batcher.used_s > UNLOAD_AFTER_S
-                    if number not in self.traffic and is_idle and not batcher.users:
-                        await self.batchers.pop(number).close()
+        try:
+            await self.refresh()
+        except VgdError as error:
+            problem = f"{self.name} stays at version {_listed(self.traffic)}: {error}"
+            if problem != self.problem:
+                self.problem = problem
+                self._warn(problem)
+        async with self._loading:
+            for number, batcher in tuple(self.batchers.items()):
+                is_idle = time.monotonic() - batcher.used_s > UNLOAD_AFTER_S
+                if number not in self.traffic and is_idle and not batcher.users:
+                    await self.batchers.pop(number).close()
 
 
 def _listed(traffic: Traffic) -> str:

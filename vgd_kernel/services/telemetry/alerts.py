@@ -15,7 +15,6 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.schedule.courier import Courier, Letter
 from vgd_kernel.services.store.alerts import AlertTable
 from vgd_kernel.services.telemetry.alerting.alert import (
@@ -29,6 +28,7 @@ from vgd_kernel.services.telemetry.alerting.bulletins import Announcer
 from vgd_kernel.services.telemetry.config import TelemetrySettings
 from vgd_kernel.services.telemetry.rule_files import BUILTIN, RuleFiles
 from vgd_kernel.services.telemetry.snapshot import Snapshot
+from vgd_kernel.system.tasks import TaskSet
 
 Json = dict[str, Any]
 

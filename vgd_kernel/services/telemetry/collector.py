@@ -8,8 +8,8 @@ import logging
 import time
 from collections.abc import Awaitable, Callable, Iterable
 
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.telemetry.snapshot import Differences, Sample, Snapshot
+from vgd_kernel.system.tasks import TaskSet
 
 SOURCE_LIMIT_S = 10.0
 """A source that takes longer is left out of this round; Prometheus waits as long for a target."""

@@ -22,7 +22,6 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.job import Job
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.usage import disk
 from vgd_kernel.services.usage.ledger import Day, Ledger, day_of, days_of, new_day, report
 from vgd_kernel.services.usage.limits import (
@@ -38,6 +37,7 @@ from vgd_kernel.services.usage.limits import (
 from vgd_kernel.services.usage.meter import Key, Meter, Reading
 from vgd_kernel.services.usage.rulings import Judge, Kind, Ruling, Use
 from vgd_kernel.services.usage.throttle import Throttle
+from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     from vgd_kernel.services.cluster.deployments import Deployments

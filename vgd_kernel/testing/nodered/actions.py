@@ -12,6 +12,7 @@ from http.client import HTTPException, HTTPResponse
 from typing import Any
 
 from vgd_kernel.services.network.http_client import href
+from vgd_kernel.system.tasks import cancel_and_wait
 
 Action = Callable[[Mapping[str, Any], str], Awaitable[dict[str, Any]]]
 
@@ -164,8 +165,7 @@ async def udp(step: Mapping[str, Any], port: str) -> dict[str, Any]:
         await asyncio.wait(
             (listening,), timeout=step.get("read_ms", 300 if listens else 100) / 1000
         )
-        listening.cancel()
-        await asyncio.wait((listening,))
+        await cancel_and_wait(listening)
     return {"received": received}
 
 
@@ -187,8 +187,7 @@ async def ws(step: Mapping[str, Any], port: str) -> dict[str, Any]:
                 await opened.send_str(piece)
             await asyncio.sleep(GAP_S)
         await asyncio.wait((reading,), timeout=step.get("read_ms", 150) / 1000)
-        reading.cancel()
-        await asyncio.wait((reading,))
+        await cancel_and_wait(reading)
         await opened.close()
     return {"received": received}
 

@@ -22,6 +22,7 @@ from mcp.shared.message import SessionMessage
 from mcp.types import ErrorData, JSONRPCError, jsonrpc_message_adapter
 
 from vgd_kernel.model.calls import CallFailedError, Target, too_large
+from vgd_kernel.system.tasks import cancel_and_wait
 
 TOO_LARGE = -31999
 """JSON-RPC code that stands in for an answer beyond the limit; outside of the reserved range."""
@@ -70,9 +71,7 @@ class ServerProcess:
                 yield read, write
             finally:
                 with anyio.CancelScope(shield=True):
-                    for pump in pumps:
-                        pump.cancel()
-                    await asyncio.gather(*pumps, return_exceptions=True)
+                    await cancel_and_wait(*pumps, ignore_errors=True)
                     await _end(process)
 
     async def _start(self) -> asyncio.subprocess.Process:

@@ -19,6 +19,7 @@ from vgd_kernel.services.agents.calling.mcp_process import ServerProcess
 from vgd_kernel.services.agents.calling.mcp_sign_in import sign_in_auth
 from vgd_kernel.services.agents.calling.sdk_http import Exchange, SiteAuth, exchange, open_client
 from vgd_kernel.services.agents.routing.link import RouterLink
+from vgd_kernel.system.tasks import cancel_and_wait
 
 MOST_PAGES = 100
 """Of one listing; a server whose pages never end is not followed further."""
@@ -102,8 +103,7 @@ class McpSession:
                 try:
                     await self._ending.wait()
                 finally:
-                    listening.cancel()
-                    await asyncio.gather(listening, return_exceptions=True)
+                    await cancel_and_wait(listening, ignore_errors=True)
         except Exception as error:  # noqa: BLE001 - `client` raises it to those who wait
             self._error = error
         finally:

@@ -22,6 +22,7 @@ from mcp.client.oauth import (
 
 from vgd_kernel.model.network import HttpServer
 from vgd_kernel.services.agents.routing.link import RouterLink
+from vgd_kernel.system.tasks import cancel_and_wait
 
 PATIENCE_S = 600.0
 """For a person; the SDK forgets a sign-in that was begun after ten minutes."""
@@ -97,9 +98,7 @@ async def _sign_in(link: RouterLink, auth: UserAuth, challenge: Challenge | None
         await auth.finish_authorization(str(done.pop().result()).strip())
     finally:
         release()
-        if pasted is not None:
-            pasted.cancel()
-            await asyncio.wait((pasted,))
+        await cancel_and_wait(pasted)
 
 
 __all__ = ("PATIENCE_S", "sign_in_auth")

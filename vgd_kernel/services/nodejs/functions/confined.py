@@ -23,6 +23,7 @@ from vgd_kernel.model.confinement import Overstep, Policy
 from vgd_kernel.model.javascript_companion import CompanionListener
 from vgd_kernel.services.nodejs.functions.companion import FunctionCompanion
 from vgd_kernel.services.nodejs.process import Ending, Handlers, Launch, NodeProcess
+from vgd_kernel.system.tasks import TaskSet
 
 ENGINE_MIB = 96
 """What the process holds before any code runs (about 60 MiB), and room for its young objects."""
@@ -56,7 +57,7 @@ class ConfinedProcess(FunctionCompanion):
         self._launch_in, self._policy, self._is_isolate = launch_in, policy, is_isolate
         self._scratch = ""
         self._addresses: dict[str, set[str]] = {}
-        self._lookups: set[asyncio.Task[None]] = set()
+        self._lookups = TaskSet("JavaScript sandbox")
         self._endings: set[asyncio.Future[Ending]] = set()
         self._begin_budget(LOAD_CPU_S)
 
@@ -188,9 +189,7 @@ class ConfinedProcess(FunctionCompanion):
             if process is not None:
                 process.tell("resolved", number, addresses)
 
-        task = loop.create_task(resolve())
-        self._lookups.add(task)
-        task.add_done_callback(self._lookups.discard)
+        self._lookups.spawn(resolve())
 
 
 def _is_fuller(folder: str, size_bytes: int) -> bool:

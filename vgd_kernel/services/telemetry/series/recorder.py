@@ -10,7 +10,6 @@ from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.influx import Influx, Version
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.edge.outbox import Outbox
 from vgd_kernel.services.network.http_client import AiohttpSession
 from vgd_kernel.services.telemetry.alerts import Alerts
@@ -19,6 +18,7 @@ from vgd_kernel.services.telemetry.series.export import Export
 from vgd_kernel.services.telemetry.series.levels import levels_of
 from vgd_kernel.services.telemetry.series.store import DAY_S, Retention, SeriesStore
 from vgd_kernel.services.telemetry.snapshot import Snapshot
+from vgd_kernel.system.tasks import TaskSet
 
 _ALERT = "MetricsNotExported"
 _VERSIONS: Mapping[str, Version] = {"1": "1.x", "2": "2.0", "3": "3", "victoria": "victoria"}

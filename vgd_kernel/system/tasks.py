@@ -1,0 +1,83 @@
+"""Background tasks that end together and whose failures are never lost."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Coroutine
+from typing import Any
+
+logger = logging.getLogger(__name__)
+
+
+class TaskSet:
+    """Tasks of one owner. Unlike a task group, one that fails does not end the others."""
+
+    def __init__(self, owner: str) -> None:
+        """Name the owner for the log."""
+        self._owner = owner
+        self._tasks: set[asyncio.Task[None]] = set()
+
+    def spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        """Run a coroutine; its exception is logged."""
+        task = asyncio.get_running_loop().create_task(work)
+        self._tasks.add(task)
+        task.add_done_callback(self._ended)
+        return task
+
+    def _ended(self, task: asyncio.Task[None]) -> None:
+        self._tasks.discard(task)
+        if not task.cancelled() and (error := task.exception()) is not None:
+            logger.error("a task of the %s failed", self._owner, exc_info=error)
+
+    async def wait(self, timeout_s: float) -> bool:
+        """Wait until all tasks have ended by themselves; False when some have not in time."""
+        if not self._tasks:
+            return True
+        _, left = await asyncio.wait(tuple(self._tasks), timeout=timeout_s)
+        return not left
+
+    async def close(self) -> None:
+        """Cancel what is left and wait for it; not the task that calls this."""
+        await cancel_and_wait(*self._tasks - {asyncio.current_task()}, ignore_errors=True)
+
+
+async def cancel_and_wait(*tasks: asyncio.Future[Any] | None, ignore_errors: bool = False) -> None:
+    """Cancel tasks and wait until they have ended, without raising their exceptions.
+
+    Args:
+        *tasks: None stands for a task that was never started.
+        ignore_errors: Their exceptions are expected or already reported. Otherwise asyncio logs
+            those that nobody retrieves.
+    """
+    started = [task for task in tasks if task is not None]
+    for task in started:
+        task.cancel()
+    if ignore_errors:
+        await asyncio.gather(*started, return_exceptions=True)
+    elif started:
+        await asyncio.wait(started)
+
+
+async def every(
+    interval_s: float, work: Callable[[], Awaitable[object]], *, log_failure: str = ""
+) -> None:
+    """Sleep and then do some work, repeatedly, until canceled.
+
+    Args:
+        interval_s: The time from the end of one round to the start of the next.
+        work: One round.
+        log_failure: Logged when a round fails, and the loop continues; if empty, the loop ends
+            with the exception.
+    """
+    while True:
+        await asyncio.sleep(interval_s)
+        try:
+            await work()
+        except Exception:
+            if not log_failure:
+                raise
+            logger.exception("%s", log_failure)
+
+
+__all__ = ("TaskSet", "cancel_and_wait", "every")
