@@ -119,10 +119,9 @@ def _in_a_file(arguments: argparse.Namespace) -> list[Entry] | None:
         Path(arguments.file).stat()
         return list(read_entries(Path(arguments.file)))
     except (OSError, PlatformError) as error:
-        reason = str(error).partition("cannot be read: ")[2].partition(";")[0] or error
         raise FlowSyntaxError(
-            f"{arguments.file} cannot be read: {reason}; expected what `vgd audit --json` prints "
-            "without a filter."
+            f"{arguments.file} cannot be read: {error.__cause__ or error}; expected what "
+            "`vgd audit --json` prints without a filter."
         ) from None
 
 

@@ -213,10 +213,8 @@ def check_cases(document: FlowDocument) -> tuple[Problem, ...]:
             try:
                 find_node(document, node)
             except UnknownNodeError as error:
-                seen = str(error).partition("; expected ")[0]
-                problems.append(
-                    _problem(tab, f"{place}.{where}", seen, "the id or name of a node of the flow")
-                )
+                expected = "the id or name of a node of the flow"
+                problems.append(_problem(tab, f"{place}.{where}", error.seen, expected))
     return tuple(problems)
 
 

@@ -26,6 +26,7 @@ from __future__ import annotations
 import traceback
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
+from functools import cached_property
 from typing import Any, Literal
 
 Severity = Literal["error", "warning"]
@@ -54,7 +55,26 @@ ProblemCode = Literal[
 
 
 class VgdError(Exception):
-    """Root of all errors that VGD raises on purpose."""
+    """Root of all errors that VGD raises on purpose.
+
+    The text usually reads ``SEEN; expected EXPECTED. ACTION``. Code that needs a part of it reads
+    `seen` or `remedy`; code that raises an error with a different text may assign them.
+    """
+
+    @cached_property
+    def seen(self) -> str:
+        """What went wrong, without the advice; suitable for a node's status."""
+        return _parts(str(self))[0]
+
+    @cached_property
+    def remedy(self) -> str:
+        """What was expected and what to do: the text after the word "expected"; may be empty."""
+        return _parts(str(self))[1]
+
+
+def _parts(text: str) -> tuple[str, str]:
+    seen, _, remedy = text.partition("; expected ")
+    return seen, remedy
 
 
 class FlowError(VgdError):
@@ -133,7 +153,18 @@ class CallError(FlowError):
 
 
 class MessageError(FlowError):
-    """A message that cannot be copied or serialised; names the path and the Python type."""
+    """A message that cannot be copied or serialised; names the path and the Python type.
+
+    Attributes:
+        property_path: The property at fault, such as ``msg.payload``; empty if there is none.
+        problem: What is wrong, for a caller that gives its own advice; may be empty.
+    """
+
+    def __init__(self, *args: object, property_path: str = "", problem: str = "") -> None:
+        """Keep the text and its parts."""
+        super().__init__(*args)
+        self.property_path = property_path
+        self.problem = problem
 
 
 class RequestError(PeerError):
@@ -229,7 +260,7 @@ def field_problem(node: str, type_name: str, field: str, error: Exception) -> Pr
         field: Name of the field.
         error: Its text reads ``SEEN; expected EXPECTED. ACTION``; what is absent is filled in.
     """
-    seen, _, rest = explained(error).partition("; expected ")
+    seen, rest = _parts(explained(error))
     expected, _, action = rest.partition(". ")
     return Problem(
         severity="error",

@@ -90,12 +90,12 @@ class Script:
         if len(self.keys) == 1:
             return [[values]]
         names = ", ".join(map(str, self.keys))
-        raise MessageError(f"the values are no object; expected one with {names}. {_WHERE}")
+        raise _wrong_values(f"the values are no object; expected one with {names}.")
 
     def _by_name(self, row: Mapping[Any, Any]) -> list[Any]:
         if missing := [f":{key}" for key in self.keys if key not in row]:
             seen = ", ".join(map(str, row))[:200] or "none"
-            raise MessageError(f"no value for {', '.join(missing)}; saw {seen}. {_WHERE}")
+            raise _wrong_values(f"no value for {', '.join(missing)}; saw {seen}.")
         return [row[key] for key in self.keys]
 
     def _by_position(self, values: Any) -> list[Any]:
@@ -104,12 +104,14 @@ class Script:
             return row
         if len(self.keys) == 1 and row and all(isinstance(each, (int, float)) for each in row):
             return [row]  # a vector
-        raise MessageError(
-            f"saw {len(row)} values; expected a list of {len(self.keys)}, one for each ?. {_WHERE}"
+        raise _wrong_values(
+            f"saw {len(row)} values; expected a list of {len(self.keys)}, one for each ?."
         )
 
 
-_WHERE = "Values come from msg.params, or else from msg.payload."
+def _wrong_values(problem: str) -> MessageError:
+    text = f"{problem} Values come from msg.params, or else from msg.payload."
+    return MessageError(text, problem=problem)
 
 
 def parse_script(sql: str, engine: str) -> Script:

@@ -93,7 +93,7 @@ class ChatIn(Node):
         try:
             ctx.on_close(server.add_app(path, ChatPage(chat)))
         except FlowError as error:  # no error: the chat works without, as in a test beside a run
-            ctx.status("red", "ring", str(error).partition(";")[0])
+            ctx.status("red", "ring", error.seen)
             ctx.log(f"the chat has no page: {error}", level="warn")
         else:
             chat.url = f"http://localhost:{server.port}{server.root}{path}"

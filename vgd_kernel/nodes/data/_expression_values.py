@@ -102,8 +102,7 @@ class Scope:
 
     def placed(self, error: FieldError, span: Span | None) -> FieldError:
         """Return an error about a column with its place in the expression."""
-        seen, _, rest = str(error).partition("; expected ")
-        return self.wrong(f"{seen}, used" if span else seen, rest, span)
+        return self.wrong(f"{error.seen}, used" if span else error.seen, error.remedy, span)
 
     def column(self, name: str, span: Span | None) -> Value:
         """Return a column.

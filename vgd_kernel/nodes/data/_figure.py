@@ -94,8 +94,8 @@ def completed(chart: Chart, columns: Sequence[str], numbers: Sequence[str]) -> C
     }
     for field, name in (*named.items(), *(("yColumns", name) for name in chart.y)):
         if name and name not in columns:
-            rest = str(no_column(name, columns, field=field)).partition('"; expected')[2]
-            raise FieldError(f"no column {name!r}; expected{rest}", field=field)
+            remedy = no_column(name, columns, field=field).remedy
+            raise FieldError(f"no column {name!r}; expected {remedy}", field=field)
     free = tuple(name for name in numbers if name not in named.values())
     if chart.kind == "map":
         is_empty = chart.region and not chart.value and chart.summary != "count"

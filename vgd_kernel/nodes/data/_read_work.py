@@ -123,7 +123,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
             options = replace(options_of(node), progress=progress)
             reading = await asyncio.to_thread(_read, name, msg, options)
         except FlowError as error:
-            ctx.status("red", "ring", str(error).partition("; expected")[0][:80])
+            ctx.status("red", "ring", error.seen[:80])
             raise
         finally:
             ticks.cancel()

@@ -158,7 +158,7 @@ class Gatherer:
                     pdf = await asyncio.to_thread(self._publishing.to_pdf, html)
                     msg["pdf"] = str(await self._write(PDF_SUFFIX, pdf))
             except VgdError as error:
-                ctx.status("red", "ring", str(error).partition("; expected")[0][:80])
+                ctx.status("red", "ring", error.seen[:80])
                 ctx.error(error, msg)
                 return
         ctx.status("yellow" if warnings else "green", "dot", counted(len(parts), "part"))

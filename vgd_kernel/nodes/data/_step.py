@@ -146,7 +146,7 @@ class TableStep(Node):
         try:
             frame, warnings = await loop.run_in_executor(thread, self.apply, *values)
         except ExpressionError as error:
-            ctx.status("red", "ring", str(error).partition("; expected")[0])
+            ctx.status("red", "ring", error.seen)
             raise
         for warning in warnings:
             ctx.log(warning, level="warn")

@@ -124,7 +124,7 @@ class WriteTable(TableFileNode):
             try:
                 rows = await asyncio.to_thread(store, msg.get("payload"), locate(name))
             except FlowError as error:
-                ctx.status("red", "ring", str(error).partition("; expected")[0][:80])
+                ctx.status("red", "ring", error.seen[:80])
                 raise
             ctx.status("green", "dot", f"{counted(rows, 'row')} written")
             msg["filename"] = locate(name) if has_setting else name

@@ -60,11 +60,10 @@ def runs_in_nodejs(libs: Sequence[Library], service: FindService, *, confined: b
         available = FALLBACK_MODULES - _REACHING if confined else FALLBACK_MODULES
         if not (lacking := [name for name in modules if name not in available]):
             return False
-        seen, _, action = str(error).rpartition(": ")
-        if not seen:
+        if not (action := error.remedy):
             raise
         advice = f"expected it for {', '.join(lacking)}. {action[0].upper()}{action[1:]}"
-        raise ExpressionError(seen, advice=advice) from None
+        raise ExpressionError(error.seen, advice=advice) from None
     return True
 
 

@@ -103,7 +103,7 @@ class HttpIn(Node):
         try:
             ctx.on_close(server.add_route(route))
         except FlowError as error:
-            ctx.status("red", "ring", str(error).partition(";")[0])
+            ctx.status("red", "ring", error.seen)
             ctx.error(error)
             return
         if server.detour:

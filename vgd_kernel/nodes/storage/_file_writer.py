@@ -67,7 +67,7 @@ class FileQueue:
             ctx.error(error, msg)
             return
         except (ExpressionError, FileError) as error:
-            if str(error).startswith(NOT_APPENDED):
+            if isinstance(error, FileError) and error.prefix == NOT_APPENDED:
                 self._send_failed(error, msg)
                 return
             ctx.error(error, msg)

@@ -33,12 +33,16 @@ class FileError(FlowError):
 
     Attributes:
         code: Name of the system's error, such as ``ENOENT``; may be empty.
+        description: The system's error in the words of Node.js.
+        prefix: What the node wanted to do; may be empty.
     """
 
-    def __init__(self, text: str, code: str) -> None:
-        """Keep the text and the name of the system's error."""
-        super().__init__(text)
+    def __init__(self, description: str, code: str, prefix: str = "") -> None:
+        """Keep the parts; the text is the one that flows of Node-RED see."""
+        super().__init__(f"{prefix}Error: {description}")
         self.code = code
+        self.description = description
+        self.prefix = prefix
 
 
 def file_error(error: OSError, doing: str, path: str, *, prefix: str = "") -> FileError:
@@ -52,7 +56,7 @@ def file_error(error: OSError, doing: str, path: str, *, prefix: str = "") -> Fi
     """
     code, words = described(error)
     named = f" '{path}'" if path else ""
-    return FileError(f"{prefix}Error: {code}: {words}, {doing}{named}", "" if prefix else code)
+    return FileError(f"{code}: {words}, {doing}{named}", "" if prefix else code, prefix)
 
 
 _ONE_BYTE = re.compile(r"ascii|charmap|iso8859|cp(?:125|4|8)\d+$|koi8")

@@ -146,7 +146,7 @@ async def shown_in_form(node: Sql, field: str, service: FindService) -> str:
             return json.dumps({"tables": await connection.tables(), "note": note})
         [result] = await connection.run(node.query, [_sample(node.sample)])
     except MessageError as error:
-        seen = str(error).rpartition(" Values come from")[0] or str(error)
+        seen = error.problem or error
         raise FlowError(f"{seen} Enter values for the preview, as JSON.") from None
     finally:
         await connection.close()

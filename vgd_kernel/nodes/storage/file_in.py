@@ -112,7 +112,7 @@ class FileIn(Node):
     def _report(self, ctx: Context, msg: Message, error: _files.FileError) -> None:
         ctx.error(error, msg)
         if self.sendError:
-            told = ErrorValue(str(error).removeprefix("Error: "), code=error.code)
+            told = ErrorValue(error.description, code=error.code)
             ctx.send({k: v for k, v in clone(msg).items() if k != "payload"} | {"error": told})
 
     async def _read(self, ctx: Context, msg: Message, name: str) -> None:

@@ -145,7 +145,7 @@ def read_entries(file: Path, after: int = 0) -> Iterator[Entry]:
         raise PlatformError(
             f"the audit log {file} cannot be read: {error}; expected a JSON object per "
             "line. Move the file away, and look who changed it."
-        ) from None
+        ) from error
 
 
 def _last(file: BinaryIO) -> Entry | None:

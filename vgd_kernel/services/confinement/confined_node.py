@@ -159,7 +159,8 @@ class ConfinedNode(Supervisor, Pipeline):
             self._ctx.report_fault(str(error))
         if not is_told:
             self._ctx.error(error, {"_msgid": self._ctx.new_id()})
-        self._ctx.status("red", "ring", str(error).partition(" and was killed")[0][:80])
+        status = error.seen if isinstance(error, SandboxError) else str(error)
+        self._ctx.status("red", "ring", status[:80])
         if was_open and self._acts_alone:
             self._ctx.spawn(self._restart(), source=True)
 

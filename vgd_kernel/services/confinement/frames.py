@@ -12,7 +12,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.services.tables.arrow import from_arrow, knows_arrow
-from vgd_kernel.services.wires.parcels import Borrow, Lend, Packer, Unpacker
+from vgd_kernel.services.wires.parcels import PORTABLE, Borrow, Lend, Packer, Unpacker
 
 HEAD = struct.Struct("<BII")
 """Kind, job, and the bytes that follow."""
@@ -67,8 +67,12 @@ class Codec:
         try:
             parcel = self._pack(value)
         except MessageError as error:
-            text = str(error).replace("travel to another worker", "cross the sandbox's border")
-            raise MessageError(text.replace(", or place both nodes on one worker", "")) from None
+            if not error.property_path:
+                raise
+            raise MessageError(
+                f"{error.property_path} cannot cross the sandbox's border: {error.problem}; "
+                f"expected {PORTABLE}. Convert or delete it before."
+            ) from None
         if len(parcel) == 1:
             body: bytes = parcel[0]
         else:

@@ -28,7 +28,9 @@ def beyond(kind: Overstep, seen: str, setting: str = "") -> SandboxError:
     action = (
         f"Change the code, or raise {setting} of the sandbox." if setting else "Change the code."
     )
-    return SandboxError(f"the code {seen} and was killed. {action}", kind)
+    error = SandboxError(f"the code {seen} and was killed. {action}", kind)
+    error.seen = f"the code {seen}"
+    return error
 
 
 def beyond_memory(policy: Policy) -> SandboxError:

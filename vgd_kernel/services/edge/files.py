@@ -13,7 +13,7 @@ from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import Message
 from vgd_kernel.services.edge.cache import DiskCache
 from vgd_kernel.services.edge.outbox import Outbox
-from vgd_kernel.services.wires.parcels import Packer, Unpacker, join
+from vgd_kernel.services.wires.parcels import PORTABLE, Packer, Unpacker, join
 
 MOST_BYTES = 64 << 20
 """Largest message that is stored."""
@@ -48,10 +48,11 @@ class LocalFiles:
         try:
             parcel = Packer(_no_response, MOST_BYTES).pack(msg)
         except MessageError as error:
-            reason = str(error).partition(";")[0].replace("travel to another worker", "be stored")
+            path = error.property_path
+            seen = f"{path} cannot be stored: {error.problem}" if path else error.problem or error
             raise MessageError(
-                f"{reason}; expected texts, numbers, lists, objects, dates, buffers, arrays or "
-                f"tables, {MOST_BYTES >> 20} MiB at most. Convert, split or delete it before."
+                f"{seen}; expected {PORTABLE}, {MOST_BYTES >> 20} MiB at most. Convert, split or "
+                "delete it before."
             ) from None
         return msgspec.msgpack.encode([join([parcel]), *parcel[1:]])
 

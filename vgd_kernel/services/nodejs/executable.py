@@ -25,6 +25,12 @@ _NPM = Path("node_modules", "npm", "bin", "npm-cli.js")
 class NoNodeJsError(PlatformError):
     """There is no Node.js that will do; the text is one sentence that says how to get it."""
 
+    def __init__(self, seen: str, remedy: str = "") -> None:
+        """Keep what is missing and how to get it."""
+        super().__init__(f"{seen}: {remedy}" if remedy else seen)
+        self.seen = seen
+        self.remedy = remedy
+
 
 @dataclass(frozen=True, slots=True)
 class NodeJs:
@@ -56,7 +62,7 @@ class NodeJs:
         for script in places:
             if script.suffix == ".js" and script.is_file():
                 return str(self.path), str(script)
-        raise NoNodeJsError(f"{self.path} came without npm: install npm, or run {_INSTALL}.")
+        raise NoNodeJsError(f"{self.path} came without npm", f"install npm, or run {_INSTALL}.")
 
     def environment(self, variables: Mapping[str, str]) -> dict[str, str]:
         """Return variables under which npm's scripts find this Node.js and its headers."""
@@ -87,7 +93,7 @@ def find_nodejs(named: str = "", oldest: tuple[int, ...] = OLDEST) -> NodeJs:
         seen = f'VGD_NODE names "{named}", which is no Node.js' if named else "there is none here"
     action = "correct or unset VGD_NODE" if named else f"run {_INSTALL}"
     raise NoNodeJsError(
-        f"Node.js {OLDEST[0]}.{OLDEST[1]} or newer is needed, and {seen}: {action}."
+        f"Node.js {OLDEST[0]}.{OLDEST[1]} or newer is needed, and {seen}", f"{action}."
     )
 
 

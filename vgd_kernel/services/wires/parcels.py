@@ -20,6 +20,9 @@ from vgd_kernel.services.contexts.encoding import extend, restore, without_halve
 Parcel = tuple[Any, ...]
 """The packed message, then bytes or buffers."""
 
+PORTABLE = "texts, numbers, lists, objects, dates, buffers, arrays or tables"
+"""What can be packed, for error messages."""
+
 APART_BYTES = 8192
 """From this size on a binary value travels apart: copying less is cheaper than a frame of it."""
 
@@ -73,9 +76,11 @@ class Packer:
             return (data,)
         parcel, self._apart = (data, *self._apart), []
         if size([parcel]) > self._most_bytes:
+            seen = f"the message has {size([parcel]):,} bytes"
             raise MessageError(
-                f"the message has {size([parcel]):,} bytes; a wire to another worker takes at most "
-                f"{self._most_bytes:,}. Send it in pieces (split), or hand on where it is stored."
+                f"{seen}; a wire to another worker takes at most {self._most_bytes:,}. Send it in "
+                "pieces (split), or hand on where it is stored.",
+                problem=seen,
             )
         return parcel
 
@@ -87,9 +92,10 @@ class Packer:
             self._apart.clear()
             where = next((f"msg.{key}" for key in msg if not self._can(msg[key])), "msg")
             raise MessageError(
-                f"{where} cannot travel to another worker: {_reason(error)}; expected texts, "
-                "numbers, lists, objects, dates, buffers, arrays or tables. Convert or delete it "
-                "before, or place both nodes on one worker."
+                f"{where} cannot travel to another worker: {_reason(error)}; expected {PORTABLE}. "
+                "Convert or delete it before, or place both nodes on one worker.",
+                property_path=where,
+                problem=_reason(error),
             ) from None
 
     def _can(self, value: Any) -> bool:
@@ -245,4 +251,14 @@ def _reason(error: Exception) -> str:
     return str(error)
 
 
-__all__ = ("APART_BYTES", "Borrow", "Lend", "Packer", "Parcel", "Unpacker", "join", "size")
+__all__ = (
+    "APART_BYTES",
+    "PORTABLE",
+    "Borrow",
+    "Lend",
+    "Packer",
+    "Parcel",
+    "Unpacker",
+    "join",
+    "size",
+)

@@ -76,7 +76,7 @@ class A2aConnection:
                     failure = wire.failure or wire_failure(error)
                     if failure and (failure.code != "ESTATUS" or failure.outcome != "refused"):
                         raise failure from None
-                    seen = str(failure or error).partition("; expected")[0]
+                    seen = failure.seen if failure else str(error)
                     raise _wrong_card(f"{url} is no agent card ({seen:.200})") from None
             self._agent = card, self._client_of(card)
             self._is_card_stale = False

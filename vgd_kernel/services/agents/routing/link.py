@@ -148,7 +148,7 @@ class RouterLink:
             failure = self._failure(error, is_sent=is_sent)
             is_alive = failure.outcome == "refused"
             if not is_alive:
-                self._last_failure = str(failure).partition("; expected")[0]
+                self._last_failure = failure.seen
             if failure.code == "EAUTH":
                 self._credentials.forget()
             return failure
