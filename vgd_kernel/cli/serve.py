@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING
 from vgd_kernel.cli.ending import end_for_certain
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.admin import ServedRuntime
+    from vgd_kernel.features.nodered.admin import ServedRuntime
     from vgd_kernel.services.headless import Waiting
     from vgd_kernel.settings import Settings
 from vgd_kernel.cli.terminal import visible
@@ -132,11 +132,11 @@ def _spawn_early(arguments: argparse.Namespace) -> list[Waiting]:
 async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
     from vgd_kernel.app import open_runtime
     from vgd_kernel.engine.collector import collector
+    from vgd_kernel.features.monitoring.metrics_port import metrics_port
+    from vgd_kernel.features.nodered.admin.metrics import runtime_samples
+    from vgd_kernel.features.nodered.runtime import RuntimeFiles
     from vgd_kernel.model.registry import installed
-    from vgd_kernel.services.admin.metrics import runtime_samples
-    from vgd_kernel.services.runtime import RuntimeFiles
-    from vgd_kernel.services.sandbox.address_space import lacking
-    from vgd_kernel.services.telemetry.metrics_port import metrics_port
+    from vgd_kernel.services.javascript.address_space import lacking
     from vgd_kernel.settings import read_settings
 
     file = Path(arguments.file) if arguments.file else None
@@ -193,8 +193,8 @@ async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
 
 async def _join(invitation: str, settings: Settings, folder: Path, *, has_file: bool) -> None:
     """Make the folder's server one of several; nothing is asked when it is one of them already."""
+    from vgd_kernel.features.servers.seat import require_extra
     from vgd_kernel.model.errors import FlowError
-    from vgd_kernel.services.servers.seat import require_extra
     from vgd_kernel.settings import identity_folder, security_folder, state_folder
 
     if has_file:
@@ -203,7 +203,7 @@ async def _join(invitation: str, settings: Settings, folder: Path, *, has_file: 
             "a flows file runs alone. Leave it out, and run `vgd deploy` with it."
         )
     require_extra()
-    from vgd_kernel.services.servers.joining import join
+    from vgd_kernel.features.servers.joining import join
 
     seat = await join(
         invitation,
@@ -255,7 +255,7 @@ class _Lines(logging.Formatter):
 
 
 def _log_to_terminal(*, as_json: bool) -> None:
-    from vgd_kernel.services.telemetry.logs import JsonLines
+    from vgd_kernel.features.monitoring.logs import JsonLines
 
     handler = logging.StreamHandler(sys.stdout)
     handler.setFormatter(JsonLines() if as_json else _Lines())
