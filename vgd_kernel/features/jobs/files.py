@@ -29,7 +29,8 @@ from vgd_kernel.features.jobs.file_events import FileEvents, Place, place_of
 from vgd_kernel.features.jobs.model import FileTrigger, Job
 from vgd_kernel.features.jobs.running.folder import RUNS
 from vgd_kernel.features.jobs.running.written import written_in
-from vgd_kernel.services.store import Marks, Store
+from vgd_kernel.features.jobs.store.job_files import Marks
+from vgd_kernel.services.store import Store
 from vgd_kernel.system.tasks import cancel_and_wait
 
 LARGEST_SHARE = 0.1
