@@ -7,6 +7,8 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
+from vgd_kernel.system.http import is_loopback
+
 USUAL_PORT = 8791
 """Where a member listens unless it is told otherwise; gossip takes the port after it."""
 
@@ -87,7 +89,7 @@ def own_address(settings: MeshSettings) -> str:
     for interface, entries in psutil.net_if_addrs().items():
         is_up = interface in states and states[interface].isup
         for entry in entries:
-            if is_up and entry.family == socket.AF_INET and not entry.address.startswith("127."):
+            if is_up and entry.family == socket.AF_INET and not is_loopback(entry.address):
                 return str(entry.address)
     return "127.0.0.1"
 

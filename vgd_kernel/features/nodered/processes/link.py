@@ -13,6 +13,7 @@ from typing import Any, cast
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.contexts.encoding import decode, encode
+from vgd_kernel.system.tasks import TaskSet
 
 logger = logging.getLogger(__name__)
 
@@ -41,7 +42,7 @@ class Link(asyncio.Protocol):
         self._incoming = bytearray()
         self._numbers = itertools.count()
         self._open: dict[int, asyncio.Future[Any]] = {}
-        self._answering: set[asyncio.Task[None]] = set()
+        self._answering = TaskSet("process link")
 
     @property
     def is_ready(self) -> bool:
@@ -106,9 +107,7 @@ class Link(asyncio.Protocol):
             except Exception as error:  # noqa: BLE001 - raised in who asked
                 self.tell("!", number, f"{type(error).__name__}: {error}", None)
 
-        task = asyncio.ensure_future(answer())
-        self._answering.add(task)
-        task.add_done_callback(self._answering.discard)
+        self._answering.spawn(answer())
 
     def _answered(self, number: int, error: str, value: Any) -> None:
         answer = self._open.pop(number)
