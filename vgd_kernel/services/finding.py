@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass
@@ -12,7 +11,11 @@ from typing import Any
 from urllib.parse import quote, urlsplit, urlunsplit
 
 from vgd_kernel.model.errors import ServerError
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
+from vgd_kernel.system.process import pid_exists
+
+WHOLE_HUB = "hub/"
+"""Below the service: where calls are about all spaces."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,7 +113,7 @@ def local_servers() -> Iterator[LocalServer]:
     for file in sorted(Path(jupyter_runtime_dir()).glob("jpserver-*.json")):
         info = _read(file)
         pid = _number(str(info.get("pid", "")))
-        if info.get("url") and pid and _is_alive(pid):
+        if info.get("url") and pid and pid_exists(pid):
             place = ServerPlace(_with_slash(str(info["url"])), str(info.get("token", "")))
             root = Path(str(info.get("root_dir", "/"))).resolve()
             yield LocalServer(pid, place, root, lasts=PRIVATE not in info)
@@ -161,16 +164,6 @@ def _read(file: Path) -> dict[str, Any]:
     return info if isinstance(info, dict) else {}
 
 
-def _is_alive(pid: int) -> bool:
-    try:
-        os.kill(pid, 0)
-    except ProcessLookupError:
-        return False
-    except OSError:
-        return True
-    return True
-
-
 def _reachable(netloc: str) -> str:
     host, colon, port = netloc.rpartition(":")
     return f"127.0.0.1{colon}{port}" if host in ("0.0.0.0", "[::]", "") else netloc  # noqa: S104 - compared
@@ -190,10 +183,29 @@ def _number(text: str) -> int:
     return int(text) if text.isdecimal() else 0
 
 
+def find_hub(environment: Mapping[str, str]) -> ServerPlace:
+    """Return where calls about usage, limits and changes go for this process's whole hub.
+
+    Raises:
+        ServerError: It is in none.
+    """
+    try:
+        place = find_space(environment, "any")
+    except ServerError:
+        raise ServerError(
+            "no JupyterHub is known here; expected a terminal or notebook in the hub, or the hub's "
+            "own folder. Go there, or set VGD_SERVER_URL to HUB/user/YOU/ and VGD_SERVER_TOKEN to "
+            "a token of the hub."
+        ) from None
+    return ServerPlace(place.url.removesuffix("spaces/any/") + WHOLE_HUB, place.token)
+
+
 __all__ = (
     "PRIVATE",
+    "WHOLE_HUB",
     "LocalServer",
     "ServerPlace",
+    "find_hub",
     "find_server",
     "find_space",
     "local_servers",

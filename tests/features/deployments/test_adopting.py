@@ -5,7 +5,8 @@ import subprocess
 import sys
 
 import pytest
-from processes import until
+from ports import closed_port
+from waiting import until
 
 from vgd_kernel.features.deployments.control import controller
 from vgd_kernel.features.deployments.control.deployment_views import NO_LEADER
@@ -43,7 +44,9 @@ async def test_a_refused_worker_keeps_a_deployment_until_it_has_ended(tmp_path, 
     command = [sys.executable, "-c", "print(flush=True); input()", "vgd", "worker"]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         process.stdout.readline()  # until it runs, its command line may be empty
-        card = WorkerCard("old", "127.0.0.1", 1, 2, "t", pid=process.pid, protocol=1)
+        card = WorkerCard(
+            "old", "127.0.0.1", closed_port(), closed_port(), "t", pid=process.pid, protocol=1
+        )
         store = Store(tmp_path)
         store.deployments.put(
             "plant", flow=[], placement=Placement(), environment={}, owner="", now=0.0, strict=False
@@ -66,7 +69,7 @@ async def test_a_refused_worker_keeps_a_deployment_until_it_has_ended(tmp_path, 
 @pytest.fixture
 def planted(tmp_path):
     """Give a service whose store has a deployment that was placed, and that worker's card."""
-    card = WorkerCard("edge", "127.0.0.1", 1, 2, "t")
+    card = WorkerCard("edge", "127.0.0.1", closed_port(), closed_port(), "t")
     store = Store(tmp_path)
     store.deployments.put(
         "plant", flow=[], placement=Placement(), environment={}, owner="", now=0.0, strict=False

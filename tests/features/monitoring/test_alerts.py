@@ -4,7 +4,7 @@ import pytest
 import pytest_asyncio
 from aiohttp import web
 from aiohttp.test_utils import TestServer
-from processes import until
+from waiting import until
 
 from vgd_kernel.features.jobs.courier import Courier
 from vgd_kernel.features.jobs.settings import ScheduleSettings

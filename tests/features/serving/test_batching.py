@@ -3,7 +3,7 @@
 import asyncio
 
 import pytest
-from processes import until
+from waiting import until
 
 from vgd_kernel.features.serving import predictor as following
 from vgd_kernel.features.serving.batching import MOST_WAITING_ROWS, Batcher, Capacity

@@ -20,8 +20,9 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from pathlib import Path
 
+import dialing
 import pytest
-from processes import a_free_port
+from ports import free_port
 
 MODEL = "HuggingFaceTB/SmolLM2-360M-Instruct"
 CONTEXT_TOKENS = 2048
@@ -49,7 +50,7 @@ def _shared_server():
 def llama_server(*, template=TOOLS_TEMPLATE):
     """Run a server and yield its base URL; without a template it uses the model's own."""
     program, model = _files_or_skip()
-    port = a_free_port()
+    port = free_port()
     command = [program, "-m", model, "--host", "127.0.0.1", "--port", str(port), "--alias", "smol"]
     command += ["-t", "1", "-np", "1", "-c", str(CONTEXT_TOKENS), "--jinja", "--no-webui"]
     command += ["--no-warmup", *(["--chat-template-file", template] if template else [])]
@@ -100,7 +101,10 @@ def _files():
             from huggingface_hub import snapshot_download
 
             try:
-                folder = snapshot_download(MODEL, allow_patterns=["*.json", "model.safetensors"])
+                with dialing.downloading():
+                    folder = snapshot_download(
+                        MODEL, allow_patterns=["*.json", "model.safetensors"]
+                    )
             except OSError as error:
                 return f"{MODEL} cannot be downloaded: {type(error).__name__}"
             _quantize(Path(folder), program.resolve().with_name("llama-quantize"), model)

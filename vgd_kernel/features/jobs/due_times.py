@@ -13,7 +13,7 @@ from vgd_kernel.features.jobs.decisions import Limits, due_by, turn
 from vgd_kernel.features.jobs.execution import Execution
 from vgd_kernel.features.jobs.store.jobs import DueJob, JobTable, Turn
 from vgd_kernel.features.jobs.timetable import CronError
-from vgd_kernel.services.store import UnwritableError
+from vgd_kernel.system.sqlite import UnwritableError
 from vgd_kernel.system.tasks import cancel_and_wait
 
 LONGEST_WAIT_S = 60.0

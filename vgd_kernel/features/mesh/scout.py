@@ -22,7 +22,7 @@ from vgd_kernel.features.mesh.paths import DIAL_LIMIT_S, StrangerError
 from vgd_kernel.features.mesh.roster import Member
 from vgd_kernel.features.mesh.settings import MeshSettings, join_address
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:

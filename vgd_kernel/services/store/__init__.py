@@ -1,7 +1,6 @@
 """What survives a restart: one SQLite file with deployments, their journals, jobs and runs."""
 
 from vgd_kernel.services.store.config import StoreSettings
-from vgd_kernel.services.store.database import Database, UnwritableError
 from vgd_kernel.services.store.store import StateInUseError, Store
 
-__all__ = ("Database", "StateInUseError", "Store", "StoreSettings", "UnwritableError")
+__all__ = ("StateInUseError", "Store", "StoreSettings")

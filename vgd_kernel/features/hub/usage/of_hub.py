@@ -20,7 +20,7 @@ from vgd_kernel.features.hub.spaces.locks import SpaceLocks
 from vgd_kernel.features.hub.usage.ledger import Ledger, days_of, report
 from vgd_kernel.features.hub.usage.limits import FILE, RESOURCES, LimitFile, in_force
 from vgd_kernel.features.hub.usage.rulings import Kind
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 ASK_EVERY_S = 30.0
 """How often the service asks the running spaces."""

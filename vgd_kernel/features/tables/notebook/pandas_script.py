@@ -22,11 +22,11 @@ from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes._table import PandasCode, Table, WritesPandas, literal
 from vgd_kernel.features.tables.nodes.dataframe import DataFrame
 from vgd_kernel.features.tables.nodes.join_tables import JoinTables
+from vgd_kernel.features.tables.notebook.long_lines import wrapped
 from vgd_kernel.model import FlowDocument, Registry
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import has_environment
 from vgd_kernel.model.typed import parse_json
-from vgd_kernel.notebook.long_lines import wrapped
 
 _PASSING = ("junction", "link in", "link out")
 _PLAIN = (*_PASSING, "inject", "debug", "comment")
