@@ -220,11 +220,11 @@ class Platform:
         from vgd_kernel.features.monitoring.collector import Collector
         from vgd_kernel.features.monitoring.series.recorder import Recorder
         from vgd_kernel.features.serving.registry import Registry as TrainedModels
-        from vgd_kernel.services.cluster.addresses import is_local
         from vgd_kernel.services.network.port_holders import PortHolders
         from vgd_kernel.services.rights.standing import Standing
         from vgd_kernel.services.states.moving import settle
         from vgd_kernel.services.store import Store
+        from vgd_kernel.system.http import is_loopback
 
         self.root = root.resolve()
         folder = state_folder(settings, root)
@@ -271,7 +271,7 @@ class Platform:
             series=self.series, alerts=self.alerts, most_workers=settings.cluster.most_workers,
         )  # fmt: skip
         self.survey = Survey(self.deployments, folder, servers=lambda: self.servers())
-        self._listens = not is_local(settings.cluster.listen) or (
+        self._listens = not is_loopback(settings.cluster.listen) or (
             trust is not None and is_wanted(settings.mesh, settings.cluster.listen)
         )
         client = settings.cluster.client_identity or identity_folder(settings)

@@ -21,6 +21,8 @@ from contextlib import ExitStack, contextmanager, suppress
 from subprocess import DEVNULL, PIPE, STDOUT, TimeoutExpired
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.system.retry import backoff_s
+
 if TYPE_CHECKING:
     import psutil  # type: ignore[import-untyped]  # it has no types
 
@@ -295,7 +297,7 @@ def end_tree(pid: int) -> None:
 
 def restart_delay_s(failures: int) -> float:
     """Return how long to wait before a restart, after so many ends in quick succession."""
-    return 0.0 if failures <= 3 else float(min(30, 2 ** (failures - 4)))
+    return 0.0 if failures <= 3 else backoff_s(failures - 4, 1.0, 30.0)
 
 
 class Restarts:

@@ -8,8 +8,8 @@ from vgd_kernel.features.mesh.connection import Stream, splice
 from vgd_kernel.features.mesh.listener import Listener
 from vgd_kernel.features.mesh.paths import Paths
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.services.cluster.addresses import LOOPBACK
-from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.system.http import LOOPBACK
+from vgd_kernel.system.tasks import TaskSet
 
 logger = logging.getLogger(__name__)
 

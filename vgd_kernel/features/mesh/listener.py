@@ -13,7 +13,7 @@ import ssl
 from collections.abc import Awaitable, Callable
 
 from vgd_kernel.features.mesh.connection import Stream
-from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.system.tasks import TaskSet
 
 HANDSHAKE_LIMIT_S = 10.0
 """Time for a handshake; asyncio would wait a minute."""

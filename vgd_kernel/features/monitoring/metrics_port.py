@@ -13,7 +13,7 @@ from vgd_kernel.features.monitoring.exposition import CONTENT_TYPE, expose
 from vgd_kernel.features.monitoring.settings import TelemetrySettings
 from vgd_kernel.features.monitoring.snapshot import Sample
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.system.tasks import TaskSet
 
 REQUEST_LIMIT_S = 10.0
 HEAD_BYTES = 16_384

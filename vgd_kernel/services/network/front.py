@@ -19,7 +19,7 @@ from typing import Any
 from vgd_kernel.model.network import AsgiApp
 from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.claims import Claim
-from vgd_kernel.services.network.http_server import LOOPBACK, FlowHttpServer
+from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.services.network.port_holders import Holder
 from vgd_kernel.services.network.tunnel import (
     Streams,
@@ -31,6 +31,8 @@ from vgd_kernel.services.network.tunnel import (
     serve_tunnel,
     write_frame,
 )
+from vgd_kernel.system.http import LOOPBACK
+from vgd_kernel.system.tasks import TaskSet
 
 HELLO_LIMIT_S = 5.0
 """A connection that does not show its token within this time is closed."""
@@ -39,7 +41,7 @@ HELLO_LIMIT_S = 5.0
 @contextlib.asynccontextmanager
 async def _listening(token: str, serve: Callable[[Streams], Any]) -> AsyncIterator[int]:
     """Serve loopback connections that show a token while the block runs; yield the port."""
-    tasks: set[asyncio.Task[None]] = set()
+    tasks = TaskSet("front")
 
     async def admit(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.closing(writer), contextlib.suppress(TimeoutError):
@@ -49,18 +51,14 @@ async def _listening(token: str, serve: Callable[[Streams], Any]) -> AsyncIterat
                 await serve((reader, writer))
 
     def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        task = asyncio.ensure_future(admit(reader, writer))
-        tasks.add(task)
-        task.add_done_callback(tasks.discard)
+        tasks.spawn(admit(reader, writer))
 
     server = await asyncio.start_server(accept, LOOPBACK, 0)
     try:
         yield server.sockets[0].getsockname()[1]
     finally:
         server.close()
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        await tasks.close()
 
 
 def _claims(rows: Iterable[Sequence[Any]]) -> list[Claim]:

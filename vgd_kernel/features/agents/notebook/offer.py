@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.agents.offers import address_of_entry
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.system.http import origin_of
 
 if TYPE_CHECKING:
     from langchain_core.tools import BaseTool
@@ -105,8 +106,7 @@ def offer_of_flow(flow: BaseFlow, id: str) -> Offer:
 
     def base() -> str:
         where = live()._inquire("run.http", node=id)
-        host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(where["host"], where["host"])  # noqa: S104
-        origin = f"http://{f'[{host}]' if ':' in host else host}:{where['port']}"
+        origin = origin_of(where["host"], where["port"])
         return "/".join(filter(None, (origin, where["root"].strip("/"), "offers")))
 
     def ask(node: str, question: str, /, **args: Any) -> Any:

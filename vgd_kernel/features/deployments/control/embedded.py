@@ -23,12 +23,13 @@ from vgd_kernel.features.deployments.announcing import await_card
 from vgd_kernel.features.deployments.control.dashboard import Dashboard
 from vgd_kernel.features.deployments.settings import ClusterSettings
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.cluster.addresses import LOOPBACK, is_local
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.dask_import import import_distributed
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.system.files import write_whole
+from vgd_kernel.system.http import LOOPBACK, is_loopback
 from vgd_kernel.system.process import Process, runs, send_signal, start
+from vgd_kernel.system.retry import backoff_s
+from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.trust import Trust
@@ -97,7 +98,7 @@ class EmbeddedCluster:
         Raises:
             PlatformError: The scheduler cannot be started.
         """
-        if self._trust is None and not is_local(self._settings.listen):
+        if self._trust is None and not is_loopback(self._settings.listen):
             raise PlatformError(
                 f"VGD_LISTEN is {self._settings.listen}, which other machines reach, and this one "
                 "has no identity. Run `vgd ca init`, start the server again, and let each worker "
@@ -207,7 +208,7 @@ class EmbeddedCluster:
             short_lives, is_replacement = short_lives + 1 if is_short else 0, True
             if short_lives:
                 with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(min(LONGEST_PAUSE_S, 0.25 * 2**short_lives)):
+                    async with asyncio.timeout(backoff_s(short_lives, 0.25, LONGEST_PAUSE_S)):
                         await self._closing.wait()
 
     async def _live(self, name: str, *, is_replacement: bool) -> bool:
@@ -247,7 +248,7 @@ class EmbeddedCluster:
             "--scratch", str(self._scratch),
             "--embedded",
         ]  # fmt: skip
-        if is_local(self._settings.listen):
+        if is_loopback(self._settings.listen):
             arguments += ["--host", LOOPBACK]
         if self._trust is not None:
             folder = self._folder / "identities"

@@ -36,9 +36,9 @@ from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.partitions import Crossing
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.replicated import is_declared
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.store import Store
+from vgd_kernel.system.tasks import TaskSet
 
 FOLLOW_AGAIN_S = 2.0
 """Pause after a state that could not be written."""

@@ -17,7 +17,7 @@ from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.partitions import Crossing
-from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.system.tasks import TaskSet
 
 logger = logging.getLogger(__name__)
 
