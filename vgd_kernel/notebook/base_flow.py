@@ -614,6 +614,17 @@ class BaseFlow(FlowDocument):
         """
         return self._start(self, strict=strict, state=state, pins=pins)
 
+    def _current_run(self) -> LiveRun:
+        """Return a run of the whole flow as it is now: the live one, updated, or a new one."""
+        live = self.live
+        if live is None or live.part is not None:
+            return self.run()
+        if live.document.revision() != self.revision():
+            live.deploy(self)
+            if self._desk is not None:
+                self._desk.started(live)  # the canvas is no longer ahead of the run
+        return live
+
     def run_part(self, node: str, part: Part = "from", msg: Any = None) -> LiveRun:
         """Run a part of the flow: the other nodes are disabled; a run of before is stopped.
 

@@ -23,6 +23,9 @@ COLORS = {
 
 PENDING = "#ef6c00"
 
+CLEAR = "rgba(0,0,0,0)"
+"""The background of figures, so that they suit light and dark themes."""
+
 STATE = "state"
 """Head of a column of states."""
 
@@ -100,4 +103,13 @@ def _cell(value: Any) -> str:
     return escape(f"{value:,}" if type(value) is int else value_text(value))
 
 
-__all__ = ("COLORS", "MOST_CHARACTERS", "PENDING", "STATE", "card", "label_of", "value_text")
+__all__ = (
+    "CLEAR",
+    "COLORS",
+    "MOST_CHARACTERS",
+    "PENDING",
+    "STATE",
+    "card",
+    "label_of",
+    "value_text",
+)

@@ -11,10 +11,9 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from vgd_kernel.features.deployments.notebook.deployment_figure import CLEAR
 from vgd_kernel.features.mesh import reading
 from vgd_kernel.features.mesh.picture import Connection, Machine, Picture
-from vgd_kernel.notebook.cards import card
+from vgd_kernel.notebook.cards import CLEAR, card
 from vgd_kernel.notebook.server import connect
 
 if TYPE_CHECKING:

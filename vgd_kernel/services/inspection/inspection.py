@@ -15,13 +15,15 @@ from vgd_kernel.model.services import StepMemory
 from vgd_kernel.services.inspection.breakpoints import Breakpoints
 from vgd_kernel.services.inspection.contexts import context_questions
 from vgd_kernel.services.inspection.listening import listening_questions
-from vgd_kernel.services.inspection.offers import offer_questions
 from vgd_kernel.services.inspection.peeking import Peeks
-from vgd_kernel.services.inspection.people import people_questions
 from vgd_kernel.services.inspection.questions import Questions
 from vgd_kernel.services.inspection.recordings import Recordings
-from vgd_kernel.services.inspection.running import run_questions
-from vgd_kernel.services.inspection.traces import trace_questions
+from vgd_kernel.services.inspection.running import (
+    offer_questions,
+    people_questions,
+    run_questions,
+    trace_questions,
+)
 from vgd_kernel.services.inspection.values import value_questions
 
 
@@ -48,7 +50,11 @@ class Inspection:
         self.breakpoints = Breakpoints(lambda: self.run, self.values)
         self.recordings = Recordings(lambda: self.run, self.values)
         self.peeks = Peeks(lambda: self.run, self.values)
-        self._preparers = [self.breakpoints.prepare, self.recordings.prepare, self.peeks.prepare]
+        self._preparers: list[Callable[[Run], None]] = [
+            self.breakpoints.prepare,
+            self.recordings.prepare,
+            self.peeks.prepare,
+        ]
         self.questions = Questions(
             run_questions(self.running),
             offer_questions(self.running),

@@ -1,4 +1,7 @@
-"""Questions about a run: what is known of its nodes."""
+"""Questions about a run: its metrics, what its nodes answer and ask, and its traces.
+
+Each function takes ``run``, which returns the run, or raises a `FlowError` when there is none.
+"""
 
 from __future__ import annotations
 
@@ -6,15 +9,20 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.services.inspection.questions import Ask, ReadOnly
+from vgd_kernel.engine.commons import Offer
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.faults import Fault
+from vgd_kernel.services.inspection.questions import Ask, Questions, ReadOnly
+
+FOLLOW_S = 30.0
+"""A canvas asks again while it waits, so tracing ends by itself when the canvas is closed."""
+
+MOST_SPANS = 500
+"""Of one trace and copy; a message that is split or runs in a loop has no end of them."""
 
 
 def run_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
-    """Return the questions about a run.
-
-    Args:
-        run: Returns it; raises a `FlowError` when there is none.
-    """
+    """Return the questions about the metrics of nodes and the messages that they saw."""
 
     def metrics(nodes: Sequence[str] | None = None) -> dict[str, Any]:
         """Return the metrics of nodes by id: of those that are asked for, or of all."""
@@ -29,4 +37,69 @@ def run_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
     return {"run.metrics": ReadOnly(metrics), "run.seen": ReadOnly(seen)}
 
 
-__all__ = ("run_questions",)
+def offer_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
+    """Return the questions that reach nodes (``ctx.offer``), and the one that cancels a message."""
+
+    def offered(node: str, name: str) -> Offer:
+        if reasons := run().reasons(node):
+            raise FlowError(str(Fault.of_problem(reasons[0])))
+        return run().commons.offered(node, name)
+
+    async def do(node: str, name: str, args: Mapping[str, Any] | None = None) -> Any:
+        """Return what a node answers."""
+        offer = offered(node, name)
+        return await Questions({name: offer.answer}).answer(name, args or {})
+
+    async def read(node: str, name: str, args: Mapping[str, Any] | None = None) -> Any:
+        """Return what a node answers, if that changes nothing."""
+        if not offered(node, name).reads:
+            raise FlowError(
+                f'{name!r} of node "{node}" changes something; expected a question that only '
+                "reads. Ask it by node.do."
+            )
+        return await do(node, name, args)
+
+    def cancel(msgid: str) -> bool:
+        """Give up a message that nodes work on; tell whether any did."""
+        return run().commons.cancel(msgid)
+
+    return {"node.do": do, "node.read": ReadOnly(read), "run.cancel": cancel}
+
+
+def people_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
+    """Return what lists and answers the open questions of all nodes; see ``ctx.people``."""
+
+    def questions() -> list[dict[str, Any]]:
+        """Return the open questions, oldest first."""
+        return [question.to_json() for question in run().commons.open_questions()]
+
+    async def answer(id: str, answer: Any) -> None:
+        """Answer one."""
+        await run().commons.answer_question(id, answer)
+
+    return {"person.questions": ReadOnly(questions), "person.answer": answer}
+
+
+def trace_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
+    """Return the questions about traces. Each answer is a list, to which every replica adds."""
+
+    def follow() -> list[Any]:
+        """Trace the messages that begin in the next `FOLLOW_S`."""
+        run().tracer.follow(FOLLOW_S)
+        return []
+
+    def find(at: str, time: float = 0.0) -> list[dict[str, Any]]:
+        """Return the span of the node ``at`` at a time, or else its next one; or nothing."""
+        if not isinstance(time, (int, float)):
+            raise FlowError(f"saw the time {time!r}; expected seconds since 1970.")
+        span = run().tracer.first_at(at, time)
+        return [] if span is None else [span.to_json()]
+
+    def spans(trace: str) -> list[dict[str, Any]]:
+        """Return the first spans of a trace."""
+        return [span.to_json() for span in run().tracer.spans(trace)[:MOST_SPANS]]
+
+    return {"trace.follow": follow, "trace.find": ReadOnly(find), "trace.spans": ReadOnly(spans)}
+
+
+__all__ = ("offer_questions", "people_questions", "run_questions", "trace_questions")

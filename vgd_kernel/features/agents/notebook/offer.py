@@ -14,7 +14,6 @@ if TYPE_CHECKING:
     from langchain_core.tools import BaseTool
 
     from vgd_kernel.notebook.base_flow import BaseFlow
-    from vgd_kernel.notebook.live_run import LiveRun
 
 
 class Offer:
@@ -96,21 +95,14 @@ class Offer:
 def offer_of_flow(flow: BaseFlow, id: str) -> Offer:
     """Return an offer of a flow in this process."""
 
-    def live() -> LiveRun:
-        if flow.live is None or flow.live.part is not None:
-            return flow.run()
-        if flow.live.document.revision() != flow.revision():
-            flow.live.deploy(flow)
-        return flow.live
-
     def base() -> str:
-        where = live()._inquire("run.http", node=id)
+        where = flow._current_run()._inquire("run.http", node=id)
         host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(where["host"], where["host"])  # noqa: S104
         origin = f"http://{f'[{host}]' if ':' in host else host}:{where['port']}"
         return "/".join(filter(None, (origin, where["root"].strip("/"), "offers")))
 
     def ask(node: str, question: str, /, **args: Any) -> Any:
-        return live().ask(node, question, **args)
+        return flow._current_run().ask(node, question, **args)
 
     return Offer(id, address_of_entry(flow.entry(id)), ask, base)
 

@@ -48,12 +48,7 @@ def chat_of(flow: BaseFlow, node: str | None, height: int) -> Chat:
         )
     if not any(has_type(entry, "chat out", *ANSWERING) for entry in flow):
         raise FlowError(f"the flow has no chat out node; expected one for the answer: {_EXAMPLE}.")
-    if flow.live is None or flow.live.part is not None:
-        flow.run()
-    elif flow.live.document.revision() != flow.revision():
-        flow.live.deploy(flow)
-        if flow._desk is not None:
-            flow._desk.started(flow.live)  # the canvas is no longer ahead of the run
+    flow._current_run()
 
     def ask(question: str, args: Mapping[str, Any]) -> Any:
         if flow.live is None:

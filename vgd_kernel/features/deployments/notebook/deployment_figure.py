@@ -7,12 +7,12 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.faults import shown
-from vgd_kernel.notebook.cards import COLORS, PENDING
+from vgd_kernel.notebook.cards import CLEAR, COLORS, PENDING
 
 if TYPE_CHECKING:
     import plotly.graph_objects as go
 
-CLEAR, FAINT = "rgba(0,0,0,0)", "rgba(128,128,128,0.25)"
+FAINT = "rgba(128,128,128,0.25)"
 
 NOWHERE = "no worker"
 """Where parts stand that wait for one."""
