@@ -27,8 +27,8 @@ from vgd_kernel.features.monitoring.rule_files import BUILTIN, RuleFiles
 from vgd_kernel.features.monitoring.settings import TelemetrySettings
 from vgd_kernel.features.monitoring.snapshot import Snapshot
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.store.alerts import AlertTable
+from vgd_kernel.system.tasks import TaskSet
 
 Json = dict[str, Any]
 

@@ -17,8 +17,8 @@ from vgd_kernel.features.monitoring.series.levels import levels_of
 from vgd_kernel.features.monitoring.series.store import DAY_S, Retention, SeriesStore
 from vgd_kernel.features.monitoring.snapshot import Snapshot
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.network.http_client import AiohttpSession
+from vgd_kernel.system.tasks import TaskSet
 
 _ALERT = "MetricsNotExported"
 _VERSIONS: Mapping[str, Version] = {"1": "1.x", "2": "2.0", "3": "3", "victoria": "victoria"}
