@@ -6,6 +6,7 @@ import json
 import pytest
 from vgd_server import people
 
+from vgd_kernel import Deployment
 from vgd_kernel.cli.main import main
 from vgd_kernel.cli.remote import talking_to
 from vgd_kernel.features.deployments import client as client_rollouts
@@ -91,7 +92,7 @@ async def test_a_stage_runs_with_its_own_values_and_secrets(call, vgd, place, mo
         with Client(place.url, place.token) as client:
             monkeypatch.setattr(notebook, "connect", lambda: client)
             client.set_secrets("tab@plant.production", {"TOKEN": "of-production"})
-            staged = notebook.Deployment("plant").promote(environment={"HOST": "real.example"})
+            staged = Deployment("plant").promote(environment={"HOST": "real.example"})
             client.settle(staged.name, timeout_s=60)
             staged.send("in")
             flow = client.revision(staged.name, 1)["flow"]
