@@ -14,7 +14,7 @@ from ports import KERNEL_PORTS
 from pycrdt import Doc
 
 from vgd_kernel.features.jobs.running.runner import Runner
-from vgd_kernel.notebook.output import FLOW_MIME
+from vgd_kernel.notebook.drawn.record import FLOW_MIME
 from vgd_kernel.notebook.ysync import roots
 from vgd_kernel.settings import whole_environment
 

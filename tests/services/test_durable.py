@@ -7,7 +7,7 @@ import pytest
 
 from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 
 @pytest.fixture

@@ -29,11 +29,11 @@ END_LIMITS = (
 """For what stops or closes in good order."""
 
 ANSWERS = (
-    "vgd_kernel.notebook.calling.Calling.call",
-    "vgd_kernel.notebook.calling.Calling.acall",
-    "vgd_kernel.notebook.calling.Calling.map",
-    "vgd_kernel.notebook.calling.Calling.amap",
-    "vgd_kernel.notebook.answering.Answering.questions",
+    "vgd_kernel.notebook.live_run.LiveRun.call",
+    "vgd_kernel.notebook.live_run.LiveRun.acall",
+    "vgd_kernel.notebook.live_run.LiveRun.map",
+    "vgd_kernel.notebook.live_run.LiveRun.amap",
+    "vgd_kernel.notebook.base_run.BaseRun.questions",
     "vgd_kernel.notebook.live_run.LiveRun.wait",
     "vgd_kernel.notebook.messages.Messages.follow",
 )
@@ -63,7 +63,7 @@ SERVICE_LIMITS = (
     "vgd_kernel.features.servers.gate.CONNECT_LIMIT_S",
     "vgd_kernel.features.servers.joining.PATIENCE_S",
     "vgd_kernel.features.servers.leaving.PATIENCE_S",
-    "vgd_kernel.services.store.database.WAIT_S",
+    "vgd_kernel.system.sqlite.WAIT_S",
     "vgd_kernel.features.deployments.cluster_samples.ANSWER_LIMIT_S",
     "vgd_kernel.features.monitoring.collector.SOURCE_LIMIT_S",
     "vgd_kernel.features.monitoring.snapshot._LATE_S",

@@ -10,8 +10,8 @@ from vgd_kernel.features.mesh.kinship_gossip import KinshipGossip
 from vgd_kernel.features.mesh.listener import Listener
 from vgd_kernel.features.mesh.node import Mesh
 from vgd_kernel.features.mesh.settings import MeshSettings, split_address
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.security.authority import Authority
+from vgd_kernel.system.tasks import TaskSet
 
 
 def names(mesh):

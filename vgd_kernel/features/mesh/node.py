@@ -28,9 +28,9 @@ from vgd_kernel.features.mesh.scout import Scout
 from vgd_kernel.features.mesh.settings import USUAL_PORT, MeshSettings, join_address, own_address
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.cluster.card import PROTOCOL
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.security.certificates import number_of
 from vgd_kernel.services.security.names import Peer, Role
+from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity

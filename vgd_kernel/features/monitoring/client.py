@@ -1,21 +1,30 @@
-"""The calls of a client that are about alerts."""
+"""The calls of a `Client` about the health of flows, recorded series and alerts."""
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
 from collections.abc import Mapping
-from typing import Any
-from urllib.parse import quote
 
-Json = dict[str, Any]
+from vgd_kernel.services.base_client import BaseClient, Json, url_path
 
 
-class AlertCalls(ABC):
-    """A part of `vgd_kernel.services.client.Client`."""
+class MonitoringCalls(BaseClient):
+    """Adds these calls to `vgd_kernel.services.client.Client`."""
 
-    @abstractmethod
-    def _call(self, method: str, path: str, *, wait_s: float = 0.0, **request: Any) -> Json:
-        """Send a request and return the answer."""
+    def operations(self, *, at: float | None = None) -> Json:
+        """Return health and figures of every flow, now or at a time in seconds since 1970."""
+        return self._call("GET", "operations", params={} if at is None else {"at": at})
+
+    def series(self, name: str, *, flow: str | None = None, span_s: float = 3600) -> list[Json]:
+        """Return the recent series of a name: ``{name, labels, times, values}``.
+
+        Args:
+            name: Such as ``vgd_flow_errors_per_second``.
+            flow: Only that of this flow; ``""`` stands for all flows together.
+            span_s: How far back they go.
+        """
+        query = {"name": name, "span": span_s} | ({} if flow is None else {"flow": flow})
+        series: list[Json] = self._call("GET", "series", params=query)["series"]
+        return series
 
     def alerts(self) -> Json:
         """Return ``alerts`` (pending or firing), ``resolved``, ``silences`` and ``problems``."""
@@ -27,7 +36,7 @@ class AlertCalls(ABC):
 
     def acknowledge(self, alert: str) -> Json:
         """Say that you see to an alert, given by its id: nobody is reminded of it any more."""
-        return self._call("POST", f"alerts/{quote(alert, safe='')}/acknowledge")
+        return self._call("POST", url_path("alerts", alert, "acknowledge"))
 
     def silence(self, matchers: Mapping[str, str], duration_s: float, comment: str = "") -> Json:
         """Have nobody told, for a time, of the alerts that have all these labels."""
@@ -36,7 +45,7 @@ class AlertCalls(ABC):
 
     def unsilence(self, silence: str) -> None:
         """End a silence, given by its id."""
-        self._call("DELETE", f"silences/{quote(silence, safe='')}")
+        self._call("DELETE", url_path("silences", silence))
 
 
-__all__ = ("AlertCalls",)
+__all__ = ("MonitoringCalls",)

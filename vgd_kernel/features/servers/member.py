@@ -40,8 +40,9 @@ from vgd_kernel.features.servers.sharing import Sharing
 from vgd_kernel.features.servers.term import Term
 from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.services.finding import ServerPlace
-from vgd_kernel.services.store import StoreSettings, UnwritableError
+from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.services.store.migrations import MIGRATIONS
+from vgd_kernel.system.sqlite import UnwritableError
 
 LOOK_S = 0.2
 """How often a follower asks etcd; its file is that much behind at most."""

@@ -27,7 +27,7 @@ from vgd_kernel.features.deployments.rollouts.watching import Watching
 from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.shifting import canary_partition
-from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.system.tasks import TaskSet
 
 LOOK_EVERY_S = 1.0
 """How often a rollout is judged."""

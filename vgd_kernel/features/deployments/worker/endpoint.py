@@ -32,8 +32,8 @@ from vgd_kernel.features.monitoring.readings import read_worker
 from vgd_kernel.features.serving.model import Predictions
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
 from vgd_kernel.services.cluster.card import WorkerCard
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.network.tunnel import serve_tunnel
+from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     from vgd_kernel.features.mesh.node import Mesh

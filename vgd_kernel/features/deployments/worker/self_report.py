@@ -12,7 +12,7 @@ from typing import Any
 
 import psutil  # type: ignore[import-untyped]  # it has no types
 
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 from vgd_kernel.system.process import runs
 
 FILE = "status.json"

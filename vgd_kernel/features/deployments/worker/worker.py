@@ -43,16 +43,16 @@ from vgd_kernel.features.monitoring.readings import worker_samples
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.services import HeavyWork
-from vgd_kernel.services.cluster.addresses import LOOPBACK
 from vgd_kernel.services.cluster.card import CAPABILITIES, PROTOCOL, WorkerCard
 from vgd_kernel.services.cluster.membership import Membership
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.services.security.curve import CurveKeys, to_z85
 from vgd_kernel.services.security.reasons import JOIN
 from vgd_kernel.services.wires import Exchange
 from vgd_kernel.services.wires.sockets import Authorize
 from vgd_kernel.services.wires.spill import own_folder
+from vgd_kernel.system.http import LOOPBACK
+from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     pass

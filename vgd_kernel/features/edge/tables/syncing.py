@@ -14,7 +14,7 @@ from typing import Any
 
 from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.model.errors import PeerError, VgdError
-from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.system.tasks import TaskSet
 
 TOPIC = "tables"
 

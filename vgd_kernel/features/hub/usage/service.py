@@ -36,8 +36,8 @@ from vgd_kernel.features.hub.usage.rulings import Judge, Kind, Ruling, Use
 from vgd_kernel.features.hub.usage.throttle import Throttle
 from vgd_kernel.features.jobs.model import Job
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.system.process import send_signal
+from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.deployments import Deployments
