@@ -5,8 +5,11 @@ from __future__ import annotations
 import base64
 import binascii
 import codecs
+import json
 import re
 from collections.abc import Callable
+from functools import cache
+from importlib.resources import files
 from typing import Any
 
 from vgd_kernel.model import UNDEFINED, Context, Message
@@ -19,7 +22,6 @@ from vgd_kernel.model.js.text import code_units, from_base64
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.typed import compile_input
 from vgd_kernel.model.well_formed import well_formed
-from vgd_kernel.nodes.storage._character_sets import character_set
 
 FILENAME_TYPES = ("str", "msg", "jsonata", "env")
 
@@ -210,6 +212,39 @@ class Decoder:
             self._first = False
             text = text.removeprefix("\ufeff")
         return text
+
+
+# Character sets of one byte per character that Node-RED's files have and Python lacks.
+#
+# Some have Python's names and other characters, such as those of the Macintosh before the euro.
+
+
+def character_set(name: str) -> codecs.CodecInfo | None:
+    """Return a character set by its name in small letters and digits; None: Python's will do."""
+    characters = _character_sets().get(name)
+    if characters is None:
+        return None
+    table = characters if len(characters) == 256 else "".join(map(chr, range(128))) + characters
+    known = codecs.charmap_build(table)
+
+    class Decoder(codecs.IncrementalDecoder):
+        def decode(self, input: Any, final: bool = False) -> str:
+            return codecs.charmap_decode(input, self.errors, table)[0]
+
+    return codecs.CodecInfo(
+        lambda text, errors="strict": codecs.charmap_encode(text, errors, known),
+        lambda data, errors="strict": codecs.charmap_decode(data, errors, table),
+        incrementaldecoder=Decoder,
+        name=f"charmap-{name}",
+    )
+
+
+@cache
+def _character_sets() -> dict[str, str]:
+    """Return the characters of each set, from byte 128 on where the first half is ASCII."""
+    text = files(__package__).joinpath("character_sets.json").read_text(encoding="utf-8")
+    sets: dict[str, str] = json.loads(text)
+    return sets
 
 
 __all__ = (

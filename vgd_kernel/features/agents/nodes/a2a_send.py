@@ -2,14 +2,44 @@
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
+import secrets
+from dataclasses import dataclass, field
+from typing import Any
+
 from pydantic import Field
 
-from vgd_kernel.features.agents.nodes._calling import CALLING_FORM, COLOR, CallingNode
-from vgd_kernel.features.agents.nodes._open_tasks import OpenTasks
+from vgd_kernel.features.agents.calls import CallFailedError, Reply
+from vgd_kernel.features.agents.nodes._calling import (
+    CALLING_FORM,
+    COLOR,
+    CallingNode,
+    answered,
+    router_of,
+)
+from vgd_kernel.features.agents.nodes._remote_agent import RemoteAgent
 from vgd_kernel.features.agents.nodes._target_config import shared_by
-from vgd_kernel.model import Context, NodeSpec, Receive
+from vgd_kernel.model import Context, Message, NodeSpec, Receive
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.message import clone_value
 from vgd_kernel.model.node import config_field
+from vgd_kernel.model.people import LASTING
+from vgd_kernel.model.pieces import TEXT, Pieces
+from vgd_kernel.system.retry import backoff_s
+
+MOST_TASKS = 10_000
+"""Open at one node; further messages wait, and with them the sources of the flow."""
+
+PATIENCE_S = 10.0
+"""Longest time for which a stream is held open; most tasks end within it."""
+
+_KEY = f"{LASTING}a2a task:"
+"""Before the token, in the state; the value has ``id``, ``token``, ``time`` and ``msg``."""
+
+_AT_WORK = ("unspecified", "submitted", "working")
+_FINAL = ("ETASK", "ENOTASK", "ETOOLARGE")
+"""Failures after which a task is not asked for again."""
 
 
 class A2aSend(CallingNode):
@@ -56,6 +86,192 @@ class A2aSend(CallingNode):
         """Go on with the tasks of before, and return the handler."""
         agent = shared_by(ctx, self.agent, "a2a agent")
         return OpenTasks(ctx, self, agent, self.days * 86400).receive
+
+
+# The A2A tasks that a node waits for, through restarts and moves to other workers.
+#
+# A message counts as handled when its task is in the node's state. From then on the task is
+# followed beside the handlers, also by the next process, and an agent that is away or refuses the
+# token does not end that: only the task's own end does, or a person, or the time limit.
+
+
+@dataclass(slots=True)
+class _Task:
+    """A message and its task.
+
+    Attributes:
+        msg: What waits for the answer.
+        token: Names it in the state, and proves its push notifications.
+        time: When it was sent, in epoch seconds.
+        id: The agent's name for it; empty until that is known.
+        state: The last that was heard.
+        said: Characters of the answer that went out as pieces.
+        known: Set when it is in the state, or has ended.
+        notified: Set by a push notification.
+    """
+
+    msg: Message
+    token: str
+    time: float
+    id: str = ""
+    state: str = "submitted"
+    said: int = 0
+    known: asyncio.Event = field(default_factory=asyncio.Event)
+    notified: asyncio.Event = field(default_factory=asyncio.Event)
+
+
+class OpenTasks:
+    """Those of one node.
+
+    Attributes:
+        receive: The handler.
+    """
+
+    def __init__(self, ctx: Context, node: CallingNode, agent: RemoteAgent, limit_s: float) -> None:
+        """Go on with the tasks of before; each is given up after the limit."""
+        self._ctx = ctx
+        self._stream = node.stream
+        self._agent = agent
+        self._limit_s = limit_s
+        self._room = asyncio.Semaphore(MOST_TASKS)
+        self._open: dict[str, _Task] = {}
+        self.receive = ctx.parallel(self._admit, at_once=node.at_once, in_order=False)
+        self._caller = router_of(ctx.service).caller(ctx, self.receive if node.keep else None)
+        ctx.offer("tasks", self._list, reads=True)
+        for key, record in tuple(ctx.state.items()):
+            if key.startswith(_KEY):
+                ctx.spawn(self._see_through(_Task(**clone_value(record))))
+
+    def _list(self) -> list[dict[str, Any]]:
+        return [
+            {"id": task.id, "state": task.state, "time": task.time, "msgid": task.msg.get("_msgid")}
+            for task in self._open.values()
+            if task.known.is_set()
+        ]
+
+    async def _admit(self, msg: Message) -> None:
+        task = _Task(dict(msg), secrets.token_urlsafe(24), self._ctx.time())
+        self._ctx.spawn(self._see_through(task))
+        await task.known.wait()
+
+    async def _see_through(self, task: _Task) -> None:
+        """Follow a task to its end. A stop leaves it in the state; ``ctx.cancel`` cancels it."""
+        ctx, has_ended = self._ctx, False
+
+        async def work(msg: Message) -> list[Message | None]:
+            nonlocal has_ended
+            with ctx.pieces(msg, send=self._stream) as pieces:
+                reply = await self._finish(task, pieces)
+                has_ended, result = True, pieces.end(answered(msg, reply))
+            return [result] if task.state == "completed" else [None, result]
+
+        async with self._room:
+            self._open[task.token] = task
+            self._agent.listeners[task.token] = task.notified.set
+            if task.id:
+                task.known.set()
+                self._show()
+            try:
+                await ctx.parallel(work, at_once=1)(task.msg)
+            except Exception as error:  # noqa: BLE001 - the boundary of a node
+                if isinstance(error, CallFailedError):
+                    await self._caller.keep(task.msg, error)
+                    has_ended = error.code in ("ETASK", "ENOTASK")
+                ctx.error(error, task.msg)
+            finally:
+                del self._open[task.token], self._agent.listeners[task.token]
+        self._show()
+        if ctx.state.pop(_KEY + task.token, None) is not None:
+            await ctx.persist(_KEY + task.token)
+        task.known.set()
+        if task.id and not has_ended:
+            await self._cancel(task)
+
+    async def _finish(self, task: _Task, pieces: Pieces) -> Reply:
+        """Return the reply with which a task has ended, or asks for input."""
+
+        def on_piece(payload: Any, kind: str) -> None:
+            if kind == TEXT:
+                task.said += len(payload)
+            else:
+                is_new, task.id, task.state = not task.id, payload["id"], payload["state"]
+                if is_new and task.state in _AT_WORK:
+                    self._remember(task)
+            pieces.add(payload, kind)
+
+        agent = self._agent
+        push = {"url": agent.push_url, "token": task.token} if agent.push_url else None
+        patience_s = min(PATIENCE_S, agent.link.target.policy.timeout_s / 2)
+        first_s, looks, complaint = 0.25, 0, ""
+        while True:
+            follows = pieces.is_heard or not (task.id or push)
+            options = {"push": push, "patience_s": patience_s * follows, "said": task.said}
+            if task.id:
+                call = agent.call_of(f"task:{task.id}", **options)
+            else:
+                call = agent.call_of(
+                    "", task.msg.get("payload"), **options, **self._thread(task.msg)
+                )
+            call.on_piece = on_piece
+            task.notified.clear()
+            try:
+                reply = await self._caller.call(agent.link, call, task.msg)
+            except CallFailedError as error:
+                if not task.id or error.code in _FINAL:
+                    raise
+                if complaint != error.code:
+                    self._ctx.log(f"{error} The task is kept.", level="warn", msg=task.msg)
+                complaint, follows = error.code, False
+            else:
+                task.state = reply.properties["task"]["state"]
+                if task.state not in _AT_WORK:
+                    return reply
+                push, complaint = None, ""  # the agent has the address now
+                if agent.push_url:
+                    first_s = agent.look_every_s
+            left_s = task.time + self._limit_s - self._ctx.time()
+            if left_s <= 0:
+                raise CallFailedError(
+                    f"the task {task.id} is still {task.state} after {self._limit_s / 86400:g} "
+                    "days; expected it to end. It is cancelled; raise Give up after if need be.",
+                    "ETIMEDOUT",
+                )
+            if not (follows and pieces.is_heard):
+                pause_s = backoff_s(looks, first_s, agent.look_every_s)
+                with contextlib.suppress(TimeoutError):
+                    async with asyncio.timeout(min(pause_s, left_s)):
+                        await task.notified.wait()
+                looks += 1
+
+    def _thread(self, msg: Message) -> dict[str, str]:
+        """Return the context that a message goes on with, and the task that it answers."""
+        task = msg.get("task")
+        if isinstance(task, dict) and task.get("agent") == self._agent.link.target.address.url:
+            waits = str(task.get("state")).endswith("-required")
+            return {"contextId": str(task.get("contextId")), "taskId": str(task.get("id")) * waits}
+        return {"contextId": str(msg.get("session") or "")}
+
+    def _remember(self, task: _Task) -> None:
+        ctx, key = self._ctx, _KEY + task.token
+        msg = self._caller.lasting(task.msg)
+        ctx.state[key] = {"id": task.id, "token": task.token, "time": task.time, "msg": msg}
+
+        async def write() -> None:
+            await ctx.persist(key)
+            task.known.set()
+            self._show()
+
+        ctx.spawn(write())
+
+    async def _cancel(self, task: _Task) -> None:
+        try:
+            await self._agent.link.call(self._agent.call_of(f"cancel:{task.id}"))
+        except CallFailedError as error:
+            self._ctx.log(f"the task could not be cancelled: {error}", level="warn", msg=task.msg)
+
+    def _show(self) -> None:
+        count = len(self._open)
+        self._caller.show(f"{count} open task{'s' * (count > 1)}" if count else "")
 
 
 __all__ = ("A2aSend",)

@@ -2,26 +2,83 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from typing import ClassVar, Literal, Self
+import asyncio
+import contextlib
+import json
+import os
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cached_property, partial
+from pathlib import Path
+from typing import Any, ClassVar, Literal, Self
 
 from pydantic import Field
 
-from vgd_kernel.features.sql.model import Database, Engine, Output
-from vgd_kernel.features.sql.nodes._sql_batches import MOST_MESSAGES
-from vgd_kernel.features.sql.nodes._sql_running import handler, shown_in_form
+from vgd_kernel.features.ai.chat_models import model_client
+from vgd_kernel.features.documents.model import Embedder, EmbeddingChoice, Vectors
+from vgd_kernel.features.sql.model import (
+    AskModel,
+    Connection,
+    Database,
+    Databases,
+    Engine,
+    Output,
+    Purpose,
+    Result,
+    SqlError,
+)
 from vgd_kernel.features.sql.statements import parse_script
-from vgd_kernel.model import Context, Label, NodeSpec, Receive, code_field, config_field, text_field
+from vgd_kernel.model import (
+    Context,
+    Label,
+    Message,
+    NodeSpec,
+    Receive,
+    code_field,
+    config_field,
+    text_field,
+)
+from vgd_kernel.model.circuits import Circuits
 from vgd_kernel.model.code_paths import database_access, quoted_paths
-from vgd_kernel.model.confinement import Policy, sandbox_field
+from vgd_kernel.model.confinement import (
+    SANDBOX_TYPE,
+    TRUSTED,
+    Policy,
+    Sandboxes,
+    policy_of,
+    sandbox_field,
+)
+from vgd_kernel.model.context import Timer
 from vgd_kernel.model.credentials import NodeWithCredentials
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, MessageError, VgdError
 from vgd_kernel.model.fields import checked
-from vgd_kernel.model.folders import Input, inputs_named
+from vgd_kernel.model.folders import Input, absolute_file, folder_of, inputs_named
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import FindService
+from vgd_kernel.model.services import ConfigNodes
+from vgd_kernel.model.type_names import builtin_type
 
 _EMBEDDED = {"engine": ["sqlite", "duckdb"]}
+
+PREVIEW_ROWS = 20
+PREVIEW_S = 10.0
+PREVIEW_CHARACTERS = 200
+
+MOST_MESSAGES = 10_000
+"""In one transaction."""
+
+Transact = Callable[[Sequence[Message]], Awaitable[list[Result]]]
+
+DRY_RUN_S = 2.0
+"""Longest dry run of a setup. The first message waits for it; a slower setup is not a fault."""
+
+Open = Callable[[Database, AskModel], Connection]
+
+_writers: list[str] = []
+"""The file of each running sql node of this process that may write."""
+
+TEXTS_AT_ONCE = 32
+"""Embedded between two chances to cancel."""
 
 
 class Sql(NodeWithCredentials):
@@ -180,3 +237,357 @@ class Sql(NodeWithCredentials):
     def start(self, ctx: Context) -> Receive:
         """Return the handler; the first message opens the database."""
         return handler(self, ctx)
+
+
+# An sql node at work: in a run, and for the preview of its form.
+
+
+def handler(node: Sql, ctx: Context) -> Receive:
+    """Return the handler of a node."""
+
+    async def complete(prompt: str) -> str:
+        client = model_client(ctx, node.model)
+        return (await client.ask(ctx, [{"role": "user", "content": prompt}])).text
+
+    database = _located(node.database(), ctx.service)
+    choice = ctx.shared(node.embeddings) if node.embeddings else EmbeddingChoice()
+    models = SqlModels(ctx.service, choice, complete)
+    connect = partial(_open, policy=policy_of(ctx, node.sandbox), service=ctx.service)
+    connection = connect(database, models.ask)
+    ctx.on_close(connection.close)
+    circuits = Circuits(ctx) if database.engine == "server" else None
+    has_failed = False
+    is_checked = asyncio.Event()
+    # a connection's thread inherits the directory, for files that a query names
+    folder = folder_of(ctx.service).for_code(quoted_paths(f"{node.setup}\n{node.query}"))
+
+    @folder.wrap
+    async def check() -> None:
+        nonlocal has_failed
+        try:
+            if cause := await find_fault(database, connect):
+                has_failed = True
+                ctx.status("red", "ring", "cannot open the database")
+                ctx.report_fault(cause)
+            else:
+                ctx.report_ready()
+        finally:
+            is_checked.set()
+
+    if circuits is None:  # a server may come up later
+        register_writer(database, ctx)
+        ctx.report_starting("checking its database")
+        ctx.spawn(check())
+
+    @folder.wrap
+    async def transact(msgs: Sequence[Message]) -> list[Result]:
+        nonlocal has_failed
+        values = [msg["params"] if "params" in msg else msg.get("payload") for msg in msgs]
+        if circuits is None:
+            await is_checked.wait()
+            results = await connection.run(node.query, values)
+            if has_failed:
+                has_failed = False
+                ctx.status()
+                ctx.report_ready()
+            return results
+        with circuits.attempt(database.address) as attempt:
+            try:
+                results = await connection.run(node.query, values)
+            except SqlError as error:
+                attempt.is_alive = error.code != "sql-unreachable"
+                if not attempt.is_alive:
+                    has_failed = True
+                    ctx.status("red", "ring", "no connection")
+                raise
+        if has_failed:
+            has_failed = False
+            ctx.status()
+        return results
+
+    size = node.batch_size if node.transaction == "batch" else None
+    batches = Batches(ctx, transact, size, node.wait_s)
+
+    async def work(msg: Message) -> Message:
+        is_alone = node.transaction == "message"
+        result = (await transact([msg]))[0] if is_alone else await batches.join(msg)
+        msg["payload"] = result.rows
+        msg["sql"] = {"columns": result.columns, "count": result.count, "changed": result.changed}
+        return msg
+
+    at_once = {"message": 1, "batch": 2 * node.batch_size, "sequence": 2 * MOST_MESSAGES}
+    return ctx.parallel(work, at_once=at_once[node.transaction])
+
+
+async def shown_in_form(node: Sql, field: str, service: FindService) -> str:
+    """Return the ``tables`` or the ``preview`` as JSON; nothing is changed and no chat model asked.
+
+    Raises:
+        FlowError: Says why there are none.
+    """
+
+    async def complete(prompt: str) -> str:
+        return f"(the model's answer to: {prompt})"
+
+    configs: dict[str, Any] = service(ConfigNodes)
+    policy = _policy_of_draft(node, service)
+    database = replace(
+        _located(node.database(), service),
+        read_only=True,
+        is_preview=True,
+        output="rows",
+        max_rows=min(node.max_rows, PREVIEW_ROWS),
+        timeout_s=min(node.timeout_s, PREVIEW_S),
+    )
+    note = ""
+    is_allowed = not database.oversteps(policy)
+    if database.file and is_allowed and not await asyncio.to_thread(Path(database.file).exists):
+        note = f"{database.file} does not exist yet."
+        database = replace(database, file="")
+    choice = None if node.embeddings else EmbeddingChoice()
+    if node.embeddings in configs and policy.allows_type("embedding model"):
+        choice = configs[node.embeddings].choice()
+    connection = _open(database, SqlModels(service, choice, complete).ask, policy, service)
+    try:
+        if field == "tables":
+            return json.dumps({"tables": await connection.tables(), "note": note})
+        [result] = await connection.run(node.query, [_sample(node.sample)])
+    except MessageError as error:
+        seen = error.problem or error
+        raise FlowError(f"{seen} Enter values for the preview, as JSON.") from None
+    finally:
+        await connection.close()
+    rows = [list(map(_cell, row.values())) for row in result.rows]
+    return json.dumps({"columns": result.columns, "rows": rows, "isCut": result.is_cut})
+
+
+def _policy_of_draft(node: Sql, service: FindService) -> Policy:
+    policy = TRUSTED
+    with contextlib.suppress(KeyError):  # the platform confines nothing here
+        policy = service(Policy)
+    for id, config in service(ConfigNodes).items():
+        if builtin_type(config) == SANDBOX_TYPE and (config.scope == "flow" or id == node.sandbox):
+            policy = policy.stricter(config.policy())
+    return policy
+
+
+def _located(database: Database, service: FindService) -> Database:
+    """Return a database with the absolute path of its file."""
+    if not database.file:
+        return database
+    return replace(database, file=str(absolute_file(service, database.file)))
+
+
+def _open(database: Database, ask: AskModel, policy: Policy, service: FindService) -> Connection:
+    databases: Databases = service(Databases)
+    needs_worker = policy.confined and database.engine != "server"
+    return databases.open(database, ask, policy, service(Sandboxes) if needs_worker else None)
+
+
+def _sample(text: str) -> Any:
+    try:
+        return json.loads(text) if text.strip() else {}
+    except (ValueError, RecursionError) as error:
+        raise MessageError(f"the values are not JSON ({error}).") from None
+
+
+def _cell(value: Any) -> list[str]:
+    """Return the text of a value, and its kind for the style."""
+    if value is None:
+        return ["NULL", "null"]
+    if isinstance(value, bytes):
+        return [f"{len(value):,} bytes", "null"]
+    text = str(value)
+    short = text if len(text) <= PREVIEW_CHARACTERS else f"{text[:PREVIEW_CHARACTERS]}…"
+    return [short, "number" if isinstance(value, (int, float)) else "text"]
+
+
+# Messages that share a transaction: each waits until all of its batch are committed.
+
+
+@dataclass(slots=True)
+class _Batch:
+    timer: Timer
+    size: int | None
+    waiting: list[tuple[Message, asyncio.Future[Result]]] = field(default_factory=list)
+
+    def fail(self, text: str, code: str) -> None:
+        for _, outcome in self.waiting:
+            if not outcome.done():
+                outcome.set_exception(SqlError(text, code))
+
+
+class Batches:
+    """The batches of one node that are not full yet."""
+
+    def __init__(self, ctx: Context, transact: Transact, size: int | None, wait_s: float) -> None:
+        """Take the size of a batch; None: a batch is a sequence, as ``msg.parts`` tells it."""
+        self._ctx, self._transact, self._size, self._wait_s = ctx, transact, size, wait_s
+        self._open: dict[str, _Batch] = {}
+
+    async def join(self, msg: Message) -> Result:
+        """Return the result of a message once its batch is committed.
+
+        Raises:
+            SqlError: The batch failed, and nothing of it was written.
+        """
+        key, size = "", self._size
+        if size is None:
+            parts = msg.get("parts")
+            if not isinstance(parts, Mapping):
+                return (await self._transact([msg]))[0]
+            count = parts.get("count")
+            key, size = str(parts.get("id")), count if isinstance(count, int) else None
+            if (size or 0) > MOST_MESSAGES:
+                raise SqlError(
+                    f"the sequence has {size:,} messages; expected at most {MOST_MESSAGES:,} in a "
+                    "transaction. Send the rows as one list."
+                )
+        if key not in self._open:
+            self._open[key] = _Batch(self._ctx.after(self._wait_s, self._expire, key), size)
+        batch = self._open[key]
+        batch.size = size or batch.size
+        outcome: asyncio.Future[Result] = asyncio.get_running_loop().create_future()
+        batch.waiting.append((msg, outcome))
+        if batch.size is not None and len(batch.waiting) >= batch.size:
+            batch.timer.cancel()
+            self._ctx.spawn(self._commit(self._open.pop(key)))
+        return await outcome
+
+    def _expire(self, key: str) -> None:
+        batch = self._open.pop(key)
+        if self._size is not None:
+            self._ctx.spawn(self._commit(batch))
+            return
+        batch.fail(
+            f"only {len(batch.waiting)} messages of a sequence came within {self._wait_s:g} s; "
+            f"expected {batch.size or 'its last one'}. Nothing of it was written.",
+            "sql-time",
+        )
+
+    async def _commit(self, batch: _Batch) -> None:
+        waiting = [(msg, outcome) for msg, outcome in batch.waiting if not outcome.done()]
+        if self._size is None and len(waiting) < len(batch.waiting):
+            batch.fail("a message of its sequence was cancelled, so none was written.", "sql")
+            return
+        try:
+            results = await self._transact([msg for msg, _ in waiting])
+        except Exception as error:  # noqa: BLE001 - each message takes it to the catch nodes
+            text = str(error) if isinstance(error, VgdError) else repr(error)
+            code = getattr(error, "code", "sql")
+            batch.fail(f"the transaction of {len(waiting):,} messages failed: {text}", code)
+            return
+        for (_, outcome), result in zip(waiting, results, strict=True):
+            if not outcome.done():
+                outcome.set_result(result)
+
+
+# The check of an embedded database when its sql node starts.
+#
+# It changes nothing. The first message still opens the database and runs the setup, since a node
+# before it may create, replace or delete the file.
+
+
+def register_writer(database: Database, ctx: Context) -> None:
+    """Let the checks of other nodes know that this one may create the file and its tables."""
+    if database.file and not database.read_only:
+        _writers.append(database.file)
+        ctx.on_close(lambda: _writers.remove(database.file))
+
+
+async def find_fault(database: Database, connect: Open) -> str:
+    """Return why a database cannot be opened or set up; empty when nothing is known to be wrong."""
+    exists = bool(database.file) and await asyncio.to_thread(os.path.exists, database.file)
+    is_shared = _writers.count(database.file) > (0 if database.read_only else 1)
+    if database.file:
+        if fault := await asyncio.to_thread(_file_fault, database, is_shared=is_shared):
+            return fault
+        if database.read_only:
+            database = replace(database, setup="")
+    # in DuckDB, even a transaction that is rolled back makes those of other nodes fail
+    file = database.file if exists and database.engine == "sqlite" else ""
+    if not file and not database.setup.strip():
+        return ""
+    timeout_s = min(database.timeout_s, DRY_RUN_S)
+    connection = connect(replace(database, file=file, timeout_s=timeout_s, is_dry_run=True), _skip)
+    try:
+        await connection.tables()
+    except SqlError as error:
+        lacks_table = "no such " in str(error) or "does not exist" in str(error)
+        may_have_it = is_shared or (exists and not file)
+        if error.code == "sql" and not (lacks_table and may_have_it):
+            return str(error)
+    except FlowError:
+        return ""  # it needs a model, or reached a limit of the sandbox
+    finally:
+        await connection.close()
+    return ""
+
+
+def _file_fault(database: Database, *, is_shared: bool) -> str:
+    file = Path(database.file)
+    try:
+        if file.is_dir():
+            return f"{file} is a folder. Enter the path of a database file."
+        if file.exists():
+            return "" if os.access(file, os.R_OK) else f"{file} is not readable."
+        if not file.parent.is_dir():
+            return f"the folder of {file} does not exist. Create it, or correct the path."
+    except OSError as error:
+        return f"{file} cannot be opened: {error.strerror}."
+    if database.read_only:
+        return "" if is_shared else f"{file} does not exist, and the node is read-only."
+    return "" if os.access(file.parent, os.W_OK) else f"the folder of {file} is not writable."
+
+
+async def _skip(purpose: Purpose, texts: Sequence[str]) -> list[Any]:
+    raise FlowError("a dry run does not call models.")
+
+
+# The models behind the SQL functions ``embed``, ``similar`` and ``complete``.
+
+
+class SqlModels:
+    """Answers what SQL asks; the embedding model is loaded when it is first needed."""
+
+    def __init__(
+        self,
+        service: FindService,
+        choice: EmbeddingChoice | None,
+        complete: Callable[[str], Awaitable[str]],
+    ) -> None:
+        """Take the embedding model, None when its node is missing, and what answers a prompt."""
+        self._service, self._choice, self._complete = service, choice, complete
+
+    async def ask(self, purpose: Purpose, texts: Sequence[str]) -> list[Any]:
+        """See `vgd_kernel.features.sql.model.AskModel`."""
+        answers: list[Any] = []
+        for start in range(0, len(texts), TEXTS_AT_ONCE):
+            some = texts[start : start + TEXTS_AT_ONCE]
+            if purpose != "prompt":
+                answers += await asyncio.to_thread(self._embed, purpose, some)
+                continue
+            for answer in await asyncio.gather(*map(self._complete, some), return_exceptions=True):
+                if isinstance(answer, BaseException):
+                    raise answer
+                answers.append(answer)
+        return answers
+
+    @cached_property
+    def _embedder(self) -> Embedder:
+        if self._choice is None:
+            raise FlowError("the embedding model is not running; fix it in the form.")
+        vectors: Vectors = self._service(Vectors)
+        try:
+            return vectors.embedder(self._choice)
+        except ImportError as error:
+            raise FlowError(
+                f'this Python has no {error.name}; pip install "visualgriddev[vectors]" brings it.'
+            ) from None
+
+    def _embed(self, purpose: Purpose, texts: Sequence[str]) -> list[bytes]:
+        embedder = self._embedder
+        vectors = (
+            embedder.passages(texts) if purpose == "passage" else map(embedder.question, texts)
+        )
+        return [vector.tobytes() for vector in vectors]

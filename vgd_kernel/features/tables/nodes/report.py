@@ -2,20 +2,48 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import ClassVar, Literal
+import asyncio
+import datetime
+import re
+from collections.abc import Mapping, Sequence, Set
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._report_work import Gatherer, part_of
-from vgd_kernel.features.tables.nodes._table import TABLE_COLOR
+from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX, REPORT_MIME, Publishing
+from vgd_kernel.features.tables.nodes._file_date import with_date
+from vgd_kernel.features.tables.nodes._table import TABLE_COLOR, counted
 from vgd_kernel.features.tables.preview import Arrival, Preview
-from vgd_kernel.model import Context, Label, Node, NodeSpec, Receive, code_field, text_field
+from vgd_kernel.model import (
+    Context,
+    Label,
+    Message,
+    Node,
+    NodeSpec,
+    Receive,
+    Timer,
+    code_field,
+    text_field,
+)
 from vgd_kernel.model.confinement import Policy
-from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.errors import ExpressionError, FlowError, VgdError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.libraries import load_beside
+from vgd_kernel.model.message import SENDER
+from vgd_kernel.model.platform_context import platform
+from vgd_kernel.nodes.storage._files import located
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.tables.nodes._page.tiles import Tile
+
+
+MOST_PARTS = 100
+
+SETTLE_S = 0.2
+"""After the last part that is due, for further ones that one wire brings."""
 
 
 class Report(Node):
@@ -97,3 +125,172 @@ class Report(Node):
         """Gather parts, and write the page beside the flow."""
         load_beside("pandas")
         return Gatherer(self, ctx).take
+
+
+# How a *report* node gathers its parts, and when and where it writes its page.
+
+
+@dataclass(frozen=True, slots=True)
+class Part:
+    """What one message puts on the page.
+
+    Attributes:
+        sender: Id of the node that has made it, where that is known.
+        tiles: Its boxes.
+        warnings: About its data.
+    """
+
+    sender: str
+    tiles: Sequence[Tile]
+    warnings: Sequence[str]
+
+
+def part_of(node: Report, msg: Mapping[str, Any], sender: str, name: str) -> Part:
+    """Return the part of a message; its title is the name of its sender, else its topic.
+
+    Raises:
+        ExpressionError: Its payload cannot be shown.
+    """
+    from vgd_kernel.features.tables.nodes._page.tiles import tiles_of  # heavy
+
+    title = name or str(msg.get("topic") or "")
+    tiles = tiles_of(msg.get("payload"), title, rows=node.rows, decimal=node.decimal)
+    warnings = msg.get("warnings")
+    return Part(sender, tiles, list(map(str, warnings)) if isinstance(warnings, list) else [])
+
+
+def html_of(node: Report, parts: Sequence[Part], warnings: Sequence[str], time_s: float) -> str:
+    """Return the page of some parts."""
+    from vgd_kernel.features.tables.nodes._page.page import page_html  # heavy
+
+    return page_html(
+        [tile for part in parts for tile in part.tiles],
+        title=node.heading,
+        text=node.text,
+        warnings=list(dict.fromkeys((*warnings, *(w for part in parts for w in part.warnings)))),
+        moment=datetime.datetime.fromtimestamp(time_s, datetime.UTC).astimezone(),
+        columns=node.columns,
+        decimal=node.decimal,
+    )
+
+
+class Gatherer:
+    """Holds the parts of one report node.
+
+    A round ends when each node that is wired to it has sent something; then its parts are the
+    page. When the wait is over before that, the page has the older parts, too, and says so.
+    """
+
+    def __init__(self, node: Report, ctx: Context) -> None:
+        """Begin with no parts."""
+        self._node, self._ctx = node, platform(ctx)
+        self._publishing = ctx.service(Publishing)  # type: ignore[type-abstract]  # by protocol
+        self._place = located(ctx, "write")
+        self._older: dict[tuple[str, ...], Part] = {}
+        self._fresh: dict[tuple[str, ...], Part] = {}
+        self._timer: Timer | None = None
+        self._is_whole = False
+        self._turn = asyncio.Lock()
+        self._round = ""
+        self._counts: dict[tuple[str, ...], int] = {}
+
+    async def take(self, msg: Message) -> None:
+        """Make a part of a message, and have the page written when it is the last one."""
+        if "reset" in msg:
+            self._older, self._fresh = {}, {}
+            return
+        sender = str(msg.pop(SENDER, ""))
+        name = dict(self._ctx.senders).get(sender, "")
+        async with self._turn:
+            part = await asyncio.to_thread(part_of, self._node, msg, sender, name)
+            self._add(part, msg)
+        wires = [id for id, _ in self._ctx.senders]
+        silent = set(wires) - {part.sender for part in self._fresh.values()}
+        if silent:
+            due = len(set(wires))
+            self._ctx.status("blue", "ring", f"{due - len(silent)} of {due} parts")
+        if self._timer is None or not (silent or self._is_whole):  # a stream puts nothing off
+            self._stop_timer()
+            self._is_whole = not silent
+            delay_s = self._node.wait if silent else SETTLE_S
+            self._timer = self._ctx.after(delay_s, lambda: self._ctx.spawn(self._publish(msg)))
+
+    def _stop_timer(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer = None
+
+    def _add(self, part: Part, msg: Message) -> None:
+        """Keep a part; one of the same sender and topic from a later message takes its place."""
+        if self._round != msg.get("_msgid"):
+            self._round, self._counts = str(msg.get("_msgid")), {}
+        kind = (part.sender, str(msg.get("topic") or ""), part.tiles[0].kind)
+        self._counts[kind] = self._counts.get(kind, 0) + 1
+        key = (*kind, str(self._counts[kind]))
+        if key not in self._fresh and len(self._fresh) >= MOST_PARTS:
+            raise FlowError(
+                f"the report has {MOST_PARTS} parts; expected no more. Gather them in a table."
+            )
+        self._fresh[key] = part
+
+    async def _publish(self, last: Message) -> None:
+        ctx, msg = self._ctx, {"_msgid": last.get("_msgid")}
+        async with self._turn:
+            self._stop_timer()
+            senders, fresh = list(ctx.senders), self._fresh
+            if not fresh:
+                return
+            silent = dict(senders).keys() - {part.sender for part in fresh.values()}
+            older = {key: part for key, part in self._older.items() if part.sender in silent}
+            warnings = [_lacking(senders, silent, has_older=bool(older))] if silent else []
+            for warning in warnings:
+                ctx.log(warning, level="warn")
+            self._older, self._fresh = older | fresh, {}
+            order = {id: at for at, (id, _) in enumerate(senders)}
+            parts = sorted(self._older.values(), key=lambda part: order.get(part.sender, 0))
+            try:
+                html = await asyncio.to_thread(html_of, self._node, parts, warnings, ctx.time())
+                path = await self._write(PAGE_SUFFIX, html.encode(errors="replace"))
+                link = {"path": str(path), "name": path.name, "title": self._node.heading}
+                ctx.display({REPORT_MIME: link, "text/plain": f"{path.name}"})
+                msg |= {"topic": self._node.heading, "payload": html, "filename": str(path)}
+                if self._node.pdf:
+                    ctx.status("blue", "ring", "printing")
+                    pdf = await asyncio.to_thread(self._publishing.to_pdf, html)
+                    msg["pdf"] = str(await self._write(PDF_SUFFIX, pdf))
+            except VgdError as error:
+                ctx.status("red", "ring", error.seen[:80])
+                ctx.error(error, msg)
+                return
+        ctx.status("yellow" if warnings else "green", "dot", counted(len(parts), "part"))
+        ctx.send(msg)
+
+    async def _write(self, suffix: str, data: bytes) -> Path:
+        """Write the file where the form says, and in a job's run also among its results."""
+        node, folder = self._node, self._publishing.run_folder
+        stem = re.sub(r"(?i)(\.report)?\.(html?|pdf)$", "", node.path.strip())
+        stem = with_date(stem, self._ctx) or _slug(node.heading)
+
+        def store() -> Path:
+            own = Path(self._place(str(Path(stem + suffix).expanduser()))).absolute()
+            places = [own] if node.path.strip() or folder is None else []
+            places += [folder / own.name] if folder is not None else []
+            for place in places:
+                try:
+                    with self._publishing.replacing(place) as path:
+                        path.write_bytes(data)
+                except OSError as error:
+                    raise FlowError(f"{place} is not written: {error.strerror}.") from None
+            return places[0]
+
+        return await asyncio.to_thread(store)
+
+
+def _lacking(senders: Sequence[tuple[str, str]], silent: Set[str], *, has_older: bool) -> str:
+    names = ", ".join(f'"{name}"' if name else "a node" for id, name in senders if id in silent)
+    outcome = "its part is that of the last page" if has_older else "its part is missing"
+    return f"Nothing has come from {names}; {outcome}."
+
+
+def _slug(title: str) -> str:
+    return re.sub(r"[\W_]+", "-", title.lower()).strip("-")[:60] or "report"
