@@ -33,6 +33,7 @@ S3_FORM: Form = {
 }
 
 _SEPARATOR_WORDS = {"tab": "\t", "\\t": "\t", "space": " "}
+_SEPARATOR_WORDS |= {word: _SEPARATOR_WORDS.get(key, key) for key, word in SEPARATORS.items()}
 
 
 class TableFileNode(NodeWithCredentials):
