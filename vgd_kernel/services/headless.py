@@ -25,6 +25,9 @@ from typing import IO, Any, NamedTuple
 from vgd_kernel.features.monitoring.logs import about
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.services.finding import ServerPlace
+from vgd_kernel.system.process import PIPE, last_lines, wait_or_kill
+from vgd_kernel.system.process import spawn as spawn_process
+from vgd_kernel.system.retry import backoff_s
 
 START_LIMIT_S = 60.0
 """Time until it listens; two to five seconds are usual."""
@@ -79,12 +82,11 @@ def spawn(
 ) -> Waiting:
     """Start the process of a server; the arguments are those of `HeadlessServer`."""
     log = tempfile.NamedTemporaryFile(prefix="vgd-server-", suffix=".log")  # noqa: SIM115 - lives as long as the process
-    process = subprocess.Popen(
+    process = spawn_process(
         [sys.executable, "-P", "-m", "vgd_server.headless"],
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
+        stdin=PIPE,
+        stdout=PIPE,
         stderr=log,
-        start_new_session=True,
         env=None if environment is None else dict(environment),
         cwd=root,
         **(account or {}),
@@ -132,12 +134,11 @@ class HeadlessServer:
         finally:
             timer.cancel()
         if place is None:
-            text = self.log_file.read_text(encoding="utf-8", errors="replace")
+            reason = last_lines(self.log_file.read_bytes()) or "no message"
             self.close()
-            lines = text.strip().splitlines()
             raise ServerError(
-                f"the headless Jupyter server did not start: {lines[-1] if lines else 'no message'}"
-                "; expected it to listen on 127.0.0.1. Is jupyter_server installed here?"
+                f"the headless Jupyter server did not start: {reason}; expected it to listen on "
+                "127.0.0.1. Is jupyter_server installed here?"
             )
         self.place = ServerPlace(place, order.token)
         atexit.register(self.close)
@@ -182,11 +183,7 @@ class HeadlessServer:
             if pipe is not None:
                 with contextlib.suppress(BrokenPipeError):
                     pipe.close()
-        try:
-            self._process.wait(STOP_LIMIT_S)
-        except subprocess.TimeoutExpired:
-            self._process.kill()
-            self._process.wait()
+        wait_or_kill(self._process, STOP_LIMIT_S)
         with contextlib.suppress(FileNotFoundError):
             self._log.close()
 
@@ -197,7 +194,7 @@ async def keep_running(start: Callable[[], HeadlessServer]) -> None:
     Args:
         start: Starts it; called in a thread, again whenever the server has ended.
     """
-    pause_s = 0.5
+    short_lives = 0
     while True:
         began = time.monotonic()
         try:
@@ -211,8 +208,8 @@ async def keep_running(start: Callable[[], HeadlessServer]) -> None:
         except ServerError as error:
             logger.warning("%s", error)
         lived_s = time.monotonic() - began
-        pause_s = 0.5 if lived_s > START_LIMIT_S else min(LONGEST_PAUSE_S, 2 * pause_s)
-        await asyncio.sleep(pause_s)
+        short_lives = 0 if lived_s > START_LIMIT_S else short_lives + 1
+        await asyncio.sleep(backoff_s(short_lives, 0.5, LONGEST_PAUSE_S))
 
 
 __all__ = (

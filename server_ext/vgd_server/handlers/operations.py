@@ -10,7 +10,7 @@ from typing import Any, cast
 from vgd_kernel.features.monitoring.series.blocks import Statistic
 from vgd_kernel.features.monitoring.series.overview import overview_at, overview_now
 from vgd_kernel.features.monitoring.series.store import STEPS_S
-from vgd_kernel.features.tables.nodes._page.plotly_script import plotly_script
+from vgd_kernel.features.tables.nodes._page.page import plotly_script
 from vgd_server.access import allowed
 from vgd_server.base import BodyError, VGDHandler
 
@@ -47,7 +47,7 @@ class SeriesHandler(VGDHandler):
         names, flows, workers = map(self.get_query_arguments, ("name", "flow", "worker"))
         statistic = self.get_query_argument("statistic", "mean")
         end_s = self.query_number("end", time.time(), most=LATEST_S)
-        start_s = max(end_s - self.query_number("span", 3600, most=LATEST_S), 0)
+        start_s = max(end_s - self.query_number("span", 3600, most=LATEST_S, unit="s"), 0)
         points = max(self.query_number("points", 360, most=MOST_POINTS), 1)
         if len(names) > MOST_NAMES or len(flows) + len(workers) > MOST_FLOWS:
             raise BodyError(

@@ -12,12 +12,15 @@ from pathlib import Path
 
 import psutil
 from goals import Row, middle_of
-from processes import Processes, a_free_port, until
+from ports import free_port
+from processes import Processes
+from waiting import until
 
 IMPORTS = """
 import time
 began = time.perf_counter()
-import vgd_kernel.app, vgd_kernel.features.deployments.cli.worker, vgd_kernel.features.deployments.worker.worker
+import vgd_kernel.app, vgd_kernel.features.deployments.cli.worker
+import vgd_kernel.features.deployments.worker.worker
 from vgd_kernel.services.cluster.dask_import import import_distributed
 import_distributed()
 print(time.perf_counter() - began)
@@ -41,7 +44,7 @@ async def _idle_mb() -> float:
     with tempfile.TemporaryDirectory(prefix="vgd-bench-") as folder:
         processes = Processes(Path(folder))
         try:
-            port = a_free_port()
+            port = free_port()
             processes.scheduler(port)
             worker = processes.worker(port, "edge")
             log = Path(folder) / "process-1.log"

@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 import pytest
-from processes import until
+from waiting import until
 
 from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
 from vgd_kernel.features.deployments.settings import ClusterSettings

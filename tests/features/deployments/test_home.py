@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 
 import pytest
-from processes import until
+from waiting import until
 
 from vgd_kernel.features.deployments.worker import saved_flow
 from vgd_kernel.features.deployments.worker.home import Home, home_folder

@@ -5,7 +5,8 @@ import sqlite3
 
 import pytest
 import pytest_asyncio
-from processes import until
+from ports import closed_port
+from waiting import until
 
 import vgd_kernel as vgd
 from vgd_kernel.app import runtime_services, start_run
@@ -15,12 +16,13 @@ from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.lease import boot_clock
 from vgd_kernel.features.deployments.settings import ClusterSettings
 from vgd_kernel.features.deployments.states import StateBook, to_rows
+from vgd_kernel.features.deployments.store.copies import PlacedCopy
 from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.contexts.encoding import decode
-from vgd_kernel.services.store import PlacedCopy, Store
+from vgd_kernel.services.store import Store
 
 pytestmark = pytest.mark.asyncio
 
@@ -61,7 +63,7 @@ class OneWorker:
 
 @pytest_asyncio.fixture
 async def deployed(tmp_path):
-    options = WorkerOptions("tcp://127.0.0.1:1", host="127.0.0.1", scratch=tmp_path)
+    options = WorkerOptions(f"tcp://127.0.0.1:{closed_port()}", host="127.0.0.1", scratch=tmp_path)
     hosting = host_flows(
         options, installed(), runtime_services(), {}, on_shutdown=print, on_scheduler=print
     )

@@ -1,1 +1,8 @@
 """Deployments."""
+
+from vgd_kernel.feature import Feature
+
+FEATURE = Feature(
+    requires=("agents", "ai", "edge", "mesh", "monitoring", "serving"),
+    public=("notebook.deployment:Deployment", "notebook.deployment:deployments"),
+)

@@ -13,7 +13,7 @@ from vgd_kernel.features.jobs.run_page import notebook_page, results_page
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 TABLES = (".csv", ".tsv", ".xlsx", ".ods", ".parquet")
 """Endings of the files of a run that count as tables."""

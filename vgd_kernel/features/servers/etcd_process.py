@@ -7,7 +7,6 @@ import logging
 import os
 import platform
 import shutil
-import subprocess
 import threading
 import time
 from pathlib import Path
@@ -17,7 +16,8 @@ from vgd_kernel.features.servers.etcd import Etcd, Json
 from vgd_kernel.features.servers.keys import Keys
 from vgd_kernel.features.servers.log import MAX_ENTRY_BYTES
 from vgd_kernel.features.servers.seat import CLIENTS, MEMBERS, Address, Seat
-from vgd_kernel.services.nodejs.lifeline import lifeline
+from vgd_kernel.system.process import lifeline, spawn, wait_or_kill
+from vgd_kernel.system.retry import backoff_s
 
 LOOK_S = 0.2
 """How often the process is looked at."""
@@ -62,18 +62,18 @@ class EtcdProcess:
 
     def run(self, stop: threading.Event) -> None:
         """Keep it running until an event is set."""
-        pause_s = LOOK_S
+        short_lives = 0
         while not stop.is_set():
             began_s = time.monotonic()
             try:
                 self._run_once(self._enrol(), stop)
             except (NoMajorityError, EtcdRefusedError) as error:
-                self.problem, pause_s = f"its etcd waits to be admitted ({error})", LOOK_S
+                self.problem, short_lives = f"its etcd waits to be admitted ({error})", 0
             except OSError as error:
                 self._report(f"its etcd cannot be started: {error}")
             has_lived = time.monotonic() - began_s > 2 * LONGEST_PAUSE_S
-            pause_s = LOOK_S if has_lived else min(LONGEST_PAUSE_S, 2 * pause_s)
-            stop.wait(pause_s)
+            short_lives = 0 if has_lived else short_lives + 1
+            stop.wait(backoff_s(short_lives, LOOK_S, LONGEST_PAUSE_S))
 
     def _enrol(self) -> list[str]:
         """Return the options that tell a member without data who the others are.
@@ -97,14 +97,9 @@ class EtcdProcess:
 
     def _run_once(self, options: list[str], stop: threading.Event) -> None:
         with self._log.open("ab") as log:
-            process = subprocess.Popen(  # noqa: S603 - the program of the settings
-                [shutil.which(self._program) or self._program, *self._options(), *options],
-                env=_environment(),
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-                start_new_session=True,  # Ctrl+C is for the server, which still has to resign
-            )
+            command = [shutil.which(self._program) or self._program, *self._options(), *options]
+            # in its own session: Ctrl+C is for the server, which still has to resign
+            process = spawn(command, env=_environment(), stdout=log, stderr=log)
         self.pid, has_vote = process.pid, False
         with lifeline(process.pid):
             try:
@@ -115,10 +110,7 @@ class EtcdProcess:
                             os.truncate(self._log, 0)
             finally:
                 process.terminate()
-                with contextlib.suppress(subprocess.TimeoutExpired):
-                    process.wait(STOP_LIMIT_S)
-                process.kill()
-                process.wait()
+                wait_or_kill(process, STOP_LIMIT_S)
                 self.pid = 0
         if not stop.is_set():
             self._report(f"its etcd ended with code {process.returncode}; {self._log} says why")

@@ -12,7 +12,6 @@ import contextlib
 import hashlib
 import logging
 import secrets
-import sqlite3
 import ssl
 from collections.abc import Iterator
 from pathlib import Path
@@ -32,12 +31,12 @@ from vgd_kernel.features.servers.leaving import forget_seat, set_aside
 from vgd_kernel.features.servers.roster import Status
 from vgd_kernel.features.servers.seat import Address, Seat, choose_place, own_folder
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.services.cluster.addresses import is_local
 from vgd_kernel.services.security.identity import AUTHORITY
 from vgd_kernel.services.security.names import check_name
 from vgd_kernel.services.store import StoreSettings
-from vgd_kernel.services.store.lock import lock
-from vgd_kernel.services.store.recording import is_replica
+from vgd_kernel.services.store.store import is_replica
+from vgd_kernel.system.http import is_loopback
+from vgd_kernel.system.sqlite import lock, opened
 
 SECRET_BYTES = 16
 FINGERPRINT_BYTES = 32
@@ -232,7 +231,7 @@ def _empty(state: Path) -> Iterator[None]:
 def _has_work(database: Path) -> bool:
     if not database.exists():
         return False
-    with contextlib.closing(sqlite3.connect(database)) as connection:
+    with opened(database) as connection:
         tables = {name for (name,) in connection.execute("SELECT name FROM sqlite_master")}
         return any(
             connection.execute(f"SELECT 1 FROM {table} LIMIT 1").fetchall()  # noqa: S608 - constants
@@ -257,7 +256,7 @@ def _require_room(new: Status, others: list[Status]) -> None:
                 f"and address (VGD_SERVER_NAME, VGD_SERVER_PORT). If this one replaces it, run "
                 f"`vgd servers remove {other.name}` first."
             )
-        if is_local(address.host) != is_local(Address.parse(other.address).host):
+        if is_loopback(address.host) != is_loopback(Address.parse(other.address).host):
             raise GroupError(
                 f"{address} and {other.address} cannot reach each other; expected addresses of one "
                 "network. Set VGD_LISTEN to the address at which the others reach this machine."

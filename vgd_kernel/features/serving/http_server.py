@@ -17,13 +17,13 @@ import uvicorn
 from vgd_kernel.features.serving.api import make_app
 from vgd_kernel.features.serving.batching import Capacity
 from vgd_kernel.features.serving.dask_replicas import DaskReplicas
-from vgd_kernel.features.serving.gate import is_loopback
 from vgd_kernel.features.serving.jobs import Jobs
 from vgd_kernel.features.serving.predictor import Predictor
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.replicas import StartReplica, ThreadReplica
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
+from vgd_kernel.system.http import is_loopback
 
 DRAIN_LIMIT_S = 10
 """How long requests under way may take when the service ends."""

@@ -20,7 +20,9 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import AnyChoice, PathText, Text, checked, has_environment
-from vgd_kernel.model.javascript_values import (
+from vgd_kernel.model.form import hint
+from vgd_kernel.model.js.order import in_order
+from vgd_kernel.model.js.values import (
     parse_float,
     strict_equal,
     to_number,
@@ -29,8 +31,8 @@ from vgd_kernel.model.javascript_values import (
     type_name,
 )
 from vgd_kernel.model.typed import compile_input
-from vgd_kernel.nodes.function._compare import gap_of, same
-from vgd_kernel.nodes.function._forms import RBE
+
+_BINARY = (bytes, bytearray)
 
 
 class Rbe(Node):
@@ -49,12 +51,39 @@ class Rbe(Node):
     """
 
     spec = NodeSpec(
-        type="rbe", category="function", color="#E2D96E", icon="filter",
+        type="rbe",
+        category="function",
+        color="#E2D96E",
+        icon="filter",
         label="filter",
         keeps=True,
         tags=("deadband", "narrowband", "change", "report by exception", "block"),
-        form=RBE,
-    )  # fmt: skip
+        form={
+            "func": hint(
+                labels={
+                    "rbe": "Block unless the value changes",
+                    "rbei": "Block unless it changes, ignore the first value",
+                    "deadband": "Block unless it changes by more than",
+                    "deadbandEq": "Block unless it changes by at least",
+                    "narrowband": "Block if it changes by more than",
+                    "narrowbandEq": "Block if it changes by at least",
+                }
+            ),
+            "gap": hint(
+                "By", when={"func": ["deadband", "deadbandEq", "narrowband", "narrowbandEq"]}
+            ),
+            "inout": hint(
+                "Compared with",
+                "",
+                labels={"out": "the last output", "in": "the last input"},
+                when={"func": ["deadband", "deadbandEq", "narrowband", "narrowbandEq"]},
+            ),
+            "start": hint(when={"func": ["narrowband", "narrowbandEq"]}),
+            "property": hint("Property msg."),
+            "septopics": hint("Each topic separately"),
+            "topi": hint("Topic is msg.", when={"septopics": [True]}),
+        },
+    )
 
     defers_done: ClassVar[bool] = True  # Node-RED: complete nodes never hear a filter
     only_reads: ClassVar[bool] = True
@@ -148,3 +177,43 @@ class Rbe(Node):
         if sends or self.inout == "in":
             previous[key] = number
         return sends
+
+
+# What a filter node compares by: whether two objects are the same, and how wide a gap is.
+
+
+def same(left: Any, right: Any) -> bool:
+    """Tell whether two values are deeply equal.
+
+    Numbers are equal to numbers only. Dates have no keys of their own, so any two are the same,
+    as in Node-RED.
+    """
+    if strict_equal(left, right):
+        return True
+    if left is None or right is None:
+        return False
+    if isinstance(left, list) or isinstance(right, list):
+        return (
+            isinstance(left, list)
+            and isinstance(right, list)
+            and len(left) == len(right)
+            and all(same(one, two) for one, two in zip(left, right, strict=True))
+        )
+    if isinstance(left, _BINARY) or isinstance(right, _BINARY):
+        return isinstance(left, _BINARY) and isinstance(right, _BINARY) and left == right
+    if type_name(left) != "object" or type_name(right) != "object":
+        return False
+    one, two = _items(left), _items(right)
+    return one.keys() == two.keys() and all(same(value, two[key]) for key, value in one.items())
+
+
+def _items(value: Any) -> Mapping[Any, Any]:
+    return in_order(value) if isinstance(value, Mapping) else {}
+
+
+def gap_of(text: str, before: float | None) -> float:
+    """Return the width of a gap: a number, or a percentage of the value before."""
+    if not text.endswith("%"):
+        return float(to_number(text))
+    share = 0.0 if before is None else abs(before * parse_float(text[:-1]) / 100)
+    return 0.0 if math.isnan(share) else share

@@ -8,8 +8,8 @@ from typing import Any
 
 from vgd_kernel.model import UNDEFINED, Message
 from vgd_kernel.model.errors import ExpressionError, FlowError
-from vgd_kernel.model.javascript_text import readable
-from vgd_kernel.model.javascript_values import parse_float, to_json_text, to_text, type_name
+from vgd_kernel.model.js.text import readable
+from vgd_kernel.model.js.values import parse_float, to_json_text, to_text, type_name
 from vgd_kernel.model.mqtt import MqttMessage
 from vgd_kernel.model.trace_context import TraceContext
 from vgd_kernel.model.typed import parse_json
@@ -30,6 +30,7 @@ _BINARY_TYPES = frozenset(
         "audio/mp4", "audio/ogg", "image/bmp", "image/gif", "image/jpeg", "image/tiff", "image/png",
     }
 )  # fmt: skip
+QOS_LABELS = {"0": "0: at most once", "1": "1: at least once", "2": "2: exactly once"}
 
 
 def can_publish(topic: Any) -> bool:
@@ -176,6 +177,7 @@ def add_properties(msg: Message, message: MqttMessage) -> None:
 
 
 __all__ = (
+    "QOS_LABELS",
     "add_properties",
     "as_sent",
     "can_publish",

@@ -6,7 +6,6 @@ import importlib.util
 import os
 import re
 import shutil
-import subprocess
 import sys
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -14,6 +13,7 @@ from functools import lru_cache
 from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.system.process import TimeoutExpired, run
 
 OLDEST = (22, 9, 0)
 """What Node-RED 5 asks for."""
@@ -24,6 +24,12 @@ _NPM = Path("node_modules", "npm", "bin", "npm-cli.js")
 
 class NoNodeJsError(PlatformError):
     """There is no Node.js that will do; the text is one sentence that says how to get it."""
+
+    def __init__(self, seen: str, remedy: str = "") -> None:
+        """Keep what is missing and how to get it."""
+        super().__init__(f"{seen}: {remedy}" if remedy else seen)
+        self.seen = seen
+        self.remedy = remedy
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +62,7 @@ class NodeJs:
         for script in places:
             if script.suffix == ".js" and script.is_file():
                 return str(self.path), str(script)
-        raise NoNodeJsError(f"{self.path} came without npm: install npm, or run {_INSTALL}.")
+        raise NoNodeJsError(f"{self.path} came without npm", f"install npm, or run {_INSTALL}.")
 
     def environment(self, variables: Mapping[str, str]) -> dict[str, str]:
         """Return variables under which npm's scripts find this Node.js and its headers."""
@@ -87,7 +93,7 @@ def find_nodejs(named: str = "", oldest: tuple[int, ...] = OLDEST) -> NodeJs:
         seen = f'VGD_NODE names "{named}", which is no Node.js' if named else "there is none here"
     action = "correct or unset VGD_NODE" if named else f"run {_INSTALL}"
     raise NoNodeJsError(
-        f"Node.js {OLDEST[0]}.{OLDEST[1]} or newer is needed, and {seen}: {action}."
+        f"Node.js {OLDEST[0]}.{OLDEST[1]} or newer is needed, and {seen}", f"{action}."
     )
 
 
@@ -106,10 +112,8 @@ def _from_wheel() -> NodeJs | None:
 @lru_cache(maxsize=8)
 def _version(program: str, _modified_ns: int) -> tuple[int, ...]:
     try:
-        result = subprocess.run(  # noqa: S603 - the program that the settings name
-            (program, "--version"), capture_output=True, timeout=30, check=False
-        )
-    except (OSError, subprocess.TimeoutExpired):
+        result = run((program, "--version"), timeout_s=30)
+    except (OSError, TimeoutExpired):
         return ()
     text = result.stdout.decode(errors="replace")
     return _numbers(text[1:]) if text.startswith("v") else ()

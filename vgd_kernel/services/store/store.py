@@ -8,23 +8,14 @@ import secrets
 import sqlite3
 from pathlib import Path
 
-from vgd_kernel.features.deployments.store.copies import CopyTable
-from vgd_kernel.features.deployments.store.deployments import DeploymentTable
-from vgd_kernel.features.deployments.store.journal import JournalTable
-from vgd_kernel.features.deployments.store.outcomes import OutcomeTable
-from vgd_kernel.features.deployments.store.state import StateTable
-from vgd_kernel.features.healing.store import HealingTables
-from vgd_kernel.features.jobs.store.job_files import JobFileTable
-from vgd_kernel.features.jobs.store.job_messages import JobMessageTable
-from vgd_kernel.features.jobs.store.jobs import JobTable
-from vgd_kernel.features.jobs.store.notices import NoticeTable
-from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.store.alerts import AlertTable
 from vgd_kernel.services.store.config import StoreSettings
-from vgd_kernel.services.store.database import Database
-from vgd_kernel.services.store.lock import lock
-from vgd_kernel.services.store.recording import Sequencer, is_replica
+from vgd_kernel.services.store.migrations import MIGRATIONS
+from vgd_kernel.system.sqlite import Database, Sequencer, lock
+
+SEAT = Path("servers", "seat.json")
+"""Lies in the state folder of a server that is one of several."""
 
 
 class StateInUseError(PlatformError):
@@ -68,6 +59,18 @@ class Store:
             StateInUseError: Another process holds it.
             PlatformError: The database cannot be read.
         """
+        from vgd_kernel.features.deployments.store.copies import CopyTable
+        from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+        from vgd_kernel.features.deployments.store.journal import JournalTable
+        from vgd_kernel.features.deployments.store.outcomes import OutcomeTable
+        from vgd_kernel.features.deployments.store.state import StateTable
+        from vgd_kernel.features.healing.store import HealingTables
+        from vgd_kernel.features.jobs.store.job_files import JobFileTable
+        from vgd_kernel.features.jobs.store.job_messages import JobMessageTable
+        from vgd_kernel.features.jobs.store.jobs import JobTable
+        from vgd_kernel.features.jobs.store.notices import NoticeTable
+        from vgd_kernel.features.jobs.store.runs import RunTable
+
         settings = settings or StoreSettings()
         self.folder = folder
         if sequencer is None and is_replica(folder):
@@ -78,7 +81,7 @@ class Store:
         folder.mkdir(parents=True, exist_ok=True, mode=0o700)
         self._lock = _hold(folder)
         try:
-            self._database = Database(folder / "vgd.sqlite", sequencer=sequencer)
+            self._database = Database(folder / "vgd.sqlite", MIGRATIONS, sequencer=sequencer)
         except BaseException:
             self._lock.close()
             raise
@@ -135,4 +138,9 @@ def _hold(folder: Path) -> sqlite3.Connection:
     return held
 
 
-__all__ = ("StateInUseError", "Store")
+def is_replica(folder: Path) -> bool:
+    """Tell whether a state folder belongs to one of several servers."""
+    return (folder / SEAT).exists()
+
+
+__all__ = ("SEAT", "StateInUseError", "Store", "is_replica")

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.cli.administration import add_hub, client_of, local_hub
 from vgd_kernel.cli.remote import print_rows
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.features.audit import Entry, first_break
+from vgd_kernel.features.audit.chain import Entry, first_break
 from vgd_kernel.features.audit.changes import FILTERS, Change, Question, answer
 from vgd_kernel.features.audit.log import FILE, read_entries
 from vgd_kernel.model.errors import FlowSyntaxError, PlatformError
@@ -119,10 +119,9 @@ def _in_a_file(arguments: argparse.Namespace) -> list[Entry] | None:
         Path(arguments.file).stat()
         return list(read_entries(Path(arguments.file)))
     except (OSError, PlatformError) as error:
-        reason = str(error).partition("cannot be read: ")[2].partition(";")[0] or error
         raise FlowSyntaxError(
-            f"{arguments.file} cannot be read: {reason}; expected what `vgd audit --json` prints "
-            "without a filter."
+            f"{arguments.file} cannot be read: {error.__cause__ or error}; expected what "
+            "`vgd audit --json` prints without a filter."
         ) from None
 
 

@@ -11,7 +11,6 @@ import contextlib
 import itertools
 import json
 import logging
-import os
 import signal
 import time
 from collections.abc import Callable, Sequence
@@ -22,13 +21,15 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel.features.deployments.announcing import await_card
 from vgd_kernel.features.deployments.control.dashboard import Dashboard
-from vgd_kernel.features.deployments.ending import runs
 from vgd_kernel.features.deployments.settings import ClusterSettings
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.cluster.addresses import LOOPBACK, is_local
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.dask_import import import_distributed
-from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.system.files import write_whole
+from vgd_kernel.system.http import LOOPBACK, is_loopback
+from vgd_kernel.system.process import Process, runs, send_signal, start
+from vgd_kernel.system.retry import backoff_s
+from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.trust import Trust
@@ -97,7 +98,7 @@ class EmbeddedCluster:
         Raises:
             PlatformError: The scheduler cannot be started.
         """
-        if self._trust is None and not is_local(self._settings.listen):
+        if self._trust is None and not is_loopback(self._settings.listen):
             raise PlatformError(
                 f"VGD_LISTEN is {self._settings.listen}, which other machines reach, and this one "
                 "has no identity. Run `vgd ca init`, start the server again, and let each worker "
@@ -143,8 +144,7 @@ class EmbeddedCluster:
         for name in by_number[self._most :] if self._most else ():
             self._names.discard(name)
             if name in self._pids:
-                with contextlib.suppress(ProcessLookupError):
-                    os.kill(self._pids[name], signal.SIGTERM)
+                send_signal(self._pids[name], signal.SIGTERM)
 
     def grow(self) -> None:
         """Have one worker more, unless that is over the limit."""
@@ -156,8 +156,7 @@ class EmbeddedCluster:
     def end(self, card: WorkerCard) -> None:
         """Have one worker less: one that is empty."""
         self._names.discard(card.name)
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(card.pid, signal.SIGTERM)
+        send_signal(card.pid, signal.SIGTERM)
 
     def _begin(self, name: str, process: psutil.Process | None) -> None:
         self._names.add(name)
@@ -209,7 +208,7 @@ class EmbeddedCluster:
             short_lives, is_replacement = short_lives + 1 if is_short else 0, True
             if short_lives:
                 with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(min(LONGEST_PAUSE_S, 0.25 * 2**short_lives)):
+                    async with asyncio.timeout(backoff_s(short_lives, 0.25, LONGEST_PAUSE_S)):
                         await self._closing.wait()
 
     async def _live(self, name: str, *, is_replacement: bool) -> bool:
@@ -220,7 +219,7 @@ class EmbeddedCluster:
         if (
             self._closing.is_set() or name not in self._names
         ):  # that came while it was being started
-            child.terminate()
+            child.popen.terminate()
 
         async def greet() -> None:
             card = await await_card(self._scratch, name, child.pid)
@@ -240,7 +239,7 @@ class EmbeddedCluster:
         while runs(process):  # noqa: ASYNC110 - there is no event to wait for
             await asyncio.sleep(self._settings.look_every_s)
 
-    async def _spawn(self, name: str) -> asyncio.subprocess.Process:
+    async def _spawn(self, name: str) -> Process:
         arguments = [
             *self._command,
             "--scheduler", str(self._scheduler.address),
@@ -249,21 +248,14 @@ class EmbeddedCluster:
             "--scratch", str(self._scratch),
             "--embedded",
         ]  # fmt: skip
-        if is_local(self._settings.listen):
+        if is_loopback(self._settings.listen):
             arguments += ["--host", LOOPBACK]
         if self._trust is not None:
             folder = self._folder / "identities"
             identity = await asyncio.to_thread(self._trust.identity_for, name, folder)
             arguments += ["--identity", str(identity)]
         with self._open_log(name) as log:
-            return await asyncio.create_subprocess_exec(
-                *arguments,
-                stdin=asyncio.subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-                cwd=self._work_dir,
-                start_new_session=True,  # Ctrl+C in the server's terminal is not for workers
-            )
+            return await start(arguments, stdout=log, stderr=log, cwd=self._work_dir)
 
     def _open_log(self, name: str) -> IO[bytes]:
         path = self._folder / "logs" / f"{name}.log"
@@ -274,8 +266,7 @@ class EmbeddedCluster:
     def lost(self, card: WorkerCard) -> None:
         """End a worker that the server has lost but that may still be there, say frozen."""
         if card.pid in self._pids.values():
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(card.pid, signal.SIGKILL)
+            send_signal(card.pid, signal.SIGKILL)
 
     async def close(self) -> None:
         """Stop the workers and the scheduler."""
@@ -292,8 +283,7 @@ class EmbeddedCluster:
 
     def _signal(self, number: signal.Signals) -> None:
         for pid in self._pids.values():
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, number)
+            send_signal(pid, number)
 
     def _note(self, name: str, process: psutil.Process) -> None:
         self._pids[name] = process.pid
@@ -330,9 +320,7 @@ class EmbeddedCluster:
         return data if isinstance(data, dict) else {}
 
     def _write(self, file: str, data: dict[str, Any]) -> None:
-        temporary = self._folder / f"{file}.new"
-        temporary.write_text(json.dumps(data), encoding="utf-8")
-        temporary.replace(self._folder / file)
+        write_whole(self._folder / file, json.dumps(data).encode(), sync=False)
 
 
 def _name(number: int) -> str:

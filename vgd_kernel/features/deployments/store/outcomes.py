@@ -1,11 +1,11 @@
-"""How each revision did, as rows; `vgd_kernel.features.deployments.rollouts.outcomes` knows their JSON."""
+"""How each revision did, as rows; `deployments.rollouts.outcomes` knows their JSON."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from vgd_kernel.services.store.database import Database
+from vgd_kernel.system.sqlite import Database
 
 
 class OutcomeRow(NamedTuple):

@@ -27,9 +27,9 @@ from vgd_kernel.model.message import Message
 from vgd_kernel.model.network import HttpServer
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.wiring import STRUCTURAL_TYPES
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.services.wires import Exchange
+from vgd_kernel.system.tasks import TaskSet
 
 STOP_LIMIT_S = 5.0
 """A run that takes longer to stop is left to itself; Node-RED waits 15 s for a node to close."""

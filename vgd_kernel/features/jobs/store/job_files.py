@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 
 from vgd_kernel.features.jobs.model import JobRun
 from vgd_kernel.features.jobs.store.runs import insert_run
-from vgd_kernel.services.store.database import Database
+from vgd_kernel.system.sqlite import Database
 
 Marks = Mapping[str, tuple[int, int]]
 """Path of a file to its time of change in nanoseconds and its size in bytes."""

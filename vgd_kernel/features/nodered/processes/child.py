@@ -4,10 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import os
-import signal
 import socket
-import subprocess
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -23,7 +20,7 @@ from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChange
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.network import HttpServer
-from vgd_kernel.services.nodejs.process import restart_delay_s
+from vgd_kernel.system.process import Restarts, describe_exit, kill_group, start
 
 logger = logging.getLogger(__name__)
 
@@ -130,9 +127,9 @@ class Child:
         self.problems = tuple(Problem(**fields) for fields in problems or ())
 
     async def _supervise(self) -> None:
-        failures = 0
+        pacing = Restarts(STEADY_S)
         while not self._leaving.is_set():
-            began_s = time.monotonic()
+            pacing.started()
             try:
                 ending = await self._run()
             except OSError as error:
@@ -142,8 +139,7 @@ class Child:
             if self._leaving.is_set():
                 return
             self.restarts += 1
-            failures = failures + 1 if time.monotonic() - began_s < STEADY_S else 1
-            delay_s = restart_delay_s(failures)
+            delay_s = pacing.failed()
             when = f"in {delay_s:g} s" if delay_s else "now"
             text = f"Process {self.number} {ending}; its flows start again {when}"
             self._parent.observe(LogRecord("error", "", text, "", time.time()))  # editors show it
@@ -154,13 +150,7 @@ class Child:
         """Run one process to its end, and return how it ended."""
         near, far = socket.socketpair()
         with near, far:
-            process = await asyncio.create_subprocess_exec(
-                *self._command,
-                str(far.fileno()),
-                stdin=subprocess.DEVNULL,
-                pass_fds=(far.fileno(),),
-                start_new_session=True,  # Ctrl-C is for the main process, which stops the others
-            )
+            process = await start([*self._command, str(far.fileno())], pass_fds=(far.fileno(),))
             far.close()
             link = Link(self._handlers())
             try:
@@ -170,15 +160,14 @@ class Child:
             finally:
                 self.pid = 0
                 link.close()
-                with suppress(ProcessLookupError, PermissionError):
-                    os.killpg(process.pid, signal.SIGKILL)  # with what its nodes have started
+                kill_group(process.popen)  # with what its nodes have started
                 self.routes.detach()
                 for id in tuple(self._with_status):
                     self._on_events([[id, "", "", "", 0.0]], [], [])
                 code = await process.wait()
         if is_hung:
             return f"did not answer for {HUNG_BEATS * BEAT_S:g} s and was killed"
-        return f"ended with code {code}" if code >= 0 else f"was ended by signal {-code}"
+        return describe_exit(code)
 
     async def _serve(self, link: Link, pid: int) -> bool:
         """Start its flows and wait until the link closes, or return True when the process hangs."""
