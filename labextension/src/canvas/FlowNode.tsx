@@ -5,7 +5,7 @@ import { memo, type CSSProperties, type JSX } from 'react';
 import { nodeLabel } from '../model/labels.js';
 import { outputLabel } from '../model/palette.js';
 import { useEditor } from './context.js';
-import type { CanvasNode, NodeData } from './graph.js';
+import type { CanvasNode, NodeData } from './drawn.js';
 import { Icon, iconPicture } from './icons.js';
 import { iconOf } from './nodeIcon.js';
 import { NodeButton } from './NodeButton.js';

@@ -2,10 +2,11 @@
 
 import { ReactFlow, SelectionMode, useReactFlow } from '@xyflow/react';
 import { useRef, useState, type DragEvent, type JSX, type MouseEvent, type ReactNode } from 'react';
-import type { Point } from '../model/commands.js';
+import type { Point } from '../model/geometry.js';
 import { ConnectionHint } from './ConnectionHint.js';
 import { useEditor, useSnapshot } from './context.js';
-import { wireId, type CanvasNode, type Graph, type Wire } from './graph.js';
+import { wireId, type CanvasNode, type Wire } from './drawn.js';
+import type { Graph } from './graph.js';
 import { filterOfClick } from './debug/filter.js';
 import { useFitting } from './fitting.js';
 import { FAR_NODE_TYPES, Overview, useFarView } from './overview.js';

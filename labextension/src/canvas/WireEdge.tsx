@@ -3,7 +3,7 @@
 import { BaseEdge, getBezierPath, type EdgeProps } from '@xyflow/react';
 import { memo, type JSX } from 'react';
 import { detour } from '../model/detour.js';
-import type { Wire } from './graph.js';
+import type { Wire } from './drawn.js';
 import { WireFlow } from './overlay/WireFlow.js';
 import { usePictures } from './stage/pictures.js';
 

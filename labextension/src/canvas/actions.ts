@@ -10,12 +10,20 @@ import {
   removeEntries,
   removeWire,
   setDisabled,
-  setFields,
-  type Point
+  setFields
 } from '../model/commands.js';
+import type { Point } from '../model/geometry.js';
 import { copies, type Origins } from '../model/copying.js';
 import { isConfig } from '../model/configs.js';
-import { isPlaced, isTab, tabOf, textOf, type Entry, type Json } from '../model/entry.js';
+import {
+  isPlaced,
+  isTab,
+  tabOf,
+  textOf,
+  type Entry,
+  type Json,
+  type WireEnds
+} from '../model/entry.js';
 import type { FlowWriter } from '../model/flow.js';
 import { boxOf, fitGroups, isGroup, withMembers, withWholeGroups } from '../model/groups.js';
 import { landing, pasteInto, withNeeds } from '../model/clipboard.js';
@@ -25,24 +33,20 @@ import { isPort } from '../model/ports.js';
 import { putIntoWire } from '../model/room.js';
 import { Refusal } from '../model/refusal.js';
 import { definitionOf, holds, isSubflow } from '../model/subflows.js';
-import { checkWire, type WireEnds } from '../model/wiring.js';
-import type { Scope } from './commands/command.js';
+import { checkWire } from '../model/wiring.js';
 import { arrangedPlaces } from './arranging.js';
 import { copySecrets } from './copiedSecrets.js';
-import { sizing } from './drawn.js';
+import { sizing, wireId, type CanvasNode, type Wire } from './drawn.js';
 import { wantsStillness } from './gliding.js';
 import { noteUsed } from './palette/preferences.js';
 import { releaseNode } from './keptFocus.js';
 import { isList } from './panels/index.js';
-import { wireId, type CanvasNode, type Wire } from './graph.js';
 import { reasonOf } from '../model/reason.js';
 import { View } from './view.js';
+import type { EditorState } from './state.js';
 
 /** Copies stand a little below and right of what was copied. */
 const OFFSET: Point = { x: 20, y: 20 };
-
-/** What the actions look at. */
-type Parts = Omit<Scope, 'actions' | 'root'>;
 
 export type Actions = ReturnType<typeof makeActions>;
 
@@ -62,13 +66,13 @@ const GONE: Entry = { id: '', type: '', z: ' ' };
 type Flow = ReturnType<typeof useReactFlow<CanvasNode, Wire>>;
 
 /** The actions keep their identity; they read what is drawn at the moment they are called. */
-export function useActions(now: () => Parts): Actions {
+export function useActions(now: () => EditorState): Actions {
   const flow = useReactFlow<CanvasNode, Wire>();
   const stage = useStoreApi<CanvasNode, Wire>();
   return useMemo(() => makeActions(now, flow, new View(now, flow, stage)), [now, flow, stage]);
 }
 
-function makeActions(now: () => Parts, flow: Flow, view: View) {
+function makeActions(now: () => EditorState, flow: Flow, view: View) {
   /** The door of all changes to a tab: says why when a change is refused or the tab is locked. */
   const change = (command: (writer: FlowWriter) => void, merge = ''): void => {
     const { store, live, locked, host } = now();

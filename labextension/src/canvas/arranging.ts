@@ -1,13 +1,12 @@
 /** Places for nodes by their wires: all of a tab, or what is selected, which stays where it is. */
 
 import { arrangeGroups } from '../model/arranging.js';
-import type { Point } from '../model/commands.js';
+import type { Point } from '../model/geometry.js';
 import { boxOf, type Box, type SizeOf } from '../model/groups.js';
 import type { Arrange } from '../model/layout.js';
 import type { Palette } from '../model/palette.js';
 import { downTo, taken, type FootOf } from '../model/pictures.js';
-import { sizing } from './drawn.js';
-import type { CanvasNode } from './graph.js';
+import { sizing, type CanvasNode } from './drawn.js';
 
 const snap = (value: number): number => Math.round(value / 10) * 10;
 

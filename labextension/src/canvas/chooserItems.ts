@@ -1,19 +1,19 @@
 /** What the chooser lists: node types, nodes, commands, tabs, icons, wires. */
 
 import { useMemo } from 'react';
-import { isPlaced, isTab, labelOf, type Entry } from '../model/entry.js';
+import { isPlaced, isTab, labelOf, type Entry, type WireEnds } from '../model/entry.js';
 import { nodeLabel } from '../model/labels.js';
 import type { NodeType } from '../model/palette.js';
 import { ranked } from '../model/ranking.js';
 import { isSubflow } from '../model/subflows.js';
-import { fitsAfter, type WireEnds } from '../model/wiring.js';
+import { checkWire, fitsAfter } from '../model/wiring.js';
 import { isEnabled, keyText, labelOf as commandLabel, type Scope } from './commands/command.js';
 import { COMMANDS } from './commands/index.js';
 import { useEditor, useSnapshot } from './context.js';
-import { wireItems } from './link/wireItems.js';
 import { PICKABLE } from './nodeIcon.js';
 import { usePreferences } from './palette/preferences.js';
-import type { Chooser } from './ui.js';
+import type { Chooser, Wiring } from './ui.js';
+import { wireId, type CanvasNode } from './drawn.js';
 
 export interface ChooserItem {
   readonly key: string;
@@ -113,4 +113,47 @@ function tabItems(
       icon: isSubflow(entry) ? 'subflow' : 'none'
     }))
     .filter(({ label }) => words.every(word => label.toLowerCase().includes(word)));
+}
+
+/** Where a wire can lead, for who draws it by keys: from a node, or one that is there to elsewhere. */
+function wireItems(scope: Scope, from: Wiring, words: readonly string[]): ChooserItem[] {
+  const { graph, palette, snapshot } = scope;
+  const named = graph.nodes
+    .filter(({ type }) => type !== 'frame' && type !== 'note')
+    .map(node => ({ node, label: nodeLabel(node.data.entry, node.data.type) }))
+    .filter(({ label }) => words.every(word => label.toLowerCase().includes(word)));
+  const item = (node: CanvasNode, label: string, ends: WireEnds, detail: string): ChooserItem => ({
+    ...{ key: wireId(ends), label, detail, ends },
+    color: node.data.type?.color ?? '#999999',
+    icon: node.data.type?.icon ?? 'none'
+  });
+  const portsOf = (id: string): number[] => {
+    const outputs = graph.nodes.find(node => node.id === id)?.data.outputs ?? 0;
+    return Array.from({ length: outputs }, (_, port) => port);
+  };
+  const number = (id: string, port: number): string =>
+    portsOf(id).length > 1 ? `output ${port + 1}` : '';
+  const found =
+    'node' in from
+      ? portsOf(from.node).flatMap(port =>
+          named.map(({ node, label }) =>
+            item(node, label, { source: from.node, port, target: node.id }, number(from.node, port))
+          )
+        )
+      : [
+          ...named.map(({ node, label }) =>
+            item(node, label, { ...from.wire, target: node.id }, 'as its end')
+          ),
+          ...named.flatMap(({ node, label }) =>
+            portsOf(node.id).map(port =>
+              item(
+                node,
+                label,
+                { source: node.id, port, target: from.wire.target },
+                `as its start ${number(node.id, port)}`.trim()
+              )
+            )
+          )
+        ];
+  return found.filter(({ ends }) => ends && checkWire(ends, snapshot.byId, palette).allowed);
 }

@@ -1,6 +1,13 @@
 /** What every part of the canvas can reach, and hooks that select from it. */
 
-import { createContext, useCallback, useContext, useSyncExternalStore } from 'react';
+import {
+  createContext,
+  useCallback,
+  useContext,
+  useEffect,
+  useState,
+  useSyncExternalStore
+} from 'react';
 import type { FlowSnapshot, FlowStore } from '../model/flow.js';
 import type { LiveStore, Topic } from '../model/live.js';
 import type { Palette } from '../model/palette.js';
@@ -8,6 +15,8 @@ import type { Actions } from './actions.js';
 import type { Scope } from './commands/command.js';
 import type { Host } from './host.js';
 import type { Ui } from './ui.js';
+import { reasonOf } from '../model/reason.js';
+import type { Extras } from './extras.js';
 
 export interface Editor {
   readonly store: FlowStore;
@@ -44,4 +53,31 @@ export function useLive<T>(live: LiveStore, select: (live: LiveStore) => T, topi
     [live, topic]
   );
   return useSyncExternalStore(subscribe, () => select(live));
+}
+
+/** The extras once they have come; null before, and where they cannot come (`failed` says why). */
+export function useExtras(): { readonly extras: Extras | null; readonly failed: string } {
+  const { host } = useEditor();
+  const [state, setState] = useState<{ extras: Extras | null; failed: string }>({
+    extras: null,
+    failed: ''
+  });
+  useEffect(() => {
+    let over = false;
+    const take = (extras: Extras | null, failed: string): void => {
+      if (!over) setState({ extras, failed });
+    };
+    host.extras().then(
+      extras => {
+        take(extras, '');
+      },
+      (error: unknown) => {
+        take(null, reasonOf(error));
+      }
+    );
+    return () => {
+      over = true;
+    };
+  }, [host]);
+  return state;
 }

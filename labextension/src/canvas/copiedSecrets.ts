@@ -3,10 +3,10 @@
 import type { Origins } from '../model/copying.js';
 import { isObject, labelOf, type Entry } from '../model/entry.js';
 import { secretsSet, withoutMarks, withSecrets } from '../model/secrets.js';
-import type { Scope } from './commands/command.js';
 import { rememberedIds, rememberIds } from './remembered.js';
+import type { EditorState } from './state.js';
 
-type Parts = Pick<Scope, 'host' | 'live' | 'store'>;
+type Parts = Pick<EditorState, 'host' | 'live' | 'store'>;
 
 /** Entries with secrets that this browser copied last, each as its text. */
 const COPIED = 'copied';

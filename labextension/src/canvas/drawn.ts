@@ -1,15 +1,30 @@
 /** Entries of a tab or a subflow as React Flow draws them: which node, where, how large. */
 
-import { isPlaced, tabOf, wiresOf, type Entry } from '../model/entry.js';
+import type { Edge, Node } from '@xyflow/react';
+import { isPlaced, tabOf, wiresOf, type Entry, type WireEnds } from '../model/entry.js';
 import { nodeLabel } from '../model/labels.js';
 import { ancestorsOf, isGroup, type SizeOf } from '../model/groups.js';
-import type { Size } from '../model/layout.js';
-import { countInputs, countOutputs, type Palette } from '../model/palette.js';
+import type { Size } from '../model/geometry.js';
+import { countInputs, countOutputs, type NodeType, type Palette } from '../model/palette.js';
 import { parsePort, portEntries, wiresInto } from '../model/ports.js';
 import { definitionOf } from '../model/subflows.js';
-import { wireId, type CanvasNode, type NodeData, type Wire } from './graph.js';
 import { noteSize } from './note/note.js';
 import { JUNCTION, JUNCTION_PORTS, nodeHeight, nodeWidth, PORT, portsOf } from './size.js';
+
+export interface NodeData extends Record<string, unknown> {
+  readonly entry: Entry;
+  readonly type: NodeType | undefined;
+  readonly inputs: number;
+  readonly outputs: number;
+}
+
+export type CanvasNode = Node<NodeData, 'flow' | 'frame' | 'junction' | 'note' | 'port'>;
+
+export type Wire = Edge<{ ends: WireEnds }, 'wire'>;
+
+export function wireId({ source, port, target }: WireEnds): string {
+  return `${source}/${port}/${target}`;
+}
 
 type Kind = CanvasNode['type'];
 

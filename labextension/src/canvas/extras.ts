@@ -5,11 +5,8 @@
  * the kernel over the comm, the JupyterLab document as a chunk of its own.
  */
 
-import { useEffect, useState } from 'react';
 import type { Completions } from '../model/completion.js';
 import type { Arrange } from '../model/layout.js';
-import { useEditor } from './context.js';
-import { reasonOf } from '../model/reason.js';
 
 export interface Extras {
   /** Puts a code editor into an element, at its end. */
@@ -57,31 +54,4 @@ export interface CodeEditor {
   setProblems(problems: readonly CodeProblem[]): void;
   focus(): void;
   destroy(): void;
-}
-
-/** The extras once they have come; null before, and where they cannot come (`failed` says why). */
-export function useExtras(): { readonly extras: Extras | null; readonly failed: string } {
-  const { host } = useEditor();
-  const [state, setState] = useState<{ extras: Extras | null; failed: string }>({
-    extras: null,
-    failed: ''
-  });
-  useEffect(() => {
-    let over = false;
-    const take = (extras: Extras | null, failed: string): void => {
-      if (!over) setState({ extras, failed });
-    };
-    host.extras().then(
-      extras => {
-        take(extras, '');
-      },
-      (error: unknown) => {
-        take(null, reasonOf(error));
-      }
-    );
-    return () => {
-      over = true;
-    };
-  }, [host]);
-  return state;
 }

@@ -1,8 +1,8 @@
 /** Nodes that are arranged glide to their new places, for the eye to follow. */
 
 import { useCallback, useRef, type Dispatch, type RefObject, type SetStateAction } from 'react';
-import type { Point } from '../model/commands.js';
-import type { CanvasNode } from './graph.js';
+import type { Point } from '../model/geometry.js';
+import type { CanvasNode } from './drawn.js';
 
 const DURATION_MS = 280;
 

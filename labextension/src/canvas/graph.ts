@@ -1,35 +1,18 @@
 /** The nodes and wires of one tab for React Flow; selection and sizes stay in the view. */
 
-import {
-  applyNodeChanges,
-  type Edge,
-  type EdgeChange,
-  type Node,
-  type NodeChange
-} from '@xyflow/react';
+import { applyNodeChanges, type EdgeChange, type NodeChange } from '@xyflow/react';
 import { useCallback, useEffect, useMemo, useRef, useState } from 'react';
-import type { Point } from '../model/commands.js';
-import { sameJson, type Entry } from '../model/entry.js';
+import type { Point } from '../model/geometry.js';
+import { sameJson, type Entry, type WireEnds } from '../model/entry.js';
 import type { FlowSnapshot, FlowStore } from '../model/flow.js';
 import { place } from '../model/moving.js';
-import type { NodeType, Palette } from '../model/palette.js';
+import type { Palette } from '../model/palette.js';
 import { isPort } from '../model/ports.js';
-import type { WireEnds } from '../model/wiring.js';
-import { nodeOf, shownEntries, sizing, wiresBetween } from './drawn.js';
+import { nodeOf, shownEntries, sizing, wiresBetween, type CanvasNode, type Wire } from './drawn.js';
 import { useGliding } from './gliding.js';
 import { Guides } from './guides/guides.js';
 import { withMemberMoves } from './group/moves.js';
 import { releaseNode } from './keptFocus.js';
-
-export interface NodeData extends Record<string, unknown> {
-  readonly entry: Entry;
-  readonly type: NodeType | undefined;
-  readonly inputs: number;
-  readonly outputs: number;
-}
-
-export type CanvasNode = Node<NodeData, 'flow' | 'frame' | 'junction' | 'note' | 'port'>;
-export type Wire = Edge<{ ends: WireEnds }, 'wire'>;
 
 export interface Graph {
   readonly nodes: CanvasNode[];
@@ -44,10 +27,6 @@ export interface Graph {
   readonly glide: () => void;
   /** What a dragged node stands in line with. */
   readonly guides: Guides;
-}
-
-export function wireId({ source, port, target }: WireEnds): string {
-  return `${source}/${port}/${target}`;
 }
 
 export function portOf(handle: string | null | undefined): number {

@@ -9,21 +9,15 @@ import { ViewportPortal, type NodeProps } from '@xyflow/react';
 import { memo, useMemo, useState, useSyncExternalStore, type CSSProperties, type JSX } from 'react';
 import { nodeLabel } from '../model/labels.js';
 import { useEditor } from './context.js';
-import type { CanvasNode, Graph, NodeData } from './graph.js';
+import type { CanvasNode, NodeData } from './drawn.js';
+import type { Graph } from './graph.js';
 import { BoxLabels, READABLE_ZOOM } from './stage/BoxLabels.js';
-import { MANY_NODES } from './stage/nearby.js';
+import { MANY_NODES, type FarView } from './stage/nearby.js';
 import { NODE_TYPES } from './stage/nodeTypes.js';
 import type { Moving, Sight } from './stage/sight.js';
 
 /** While zooming, from here on no node is drawn for the first time: that takes longer than a frame. */
 const ZOOMING_FAR = 0.75;
-
-export interface FarView {
-  /** Nodes are plain boxes. */
-  readonly far: boolean;
-  /** The view moves: boxes and wires are a few paths, and the nodes themselves are hidden. */
-  readonly covered: boolean;
-}
 
 /** Which of the far view is to be drawn: it begins at once, and ends when the view rests. */
 export function useFarView(graph: Graph, sight: Sight, moving: Moving): FarView {

@@ -1,7 +1,7 @@
 /** Keys of the canvas. A key that does something here goes no further. */
 
 import type { KeyboardEvent } from 'react';
-import type { Point } from '../model/commands.js';
+import type { Point } from '../model/geometry.js';
 import { hasSelection, isEnabled, type Scope } from './commands/command.js';
 import { commandOfKey } from './commands/index.js';
 

@@ -4,7 +4,7 @@
  */
 
 import { Position, type NodeHandle } from '@xyflow/react';
-import type { Size } from '../model/layout.js';
+import type { Size } from '../model/geometry.js';
 
 const STEP = 20;
 const LOWEST = 40;

@@ -1,18 +1,15 @@
 /** What the view itself remembers: open panels, the tab, the node whose form is open. */
 
 import { useCallback, useMemo, useState } from 'react';
-import type { Point } from '../model/commands.js';
-import type { Entry } from '../model/entry.js';
+import type { Point } from '../model/geometry.js';
+import type { Entry, WireEnds } from '../model/entry.js';
 import { NO_FILTER, type DebugFilter } from './debug/filter.js';
 import type { NumberedEvent } from '../model/live.js';
-import type { WireEnds } from '../model/wiring.js';
-import type { MenuPlace } from './commands/command.js';
 import type { Compared } from './history/picture.js';
 import type { CellSource } from './kept/cell.js';
 import { releaseNode } from './keptFocus.js';
-import type { Wiring } from './link/wireItems.js';
 import { rememberedIds, rememberIds } from './remembered.js';
-import type { Tested } from './watch/playing.js';
+import type { Tested } from '../model/pins.js';
 
 /** What the left button of the mouse does on the empty canvas. */
 export type Tool = 'hand' | 'box' | 'lasso' | 'slice';
@@ -52,6 +49,9 @@ export interface Followed {
   readonly isNext?: boolean;
 }
 
+/** A wire from a node is drawn, or this one is led elsewhere. */
+export type Wiring = { readonly node: string } | { readonly wire: WireEnds };
+
 /** A chooser is open: to find a node, a command, or to add a node (perhaps at the end of a wire). */
 export type Chooser =
   | { readonly kind: 'find' }
@@ -78,6 +78,9 @@ export type OpenDialog =
   | { readonly kind: 'packages' }
   | { readonly kind: 'original'; readonly node: Entry; readonly onSaved: () => void }
   | { readonly kind: 'cell'; readonly source: CellSource };
+
+/** What was clicked with the right button. */
+export type MenuPlace = 'node' | 'wire' | 'pane' | 'group' | 'tab';
 
 /** The context menu is open, at a point of the editor. */
 export interface Menu extends Point {

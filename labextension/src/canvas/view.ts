@@ -6,16 +6,14 @@ import {
   type useStoreApi,
   type Viewport
 } from '@xyflow/react';
-import type { Point } from '../model/commands.js';
+import type { Point, Size } from '../model/geometry.js';
 import { isPlaced, tabOf, type Entry } from '../model/entry.js';
 import { boxOf, type Box } from '../model/groups.js';
-import type { Size } from '../model/layout.js';
 import type { NodeType } from '../model/palette.js';
 import { downTo, NO_FOOT, PICTURE, taken } from '../model/pictures.js';
-import type { Scope } from './commands/command.js';
-import { shownEntries, sizing } from './drawn.js';
+import { shownEntries, sizing, type CanvasNode, type Wire } from './drawn.js';
 import { wantsStillness } from './gliding.js';
-import type { CanvasNode, Wire } from './graph.js';
+import type { EditorState } from './state.js';
 
 const PADDING = 0.15;
 const GLIDE_MS = 200;
@@ -35,7 +33,7 @@ const LINE: Size = { width: 130, height: 20 };
 /** A new node whose name is not known yet, with some room around it. */
 const NEW = { w: 140, h: 50 };
 
-type Parts = Pick<Scope, 'graph' | 'live' | 'palette' | 'snapshot' | 'ui'>;
+type Parts = Pick<EditorState, 'graph' | 'live' | 'palette' | 'snapshot' | 'ui'>;
 
 interface Extent {
   readonly width: number;

@@ -1,6 +1,6 @@
 /** Places for nodes in line with each other, and with equal gaps. */
 
-import type { Point } from './commands.js';
+import type { Point } from './geometry.js';
 import type { Box } from './groups.js';
 
 export type Edge = 'left' | 'right' | 'top' | 'bottom' | 'centre' | 'middle';

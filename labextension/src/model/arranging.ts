@@ -1,9 +1,9 @@
 /** Places for the nodes of a tab, group by group: no frame comes to lie over what is not in it. */
 
-import type { Point } from './commands.js';
+import type { Point, Size } from './geometry.js';
 import { wiresOf, type Entry } from './entry.js';
 import { frameOf, groupOf, type Box, type SizeOf } from './groups.js';
-import type { Arrange, Size } from './layout.js';
+import type { Arrange } from './layout.js';
 import { clearedRows, NO_FOOT, overhang, type FootOf, type Standing } from './pictures.js';
 
 export interface Arranging {

@@ -3,7 +3,7 @@
  * what it needs elsewhere: config nodes that it names, and the subflows that it is made of.
  */
 
-import { type Point } from './commands.js';
+import type { Point } from './geometry.js';
 import { copies, type Origins } from './copying.js';
 import { isConfig, isTab, tabOf, type Entry } from './entry.js';
 import type { Box } from './groups.js';

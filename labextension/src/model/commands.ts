@@ -1,15 +1,18 @@
 /** Commands: what a person does to a flow. Each runs inside `FlowStore.change`. */
 
-import { newId, tabOf, wiresOf, type Entry, type Json, type JsonObject } from './entry.js';
+import {
+  newId,
+  tabOf,
+  wiresOf,
+  type Entry,
+  type Json,
+  type JsonObject,
+  type WireEnds
+} from './entry.js';
 import type { FlowWriter } from './flow.js';
 import { countOutputs, type NodeType } from './palette.js';
 import { changePortWire, endsOf, portsOf, removePorts } from './ports.js';
-import type { WireEnds } from './wiring.js';
-
-export interface Point {
-  readonly x: number;
-  readonly y: number;
-}
+import type { Point } from './geometry.js';
 
 /** A new entry of a type, with its defaults (a junction has none) and a list of wires per output. */
 export function newEntry(type: NodeType, tab: string, at: Point): Entry {

@@ -1,9 +1,9 @@
 /** Copies of entries, as duplicate and paste add them. */
 
-import type { Point } from './commands.js';
+import type { Point } from './geometry.js';
 import { isConfig, newId, tabOf, textOf, wiresOf, type Entry, type Json } from './entry.js';
 import { withoutPrefix } from './palette.js';
-import { secretsPlace, secretsSet, withOwnPlace, withoutMarks } from './secrets.js';
+import { secretsPlace, secretsSet, withoutMarks, withOwnPlace } from './secrets.js';
 
 type ById = ReadonlyMap<string, Entry>;
 

@@ -1,6 +1,6 @@
 /** Ways of wires around pictures, where the usual curve would run under one. */
 
-import type { Point } from './commands.js';
+import type { Point } from './geometry.js';
 import type { Box } from './groups.js';
 
 export interface Ends {

@@ -92,3 +92,9 @@ export function sameJson(one: unknown, other: unknown): boolean {
     keys.every(key => Object.hasOwn(other, key) && sameJson(one[key], other[key]))
   );
 }
+
+export interface WireEnds {
+  readonly source: string;
+  readonly port: number;
+  readonly target: string;
+}

@@ -1,8 +1,9 @@
 /** Nodes to a subflow and back: the flow does the same before and after. */
 
-import { addWire, removeWire, type Point } from './commands.js';
+import { addWire, removeWire } from './commands.js';
+import type { Point } from './geometry.js';
 import { copies, type Origins } from './copying.js';
-import { labelOf, newId, tabOf, textOf, type Entry, type Json } from './entry.js';
+import { labelOf, newId, tabOf, textOf, type Entry, type Json, type WireEnds } from './entry.js';
 import type { FlowWriter } from './flow.js';
 import {
   addToGroup,
@@ -20,7 +21,6 @@ import { endsOf, isPort, portsOf } from './ports.js';
 import { Refusal } from './refusal.js';
 import { definitionOf, environmentOf, isSubflow, nextName } from './subflows.js';
 import { crossing, wiresOn } from './wires.js';
-import type { WireEnds } from './wiring.js';
 
 /** Between the ports and the nodes of a new subflow, and its distance from the corner. */
 const BESIDE = 110;

@@ -5,7 +5,7 @@
 
 import { isObject, newId, tabOf, textOf, type Entry, type Json } from './entry.js';
 import type { FlowWriter } from './flow.js';
-import type { Size } from './layout.js';
+import type { Size } from './geometry.js';
 import { Refusal } from './refusal.js';
 
 export type SizeOf = (entry: Entry) => Size;

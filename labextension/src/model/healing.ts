@@ -1,11 +1,11 @@
 /** Changes of wires as a whole: nodes taken out of them, junctions put in, links followed. */
 
-import { addWire, removeWire, spliceWire, type Point } from './commands.js';
-import { newId, textOf, type Entry, type Json } from './entry.js';
+import { addWire, removeWire, spliceWire } from './commands.js';
+import type { Point } from './geometry.js';
+import { newId, textOf, type Entry, type Json, type WireEnds } from './entry.js';
 import type { FlowWriter } from './flow.js';
 import { groupOf } from './groups.js';
 import { crossing, wiresOn } from './wires.js';
-import type { WireEnds } from './wiring.js';
 
 /** Takes nodes out of their wires: what came to them goes on to what followed them. */
 export function detachNodes(writer: FlowWriter, ids: ReadonlySet<string>, tab: string): void {

@@ -3,8 +3,7 @@
  * stand in the twin, `vgd_kernel/model/labels.py`.
  */
 
-import { isObject, textOf, type Entry, type Json } from './entry.js';
-import type { NodeType } from './palette.js';
+import { isObject, textOf, type Entry, type Json, type JsonObject } from './entry.js';
 
 export interface Label {
   readonly text: string;
@@ -24,9 +23,17 @@ export function parseLabels(data: unknown): readonly Label[] {
 }
 
 /** An entry never changes, and its type seldom: its label is made once. */
-const known = new WeakMap<Entry, { type: NodeType | undefined; label: string }>();
+/** The part of a node type that labels are built from. */
+interface LabeledType {
+  readonly label: string;
+  readonly labels: readonly Label[];
+  readonly marks: readonly Label[];
+  readonly defaults: JsonObject;
+}
 
-export function nodeLabel(entry: Entry, type: NodeType | undefined): string {
+const known = new WeakMap<Entry, { type: LabeledType | undefined; label: string }>();
+
+export function nodeLabel(entry: Entry, type: LabeledType | undefined): string {
   const before = known.get(entry);
   if (before && before.type === type) return before.label;
   const label = made(entry, type);
@@ -34,7 +41,7 @@ export function nodeLabel(entry: Entry, type: NodeType | undefined): string {
   return label;
 }
 
-function made(entry: Entry, type: NodeType | undefined): string {
+function made(entry: Entry, type: LabeledType | undefined): string {
   const own = textOf(entry['name']) || textOf(entry['label']);
   if (!type) return own || entry.type;
   const config = { ...type.defaults, ...entry };

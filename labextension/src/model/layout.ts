@@ -1,13 +1,8 @@
 /** Places nodes in layers from left to right, as a person would read the flow. */
 
 import { Graph, layout } from '@dagrejs/dagre';
-import type { Point } from './commands.js';
+import type { Point, Size } from './geometry.js';
 import { wiresOf, type Entry } from './entry.js';
-
-export interface Size {
-  readonly width: number;
-  readonly height: number;
-}
 
 export type Arrange = typeof arrange;
 

@@ -4,11 +4,7 @@
  */
 
 import { isInTrouble, type Machine, type MeshLink } from './mesh.js';
-
-export interface Point {
-  readonly x: number;
-  readonly y: number;
-}
+import type { Point } from './geometry.js';
 
 export interface MeshLayout {
   readonly shape: 'ring' | 'rows';

@@ -1,6 +1,7 @@
 /** Moves entries; what stands in a group goes with it, and groups stay around their members. */
 
-import { moveEntries, type Point } from './commands.js';
+import { moveEntries } from './commands.js';
+import type { Point } from './geometry.js';
 import { tabOf, type Entry } from './entry.js';
 import type { FlowWriter } from './flow.js';
 import {

@@ -1,7 +1,8 @@
 /** *Offer as …*: the nodes that make a tab or subflow something that others call. */
 // Python has the same rule in `vgd_kernel/notebook/flow_offers.py`.
 
-import { addWire, newEntry, type Point } from './commands.js';
+import { addWire, newEntry } from './commands.js';
+import type { Point } from './geometry.js';
 import { isTab, labelOf, newId, numberOf, tabOf, textOf, wiresOf, type Entry } from './entry.js';
 import type { FlowWriter } from './flow.js';
 import { builtinName, builtinType, countInputs, type Palette } from './palette.js';

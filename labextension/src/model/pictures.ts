@@ -2,7 +2,7 @@
 
 import type { Entry } from './entry.js';
 import type { Box } from './groups.js';
-import type { Size } from './layout.js';
+import type { Size } from './geometry.js';
 
 /** What stands below an entry, from its left edge on. */
 export type FootOf = (entry: Entry) => Size;

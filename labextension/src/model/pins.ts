@@ -112,3 +112,16 @@ function setOwn(writer: FlowWriter, entry: Entry, key: string, value: Json): voi
   if (value !== null) own.push([key, value]);
   writer.update(entry.id, { vgd: own.length > 0 ? Object.fromEntries(own) : undefined });
 }
+
+/** How a test case went. */
+export interface Verdict {
+  readonly passed: boolean;
+  readonly failures: readonly string[];
+  readonly arrived: Readonly<Record<string, unknown>>;
+}
+
+/** Test cases that were played, by name. */
+export interface Tested {
+  readonly playing: boolean;
+  readonly verdicts: ReadonlyMap<string, Verdict>;
+}

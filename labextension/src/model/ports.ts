@@ -9,11 +9,10 @@
  * the input straight to an output is kept by Node-RED under the id of the subflow itself.
  */
 
-import type { Point } from './commands.js';
-import { isObject, textOf, type Entry, type Json } from './entry.js';
+import type { Point } from './geometry.js';
+import { isObject, textOf, type Entry, type Json, type WireEnds } from './entry.js';
 import type { FlowWriter } from './flow.js';
 import { Refusal } from './refusal.js';
-import type { WireEnds } from './wiring.js';
 
 export type PortKind = 'in' | 'out' | 'status';
 

@@ -1,13 +1,13 @@
 /** Room for a node that goes into a wire which is too short for it. */
 
-import { spliceWire, type Point } from './commands.js';
-import { tabOf } from './entry.js';
+import { spliceWire } from './commands.js';
+import type { Point } from './geometry.js';
+import { tabOf, type WireEnds } from './entry.js';
 import type { FlowWriter } from './flow.js';
 import { boxOf, type Box, type SizeOf } from './groups.js';
 import { place } from './moving.js';
 import { connected } from './selecting.js';
 import { wiresOn } from './wires.js';
-import type { WireEnds } from './wiring.js';
 
 /** What is left of a wire between two nodes, at least. */
 const GAP = 30;

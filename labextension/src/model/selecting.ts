@@ -1,7 +1,6 @@
 /** Which nodes belong together: by wires, by type, by what is left. */
 
-import type { Entry } from './entry.js';
-import type { WireEnds } from './wiring.js';
+import type { Entry, WireEnds } from './entry.js';
 
 export type Direction = 'up' | 'down' | 'both';
 

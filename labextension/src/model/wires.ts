@@ -1,8 +1,7 @@
 /** All wires of a tab, or of the inside of a subflow with its ports. */
 
-import { tabOf, wiresOf, type Entry } from './entry.js';
+import { tabOf, wiresOf, type Entry, type WireEnds } from './entry.js';
 import { portEntries, wiresInto } from './ports.js';
-import type { WireEnds } from './wiring.js';
 
 export function wiresOn(entries: readonly Entry[], tab: string): WireEnds[] {
   const definition = entries.find(entry => entry.id === tab && entry.type === 'subflow');

@@ -1,16 +1,10 @@
 /** Which wires may be drawn, with the reason when not. */
 
-import { wiresOf, type Entry } from './entry.js';
+import { wiresOf, type Entry, type WireEnds } from './entry.js';
 import { nodeLabel } from './labels.js';
 import { countInputs, countOutputs, type NodeType, type Palette } from './palette.js';
 import { endsOf, parsePort, portsOf, type Port } from './ports.js';
 import { FlowTypes } from './flowTypes.js';
-
-export interface WireEnds {
-  readonly source: string;
-  readonly port: number;
-  readonly target: string;
-}
 
 export type WireCheck =
   | { readonly allowed: true; readonly warning: string }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { CanvasNode, Wire } from '../../../labextension/src/canvas/graph.js';
+import type { CanvasNode, Wire } from '../../../labextension/src/canvas/drawn.js';
 import { nextShown, type Part } from '../../../labextension/src/canvas/stage/nearby.js';
 
 const SIZE = { width: 100, height: 40 };

@@ -1,6 +1,6 @@
 import { fireEvent, screen, waitFor } from '@testing-library/react';
 import { describe, expect, it, vi } from 'vitest';
-import type { CanvasNode } from '../../../labextension/src/canvas/graph.js';
+import type { CanvasNode } from '../../../labextension/src/canvas/drawn.js';
 import type { Host } from '../../../labextension/src/canvas/host.js';
 import { footRoom } from '../../../labextension/src/canvas/stage/footRoom.js';
 import { parsePalette } from '../../../labextension/src/model/palette.js';

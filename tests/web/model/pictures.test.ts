@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { placePictures } from '../../../labextension/src/canvas/stage/pictures.js';
-import type { CanvasNode } from '../../../labextension/src/canvas/graph.js';
+import type { CanvasNode } from '../../../labextension/src/canvas/drawn.js';
 import { arrangeGroups } from '../../../labextension/src/model/arranging.js';
 import { detour } from '../../../labextension/src/model/detour.js';
 import type { Entry } from '../../../labextension/src/model/entry.js';

@@ -1,7 +1,7 @@
 /** Commands that put nodes in order: align, distribute, arrange by their wires, lock. */
 
 import { aligned, distributed, type Axis, type Edge } from '../../model/align.js';
-import type { Point } from '../../model/commands.js';
+import type { Point } from '../../model/geometry.js';
 import { boxOf, rootsOf, type Box } from '../../model/groups.js';
 import { place, shifted } from '../../model/moving.js';
 import { sizing } from '../drawn.js';

@@ -3,28 +3,15 @@
  * canvas and JupyterLab's command palette are all drawn from the one table in `commands/index.ts`.
  */
 
-import type { FlowSnapshot, FlowStore } from '../../model/flow.js';
-import type { LiveStore } from '../../model/live.js';
-import type { Palette } from '../../model/palette.js';
 import type { Actions } from '../actions.js';
-import type { Graph } from '../graph.js';
-import type { Host } from '../host.js';
-import type { Ui } from '../ui.js';
+import type { MenuPlace } from '../ui.js';
+import type { EditorState } from '../state.js';
 
 /** The editor as it is at the moment a command looks at it. */
-export interface Scope {
-  readonly store: FlowStore;
-  readonly snapshot: FlowSnapshot;
-  readonly palette: Palette;
-  readonly live: LiveStore;
-  readonly graph: Graph;
-  readonly ui: Ui;
-  readonly host: Host;
+export interface Scope extends EditorState {
   readonly actions: Actions;
   /** Where this editor is drawn: a notebook may show several. */
   readonly root: HTMLElement | null;
-  /** The tab that is shown is locked: it can be looked at, not changed. */
-  readonly locked: boolean;
 }
 
 /** Commands of a group stand together in menus and lists, in this order. */
@@ -39,9 +26,6 @@ export const GROUPS = [
   'Flow'
 ] as const;
 export type CommandGroup = (typeof GROUPS)[number];
-
-/** What was clicked with the right button. */
-export type MenuPlace = 'node' | 'wire' | 'pane' | 'group' | 'tab';
 
 export interface EditorCommand {
   /** `verb-noun`; JupyterLab knows the command as `vgd:ID`, tests the button as `tool-ID`. */

@@ -1,8 +1,8 @@
 /** All commands of the editor. A new one joins the table of its subject, or a new table here. */
 
 import { COMMUNITY } from '../community/commands.js';
-import { panelCommands } from '../panels/index.js';
-import type { EditorCommand, MenuPlace, Scope } from './command.js';
+import type { EditorCommand, Scope } from './command.js';
+import type { MenuPlace } from '../ui.js';
 import { sectionsOf, type MenuSection } from './menus.js';
 import { ARRANGE } from './arrange.js';
 import { CLIPBOARD } from './clipboard.js';
@@ -20,6 +20,7 @@ import { WIRES } from './wires.js';
 import { REGION_COMMANDS } from './regions.js';
 import { VIEW } from './view.js';
 import { WATCH } from './watch.js';
+import { PANELS } from '../panels/index.js';
 
 export const COMMANDS: readonly EditorCommand[] = [
   ...RUN,
@@ -62,4 +63,19 @@ export function commandOfKey(chord: string): EditorCommand | undefined {
 /** What the context menu of a place offers. */
 export function menuOf(place: MenuPlace, scope: Scope): MenuSection[] {
   return sectionsOf(COMMANDS, place, scope);
+}
+
+/** One switch per panel. */
+function panelCommands(): EditorCommand[] {
+  return PANELS.map(({ id, label, icon, keys }) => ({
+    ...(keys ? { keys } : {}),
+    id,
+    label,
+    group: 'View',
+    icon,
+    toggled: ({ ui }) => ui.panel === id,
+    run: ({ ui }) => {
+      ui.set({ panel: ui.panel === id ? null : id });
+    }
+  }));
 }

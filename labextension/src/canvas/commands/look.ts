@@ -3,7 +3,8 @@
 import { parsePort } from '../../model/ports.js';
 import { isGroup } from '../../model/groups.js';
 import type { Entry } from '../../model/entry.js';
-import { hasNodes, type EditorCommand, type MenuPlace, type Scope } from './command.js';
+import { hasNodes, type EditorCommand, type Scope } from './command.js';
+import type { MenuPlace } from '../ui.js';
 
 /** Selected nodes that have a box: no groups, notes, junctions or ports. */
 function boxed({ graph }: Scope): Entry[] {

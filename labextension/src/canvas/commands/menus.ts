@@ -1,7 +1,7 @@
 /** What a context menu offers: rows that stand at once, and submenus by what people look for. */
 
-import { GROUPS, isOffered, type CommandGroup, type EditorCommand } from './command.js';
-import type { MenuPlace, Scope } from './command.js';
+import { GROUPS, isOffered, type CommandGroup, type EditorCommand, type Scope } from './command.js';
+import type { MenuPlace } from '../ui.js';
 
 export interface Submenu {
   /** Tests know its row as `menu-ID`. */

@@ -1,9 +1,8 @@
 /** Commands of wires: healing, junctions, links; and the tools of the mouse. */
 
 import { addJunctions, detachNodes, linkedWith, type Cut } from '../../model/healing.js';
-import type { Point } from '../../model/commands.js';
-import type { Wiring } from '../link/wireItems.js';
-import type { Tool } from '../ui.js';
+import type { Point } from '../../model/geometry.js';
+import type { Tool, Wiring } from '../ui.js';
 import { hasNodes, type EditorCommand, type Scope } from './command.js';
 
 /** Selected wires with the point between their ends. */

@@ -8,10 +8,11 @@ import { useEffect, useRef, useState, type JSX } from 'react';
 import { isObject, textOf, type Json, type JsonObject } from '../../model/entry.js';
 import { reasonOf } from '../../model/reason.js';
 import { formFields } from '../../model/schema.js';
-import { Fields, type Values } from './Fields.js';
+import { Fields } from './Fields.js';
 import type { InputProps } from './inputs.js';
 import { JsonInput } from './JsonInput.js';
 import { useChoices } from './useChoices.js';
+import type { Draft } from './form.js';
 
 /** After the choice has changed; a name that is being typed asks nobody. */
 const SETTLED_MS = 600;
@@ -20,8 +21,8 @@ interface ArgumentsProps extends InputProps {
   readonly field: string;
   /** The field that chooses. */
   readonly of: string;
-  readonly draft: Values;
-  readonly onDraft: (change: Values) => void;
+  readonly draft: Draft;
+  readonly onDraft: (change: Draft) => void;
 }
 
 export function ArgumentsInput(props: ArgumentsProps): JSX.Element {

@@ -1,12 +1,12 @@
 /** Values for a preview, and below them what the database has; that part comes with the extras. */
 
 import { useEffect, useRef, type JSX } from 'react';
-import { useExtras } from '../extras.js';
-import type { Values } from './Fields.js';
+import { useExtras } from '../context.js';
 import { TextInput, type InputProps } from './inputs.js';
 import { useChoices } from './useChoices.js';
+import type { Draft } from './form.js';
 
-export function DatabaseInput(props: InputProps & { readonly draft: Values }): JSX.Element {
+export function DatabaseInput(props: InputProps & { readonly draft: Draft }): JSX.Element {
   const { extras, failed } = useExtras();
   const askChoices = useChoices();
   const parent = useRef<HTMLDivElement>(null);

@@ -5,18 +5,15 @@ import { sameJson, type Entry, type Json } from '../../model/entry.js';
 import { secretsPlace, secretsSet, withSecrets } from '../../model/secrets.js';
 import { nodeLabel } from '../../model/labels.js';
 import { causesOf } from '../../model/problems.js';
-import type { Findings } from '../../model/validate.js';
 import { useEditor, useLive } from '../context.js';
 import { editsLeft, useKeptEdits } from './drafts.js';
-import { FormContext, type FormScope } from './form.js';
+import { FormContext, type Draft, type FormScope } from './form.js';
 import { useOpenForm } from './openForms.js';
 import { partsOf } from './parts/index.js';
 import { PreviewPane } from './tables/PreviewPane.js';
 import { PreviewContext, usePreview } from './tables/usePreview.js';
 import { NO_PREVIEW } from '../../model/tables.js';
 import { reasonOf } from '../../model/reason.js';
-
-export type Draft = Readonly<Record<string, Json | undefined>>;
 
 interface NodeFormProps {
   readonly entry: Entry;
@@ -219,13 +216,6 @@ export function NodeForm(props: NodeFormProps): JSX.Element | null {
       ) : null}
     </form>
   );
-}
-
-/** What one part of a form needs. */
-export interface PartProps {
-  readonly values: Draft;
-  readonly findings: Findings;
-  readonly onChange: (change: Draft) => void;
 }
 
 function Foot(props: {

@@ -2,7 +2,7 @@
 
 import { useId, type JSX } from 'react';
 import { withoutPrefix, type NodeType } from '../../model/palette.js';
-import type { Draft } from './NodeForm.js';
+import type { Draft } from './form.js';
 import { SecretInput } from './SecretInput.js';
 
 /** What a person reads for the names that Node-RED's nodes use. */

@@ -1,7 +1,25 @@
 /** What the parts of one form share: the entry, its draft, and forms that open on top of it. */
 
-import { createContext, useContext } from 'react';
-import type { Entry } from '../../model/entry.js';
+import { createContext, useContext, type ComponentType } from 'react';
+import type { Entry, Json } from '../../model/entry.js';
+import type { Findings } from '../../model/validate.js';
+
+export type Draft = Readonly<Record<string, Json | undefined>>;
+
+/** What one part of a form needs. */
+export interface PartProps {
+  readonly values: Draft;
+  readonly findings: Findings;
+  readonly onChange: (change: Draft) => void;
+}
+
+export interface FormPart {
+  readonly id: string;
+  readonly title: string;
+  readonly Body: ComponentType<PartProps>;
+  /** What is wrong, by path. */
+  readonly check: (values: Draft) => Findings;
+}
 
 export interface FormScope {
   readonly entry: Entry;

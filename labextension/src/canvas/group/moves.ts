@@ -2,7 +2,7 @@
 
 import type { NodeChange, NodePositionChange } from '@xyflow/react';
 import { withMembers } from '../../model/groups.js';
-import type { CanvasNode } from '../graph.js';
+import type { CanvasNode } from '../drawn.js';
 
 /** The changes of React Flow, with a move for each node in a group that moves. */
 export function withMemberMoves(

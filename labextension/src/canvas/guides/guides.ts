@@ -4,8 +4,7 @@ import type { NodeChange } from '@xyflow/react';
 import { guidesFor, type Guide } from '../../model/align.js';
 import { boxOf, type Box, type SizeOf } from '../../model/groups.js';
 import type { Palette } from '../../model/palette.js';
-import { sizing } from '../drawn.js';
-import type { CanvasNode, NodeData } from '../graph.js';
+import { sizing, type CanvasNode, type NodeData } from '../drawn.js';
 
 /** Nearer than this a dragged node is pulled into line; less than half a step of the grid. */
 const REACH = 4;

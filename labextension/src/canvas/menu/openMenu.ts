@@ -1,8 +1,7 @@
 /** Opens the context menu where the right mouse button, or the menu key, was pressed. */
 
 import type { MouseEvent as ReactMouseEvent } from 'react';
-import type { MenuPlace } from '../commands/command.js';
-import type { Ui } from '../ui.js';
+import type { MenuPlace, Ui } from '../ui.js';
 
 export function openMenu(
   event: ReactMouseEvent | MouseEvent,

@@ -4,7 +4,7 @@ import { NodeResizeControl, NodeToolbar, Position, type NodeProps } from '@xyflo
 import { memo, useState, type JSX } from 'react';
 import { textOf, type Entry } from '../../model/entry.js';
 import { useEditor } from '../context.js';
-import type { CanvasNode } from '../graph.js';
+import type { CanvasNode } from '../drawn.js';
 import { Icon } from '../icons.js';
 import { leaveInput } from '../keptFocus.js';
 import { Markdown } from '../Markdown.js';

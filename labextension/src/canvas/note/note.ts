@@ -1,7 +1,7 @@
 /** A comment as a note: Node-RED's `name` and `info`; size and colour stand under `vgd`. */
 
 import { isObject, textOf, type Entry, type Json } from '../../model/entry.js';
-import type { Size } from '../../model/layout.js';
+import type { Size } from '../../model/geometry.js';
 import { nodeWidth } from '../size.js';
 
 export const NOTE_COLORS = ['yellow', 'green', 'blue', 'pink', 'purple', 'grey'] as const;

@@ -1,7 +1,7 @@
 /** Messages on a wire: a flash for each while they are few, a stream when they are many. */
 
 import type { JSX } from 'react';
-import type { WireEnds } from '../../model/wiring.js';
+import type { WireEnds } from '../../model/entry.js';
 import { useEditor, useLive } from '../context.js';
 import { flowLevel } from './figures.js';
 

@@ -1,6 +1,5 @@
 /** The panels of the side bar: each is a title, a button and a body (`bodies.ts`). */
 
-import type { EditorCommand } from '../commands/command.js';
 import type { Panel } from '../ui.js';
 
 export type PanelId = Exclude<Panel, 'form'>;
@@ -99,19 +98,4 @@ export const BUTTONS: readonly PanelSpec[] = PANELS.filter(
 /** Whether a panel lists what is in the flow: a form that is opened from it leads back to it. */
 export function isList(panel: Panel): boolean {
   return PANELS.some(({ id, family }) => id === panel && family === 'lists');
-}
-
-/** One switch per panel. */
-export function panelCommands(): EditorCommand[] {
-  return PANELS.map(({ id, label, icon, keys }) => ({
-    ...(keys ? { keys } : {}),
-    id,
-    label,
-    group: 'View',
-    icon,
-    toggled: ({ ui }) => ui.panel === id,
-    run: ({ ui }) => {
-      ui.set({ panel: ui.panel === id ? null : id });
-    }
-  }));
 }

@@ -3,7 +3,7 @@
 import { useStoreApi } from '@xyflow/react';
 import { useMemo, useSyncExternalStore, type JSX } from 'react';
 import { nodeLabel } from '../../model/labels.js';
-import type { CanvasNode, Wire } from '../graph.js';
+import type { CanvasNode, Wire } from '../drawn.js';
 import { WIDEST } from '../size.js';
 import { areaOf, around, boxOf, meet } from './nearby.js';
 import type { Sight } from './sight.js';

@@ -9,7 +9,8 @@ import {
   type JSX,
   type PointerEvent
 } from 'react';
-import type { CanvasNode, Graph, Wire } from '../graph.js';
+import type { CanvasNode, Wire } from '../drawn.js';
+import type { Graph } from '../graph.js';
 import { boxPaths, colored } from '../overview.js';
 import { areaOf, boxOf, joined, type Area } from './nearby.js';
 import type { Sight } from './sight.js';

@@ -1,7 +1,7 @@
 /** How wide the status below a node may be before it runs into a neighbour, or what is below that. */
 
 import { useStore } from '@xyflow/react';
-import type { CanvasNode } from '../graph.js';
+import type { CanvasNode } from '../drawn.js';
 
 /** Widest and narrowest status, the height of two lines of it, and the gap to the neighbour. */
 const [MOST, LEAST, FOOT, GAP] = [260, 80, 33, 10];

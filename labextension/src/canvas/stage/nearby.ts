@@ -7,8 +7,8 @@
 
 import { useStoreApi, type Viewport } from '@xyflow/react';
 import { useEffect, useMemo, useState } from 'react';
-import type { CanvasNode, Graph, Wire } from '../graph.js';
-import type { FarView } from '../overview.js';
+import type { CanvasNode, Wire } from '../drawn.js';
+import type { Graph } from '../graph.js';
 import { useStable } from '../stable.js';
 import type { Sight } from './sight.js';
 
@@ -172,4 +172,11 @@ function nodesOf(nodes: readonly CanvasNode[], shown: Shown, ends: Shown): Canva
     if (shown.has(node.id) || node.dragging) return [node];
     return node.selected || ends.has(node.id) ? [hiddenOf(node)] : [];
   });
+}
+
+export interface FarView {
+  /** Nodes are plain boxes. */
+  readonly far: boolean;
+  /** The view moves: boxes and wires are a few paths, and the nodes themselves are hidden. */
+  readonly covered: boolean;
 }

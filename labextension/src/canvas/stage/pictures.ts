@@ -5,7 +5,7 @@ import type { Box } from '../../model/groups.js';
 import type { DisplayEvent } from '../../model/frames.js';
 import { isClear, PICTURE } from '../../model/pictures.js';
 import { useEditor, useLive } from '../context.js';
-import type { CanvasNode } from '../graph.js';
+import type { CanvasNode } from '../drawn.js';
 
 export interface PlacedPicture {
   readonly node: string;

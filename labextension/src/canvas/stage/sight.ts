@@ -5,7 +5,7 @@
 
 import { useStoreApi, type Viewport } from '@xyflow/react';
 import { useRef, useState, type RefObject } from 'react';
-import type { CanvasNode, Wire } from '../graph.js';
+import type { CanvasNode, Wire } from '../drawn.js';
 import { useStable } from '../stable.js';
 
 /** React Flow starts here, and then follows what it is told. */

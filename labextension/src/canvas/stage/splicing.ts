@@ -2,10 +2,11 @@
 
 import { isLoose } from '../../model/healing.js';
 import { putIntoWire } from '../../model/room.js';
-import { checkWire, type WireEnds } from '../../model/wiring.js';
+import { checkWire } from '../../model/wiring.js';
+import type { WireEnds } from '../../model/entry.js';
 import type { Scope } from '../commands/command.js';
-import { sizing } from '../drawn.js';
-import type { CanvasNode, Graph } from '../graph.js';
+import { sizing, type CanvasNode } from '../drawn.js';
+import type { Graph } from '../graph.js';
 
 /** The wire at a place of the screen, so that a node dropped there goes into it. */
 export function wireUnder(x: number, y: number, graph: Graph): WireEnds | undefined {

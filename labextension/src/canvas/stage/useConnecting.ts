@@ -13,10 +13,12 @@ import {
   type HandleType
 } from '@xyflow/react';
 import { useEffect, useRef } from 'react';
-import type { Point } from '../../model/commands.js';
-import { checkWire, type WireEnds } from '../../model/wiring.js';
+import type { Point } from '../../model/geometry.js';
+import { checkWire } from '../../model/wiring.js';
+import type { WireEnds } from '../../model/entry.js';
 import { useEditor } from '../context.js';
-import { portOf, type CanvasNode, type Wire } from '../graph.js';
+import { portOf } from '../graph.js';
+import type { CanvasNode, Wire } from '../drawn.js';
 import { useStable } from '../stable.js';
 
 export interface Connecting {

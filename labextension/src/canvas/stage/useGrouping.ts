@@ -7,10 +7,9 @@ import { useReactFlow } from '@xyflow/react';
 import { useRef, type MouseEvent as ReactMouseEvent, type RefObject } from 'react';
 import { boxOf, groupOf, rootsOf, withMembers, type Box } from '../../model/groups.js';
 import { framesOf, groupUnder, regroup } from '../../model/moving.js';
-import type { WireEnds } from '../../model/wiring.js';
+import type { WireEnds } from '../../model/entry.js';
 import { useEditor } from '../context.js';
-import { sizing } from '../drawn.js';
-import { wireId, type CanvasNode, type Wire } from '../graph.js';
+import { sizing, wireId, type CanvasNode, type Wire } from '../drawn.js';
 import { useStable } from '../stable.js';
 import { markWire, splice, wireForNode } from './splicing.js';
 

@@ -1,6 +1,6 @@
 /** Lines of a drag across the canvas: which wires they cut, which nodes they go around. */
 
-import type { Point } from '../../model/commands.js';
+import type { Point } from '../../model/geometry.js';
 
 /** Where two lines of several pieces meet first; null when they do not. */
 export function meeting(one: readonly Point[], other: readonly Point[]): Point | null {

@@ -6,10 +6,11 @@
 
 import { useReactFlow } from '@xyflow/react';
 import { useRef, useState, type PointerEvent as ReactPointerEvent, type RefObject } from 'react';
-import { removeWire, type Point } from '../../model/commands.js';
+import { removeWire } from '../../model/commands.js';
+import type { Point } from '../../model/geometry.js';
 import { addJunctions, type Cut } from '../../model/healing.js';
 import { useEditor } from '../context.js';
-import type { CanvasNode, Wire } from '../graph.js';
+import type { CanvasNode, Wire } from '../drawn.js';
 import { useStable } from '../stable.js';
 import { offerNodes } from '../stage/splicing.js';
 import type { Tool } from '../ui.js';

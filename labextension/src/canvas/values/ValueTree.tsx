@@ -1,14 +1,17 @@
 /** A value of a message as a tree that folds; what is not here is asked for when it is unfolded. */
 
-import { useState, type JSX } from 'react';
+import { useEffect, useRef, useState, type JSX } from 'react';
 import { glance, isCut, shownOf, type Shown, type ValueSource } from '../../model/value.js';
 import { useEditor } from '../context.js';
 import { Icon } from '../icons.js';
 import { DataTable } from './DataTable.js';
-import { RemotePicture } from './RemotePicture.js';
 import { useItems } from './useItems.js';
 import { ValueTools } from './ValueTools.js';
 import { reasonOf } from '../../model/reason.js';
+import { isObject } from '../../model/entry.js';
+import { parseFigure, PLOTLY_MIME } from '../../model/figure.js';
+import { Chart } from '../Chart.js';
+import { Figure } from '../Figure.js';
 
 /** Items of a long list that are drawn at once; the next come on demand. */
 const PAGE = 50;
@@ -174,4 +177,88 @@ function LongText(
 function hex(bytes: readonly number[], size: number): string {
   const text = bytes.map(byte => byte.toString(16).padStart(2, '0')).join(' ');
   return bytes.length < size ? `${text} …` : text;
+}
+
+// A picture that is kept by the run: asked for when it comes into view, then drawn.
+
+const WIDTH = 280;
+
+function RemotePicture({ source }: { source: ValueSource | undefined }): JSX.Element | null {
+  const { host } = useEditor();
+  const [bundle, setBundle] = useState<Readonly<Record<string, unknown>> | null>(null);
+  const [failed, setFailed] = useState('');
+  const asked = useRef(false);
+  useEffect(() => {
+    if (!source || asked.current) return;
+    asked.current = true;
+    host.ask('value.bundle', { ref: source.ref, path: [...source.path] }).then(
+      found => {
+        setBundle(isObject(found) ? found : {});
+      },
+      (error: unknown) => {
+        setFailed(reasonOf(error));
+      }
+    );
+  }, [host, source]);
+  if (failed) return <p className="vgd-quiet">{failed}</p>;
+  if (!source) return null;
+  if (!bundle) return <p className="vgd-quiet">Loading the image…</p>;
+  return <Bundle bundle={bundle} width={WIDTH} height={Math.round(WIDTH * 0.6)} />;
+}
+
+// A Jupyter MIME bundle in the richest form that is safe and needs no other code.
+
+/** A page that a report node has written; JupyterLab opens it (`lab/report`). */
+const REPORT_MIME = 'application/vnd.vgd.report+json';
+
+interface BundleProps {
+  readonly bundle: Readonly<Record<string, unknown>>;
+  readonly width: number;
+  readonly height: number;
+  readonly small?: boolean;
+}
+
+export function Bundle({ bundle, width, height, small = false }: BundleProps): JSX.Element {
+  if (PLOTLY_MIME in bundle) {
+    const picture = parseFigure(bundle[PLOTLY_MIME]);
+    if (picture.left.length > 0) {
+      return (
+        <div style={{ width, height }}>
+          <Figure figure={bundle[PLOTLY_MIME]} />
+        </div>
+      );
+    }
+    return <Chart picture={picture} width={width} height={height} small={small} />;
+  }
+  if (REPORT_MIME in bundle) {
+    const open = (): void => {
+      window.dispatchEvent(new CustomEvent('vgd-open-report', { detail: bundle[REPORT_MIME] }));
+    };
+    return (
+      <button
+        type="button"
+        className="vgd-button vgd-open-report"
+        data-testid="open-report"
+        onClick={open}
+      >
+        Open report
+      </button>
+    );
+  }
+  const image = imageUrl(bundle);
+  if (image) return <img className="vgd-image" src={image} alt="" style={{ maxWidth: width }} />;
+  const text = bundle['text/plain'];
+  if (typeof text === 'string') return <pre className="vgd-plain">{text}</pre>;
+  const [mime, value] = Object.entries(bundle)[0] ?? ['nothing', null];
+  return <ValueTree name={mime} value={value} />;
+}
+
+/** Images as data addresses: a picture drawn by `img` runs no code, whatever its SVG holds. */
+function imageUrl(bundle: Readonly<Record<string, unknown>>): string {
+  for (const mime of ['image/png', 'image/jpeg']) {
+    const data = bundle[mime];
+    if (typeof data === 'string') return `data:${mime};base64,${data.replace(/\s/g, '')}`;
+  }
+  const svg = bundle['image/svg+xml'];
+  return typeof svg === 'string' ? `data:image/svg+xml,${encodeURIComponent(svg)}` : '';
 }

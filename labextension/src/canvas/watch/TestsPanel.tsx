@@ -9,13 +9,20 @@ import {
   type Json,
   type JsonObject
 } from '../../model/entry.js';
-import { putTest, removeTest, testsOf, testText, type FlowTest } from '../../model/pins.js';
+import {
+  putTest,
+  removeTest,
+  testsOf,
+  testText,
+  type FlowTest,
+  type Verdict
+} from '../../model/pins.js';
 import { useEditor, useSnapshot } from '../context.js';
 import { Icon } from '../icons.js';
 import { ToolButton } from '../ToolButton.js';
 import { ValueTree } from '../values/ValueTree.js';
 import { JsonDraft } from './JsonDraft.js';
-import { playTests, type Verdict } from './playing.js';
+import { playTests } from './playing.js';
 
 /** A case to begin with, about nodes of the tab that is shown. */
 function newTest(nodes: readonly Entry[]): JsonObject {

@@ -3,23 +3,10 @@
 import { parseMoment } from '../../model/debugger.js';
 import { isObject, type Json } from '../../model/entry.js';
 import type { LiveStore } from '../../model/live.js';
-import { putTest } from '../../model/pins.js';
+import { putTest, type Verdict } from '../../model/pins.js';
 import type { Editor } from '../context.js';
 import { afterForms } from '../form/openForms.js';
 import { askOrSay } from './asking.js';
-
-/** How a test case went. */
-export interface Verdict {
-  readonly passed: boolean;
-  readonly failures: readonly string[];
-  readonly arrived: Readonly<Record<string, unknown>>;
-}
-
-/** Test cases that were played, by name. */
-export interface Tested {
-  readonly playing: boolean;
-  readonly verdicts: ReadonlyMap<string, Verdict>;
-}
 
 type Parts = Pick<Editor, 'host' | 'live' | 'ui' | 'store'>;
 

@@ -14,15 +14,9 @@ import { Parts } from './Parts.js';
 import { Promoting } from './Promoting.js';
 import { Revisions } from './Revisions.js';
 import { RolloutProgress } from './RolloutProgress.js';
-import { useCluster, useClusterStore } from './store.js';
+import { useCluster, useClusterStore, type PageProps } from './store.js';
 import { Refused } from '../sidebar/Refused.js';
-import { useChange, type Change } from '../sidebar/useChange.js';
-
-/** What each page of a deployment gets. */
-export interface PageProps {
-  readonly deployment: Deployment;
-  readonly change: Change;
-}
+import { useChange } from '../sidebar/useChange.js';
 
 export function DeploymentItem({ deployment }: { readonly deployment: Deployment }): JSX.Element {
   const { permissions, standings } = useCluster();

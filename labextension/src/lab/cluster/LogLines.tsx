@@ -4,8 +4,7 @@ import { useCallback, useRef, useState, type JSX } from 'react';
 import { isObject, numberOf, objectsOf, textOf } from '../../model/entry.js';
 import { useFollowing } from '../sidebar/useFollowing.js';
 import { useRepeated } from '../sidebar/useRepeated.js';
-import type { PageProps } from './DeploymentItem.js';
-import { useClusterStore } from './store.js';
+import { useClusterStore, type PageProps } from './store.js';
 
 /** Lines that are shown; the server keeps more. */
 const MOST_LINES = 300;

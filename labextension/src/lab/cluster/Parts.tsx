@@ -5,8 +5,7 @@ import { Icon } from '../../canvas/icons.js';
 import { rateText } from '../../canvas/overlay/figures.js';
 import { isRunning, partitionsOf, type Copy } from '../../model/cluster.js';
 import { WHEN_ALONE } from '../../model/placement.js';
-import type { PageProps } from './DeploymentItem.js';
-import { useCluster } from './store.js';
+import { useCluster, type PageProps } from './store.js';
 
 export function Parts({ deployment, change }: PageProps): JSX.Element {
   const { mayChange } = useCluster();

@@ -4,8 +4,7 @@ import { useEffect, useState, type JSX } from 'react';
 import { parsePromotion, type Promotion } from '../../model/outcomes.js';
 import { reasonOf } from '../../model/reason.js';
 import { STRATEGIES } from '../../model/rollout.js';
-import type { PageProps } from './DeploymentItem.js';
-import { useCluster, useClusterStore } from './store.js';
+import { useCluster, useClusterStore, type PageProps } from './store.js';
 
 /** After the last key that was typed, before the server is asked again. */
 const TYPING_MS = 300;

@@ -11,8 +11,7 @@ import {
 } from '../../model/operations/levels.js';
 import { parseOutcomes } from '../../model/outcomes.js';
 import { reasonOf } from '../../model/reason.js';
-import type { PageProps } from './DeploymentItem.js';
-import { useCluster, useClusterStore } from './store.js';
+import { useCluster, useClusterStore, type PageProps } from './store.js';
 
 export function Revisions({ deployment, change }: PageProps): JSX.Element {
   const { name, revision: newest, state } = deployment;

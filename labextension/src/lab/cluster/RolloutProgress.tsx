@@ -2,8 +2,7 @@
 
 import type { JSX } from 'react';
 import type { Rollout } from '../../model/rollout.js';
-import type { PageProps } from './DeploymentItem.js';
-import { useCluster } from './store.js';
+import { useCluster, type PageProps } from './store.js';
 
 export function RolloutProgress(props: PageProps & { readonly rollout: Rollout }): JSX.Element {
   const { deployment, change, rollout } = props;

@@ -9,6 +9,7 @@ import {
 } from '../../model/cluster.js';
 import { parseStandings, type Standing } from '../../model/outcomes.js';
 import { SideStore, useSide, type Requests, type Side } from '../sidebar/store.js';
+import type { Change } from '../sidebar/useChange.js';
 
 interface ClusterFacts extends Workers {
   readonly deployments: readonly Deployment[];
@@ -49,4 +50,10 @@ export function useClusterStore(): ClusterStore {
 export function useCluster(): ClusterState {
   const state = useSide(useClusterStore());
   return { ...state, mayChange: state.permissions.has('deployments:change') };
+}
+
+/** What each page of a deployment gets. */
+export interface PageProps {
+  readonly deployment: Deployment;
+  readonly change: Change;
 }

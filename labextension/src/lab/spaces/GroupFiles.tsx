@@ -5,7 +5,7 @@ import { Icon } from '../../canvas/icons.js';
 import { isObject, textOf } from '../../model/entry.js';
 import { momentText } from '../../model/moment.js';
 import { useRepeated } from '../sidebar/useRepeated.js';
-import type { SpaceProps } from './GroupSpace.js';
+import type { SpaceProps } from './stores.js';
 
 interface Listing {
   readonly folder: string;

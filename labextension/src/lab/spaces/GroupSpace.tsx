@@ -2,7 +2,6 @@
 
 import type { JSX } from 'react';
 import { Icon } from '../../canvas/icons.js';
-import type { Space } from '../../model/spaces.js';
 import { DeploymentItem } from '../cluster/DeploymentItem.js';
 import { ClusterContext } from '../cluster/store.js';
 import { JobsView } from '../jobs/JobsView.js';
@@ -10,13 +9,7 @@ import { Pages } from '../sidebar/Pages.js';
 import { Answering } from '../sidebar/Section.js';
 import { useSide } from '../sidebar/store.js';
 import { GroupFiles } from './GroupFiles.js';
-import type { Hub } from './hub.js';
-import { useDeploymentsOf, useJobsOf } from './stores.js';
-
-export interface SpaceProps {
-  readonly hub: Hub;
-  readonly space: Space;
-}
+import { useDeploymentsOf, useJobsOf, type SpaceProps } from './stores.js';
 
 export function GroupSpace(props: SpaceProps & { readonly isOpen: boolean }): JSX.Element {
   const { hub, space, isOpen } = props;

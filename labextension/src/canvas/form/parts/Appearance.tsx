@@ -6,8 +6,7 @@ import { countInputs, countOutputs, outputLabel } from '../../../model/palette.j
 import { useEditor } from '../../context.js';
 import { Icon } from '../../icons.js';
 import { iconField, PICKABLE } from '../../nodeIcon.js';
-import { useForm } from '../form.js';
-import type { PartProps } from '../NodeForm.js';
+import { useForm, type PartProps } from '../form.js';
 import { CheckRow, TextRow } from '../rows.js';
 
 export function Appearance({ values, onChange }: PartProps): JSX.Element {

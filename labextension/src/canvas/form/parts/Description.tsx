@@ -2,8 +2,7 @@
 
 import type { JSX } from 'react';
 import { CodeInput } from '../CodeInput.js';
-import { useForm } from '../form.js';
-import type { PartProps } from '../NodeForm.js';
+import { useForm, type PartProps } from '../form.js';
 
 export function Description({ values, onChange }: PartProps): JSX.Element {
   const { entry } = useForm();

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'react';
 import { EnvInput } from '../EnvInput.js';
-import type { PartProps } from '../NodeForm.js';
+import type { PartProps } from '../form.js';
 
 export function Environment({ values, onChange }: PartProps): JSX.Element {
   return (

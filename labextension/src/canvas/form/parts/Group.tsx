@@ -10,10 +10,8 @@ import {
   showsLabel,
   styleOf
 } from '../../group/look.js';
-import { useForm } from '../form.js';
-import type { PartProps } from '../NodeForm.js';
+import { useForm, type FormPart, type PartProps } from '../form.js';
 import { CheckRow, ChoiceRow, TextRow } from '../rows.js';
-import type { FormPart } from './index.js';
 
 const PLACES = [
   ['nw', 'top left'],

@@ -10,12 +10,10 @@ import {
 } from '../../../model/environment.js';
 import { ConfigInput } from '../ConfigInput.js';
 import { CheckInput, SelectInput, type InputProps } from '../inputs.js';
-import { useForm } from '../form.js';
-import type { PartProps } from '../NodeForm.js';
+import { useForm, type FormPart, type PartProps } from '../form.js';
 import { TextRow } from '../rows.js';
 import { SecretInput } from '../SecretInput.js';
 import { TypedInput } from '../TypedInput.js';
-import type { FormPart } from './index.js';
 
 const made = new WeakMap<Entry, FormPart>();
 

@@ -5,11 +5,9 @@ import { isPlaced, isTab, labelOf, textOf, type Entry } from '../../../model/ent
 import { isGroup } from '../../../model/groups.js';
 import { checkPlacement, placementIn, replaced, withPlacement } from '../../../model/placement.js';
 import { useEditor, useSnapshot } from '../../context.js';
-import { useForm } from '../form.js';
-import type { PartProps } from '../NodeForm.js';
+import { useForm, type FormPart, type PartProps } from '../form.js';
 import { PlacementFields } from '../PlacementFields.js';
 import { ChoiceRow } from '../rows.js';
-import type { FormPart } from './index.js';
 
 function Placement({ values, onChange }: PartProps): JSX.Element {
   const placement = placementIn(values['vgd']);

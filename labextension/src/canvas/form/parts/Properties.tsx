@@ -6,9 +6,8 @@ import type { Field } from '../../../model/schema.js';
 import { validateForm } from '../../../model/validate.js';
 import { Markdown } from '../../Markdown.js';
 import { Fields } from '../Fields.js';
-import type { PartProps } from '../NodeForm.js';
+import type { FormPart, PartProps } from '../form.js';
 import { SecretFields } from '../SecretFields.js';
-import type { FormPart } from './index.js';
 
 const made = new WeakMap<readonly Field[], FormPart>();
 

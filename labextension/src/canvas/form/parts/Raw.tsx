@@ -4,9 +4,7 @@ import { useState, type JSX } from 'react';
 import { isObject, typedText, type Entry, type Json } from '../../../model/entry.js';
 import { packageOf } from '../../../model/packages.js';
 import { CodeInput } from '../CodeInput.js';
-import { useForm } from '../form.js';
-import type { Draft, PartProps } from '../NodeForm.js';
-import type { FormPart } from './index.js';
+import { useForm, type Draft, type FormPart, type PartProps } from '../form.js';
 import { reasonOf } from '../../../model/reason.js';
 
 /** What the document says of an entry; the rest belongs to the node. */

@@ -2,9 +2,8 @@
 
 import type { JSX } from 'react';
 import { textOf } from '../../../model/entry.js';
-import type { PartProps } from '../NodeForm.js';
+import type { FormPart, PartProps } from '../form.js';
 import { TextRow } from '../rows.js';
-import type { FormPart } from './index.js';
 
 function Subflow({ values, onChange }: PartProps): JSX.Element {
   return (

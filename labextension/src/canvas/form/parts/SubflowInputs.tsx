@@ -6,7 +6,7 @@ import { variablesOf, writeUi, type VariableUi, type Widget } from '../../../mod
 import { useEditor } from '../../context.js';
 import { Icon } from '../../icons.js';
 import { EnvRow } from '../EnvInput.js';
-import type { PartProps } from '../NodeForm.js';
+import type { PartProps } from '../form.js';
 import { ChoiceRow, TextRow } from '../rows.js';
 
 const WIDGETS: readonly (readonly [Widget, string])[] = [

@@ -1,12 +1,10 @@
 /** The parts (tabs) of the form of an entry: which there are depends on what the entry is. */
 
-import type { ComponentType } from 'react';
 import { isObject, tabOf, textOf, type Entry } from '../../../model/entry.js';
 import type { FlowSnapshot } from '../../../model/flow.js';
 import type { Palette } from '../../../model/palette.js';
 import { formFields, type Field } from '../../../model/schema.js';
 import { validateForm, type Findings } from '../../../model/validate.js';
-import type { Draft, PartProps } from '../NodeForm.js';
 import { Appearance } from './Appearance.js';
 import { Description } from './Description.js';
 import { Environment } from './Environment.js';
@@ -19,14 +17,7 @@ import { SubflowInputs } from './SubflowInputs.js';
 import { subflowPart } from './Subflow.js';
 import { tabPart } from './Tab.js';
 import { reasonOf } from '../../../model/reason.js';
-
-export interface FormPart {
-  readonly id: string;
-  readonly title: string;
-  readonly Body: ComponentType<PartProps>;
-  /** What is wrong, by path. */
-  readonly check: (values: Draft) => Findings;
-}
+import type { FormPart } from '../form.js';
 
 const NOTHING: Findings = new Map();
 const fine = (): Findings => NOTHING;

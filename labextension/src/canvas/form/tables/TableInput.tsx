@@ -7,8 +7,7 @@ import type { TableField } from '../../../model/schema.js';
 import { completeExpression, tableOf, type Column } from '../../../model/tables.js';
 import { useEditor, useSnapshot } from '../../context.js';
 import { CodeText } from '../CodeText.js';
-import type { Values } from '../Fields.js';
-import { useForm } from '../form.js';
+import { useForm, type Draft } from '../form.js';
 import { SelectInput, TextInput, type InputProps } from '../inputs.js';
 import { TextsInput } from '../PairsInput.js';
 import { Checks, Suggesting, type Option } from './choosing.js';
@@ -18,7 +17,7 @@ interface TableInputProps extends InputProps {
   readonly field: TableField;
   /** The field's path in the config: `rules.0.column`. */
   readonly path: string;
-  readonly neighbours: Values;
+  readonly neighbours: Draft;
 }
 
 /** While no table is known, names and values are typed. */

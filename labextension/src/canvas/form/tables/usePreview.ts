@@ -5,7 +5,7 @@ import { newId, type Entry, type JsonObject } from '../../../model/entry.js';
 import { reasonOf } from '../../../model/reason.js';
 import { NO_PREVIEW, parsePreview, type TablePreview } from '../../../model/tables.js';
 import { useEditor, useLive, useSnapshot } from '../../context.js';
-import type { Values } from '../Fields.js';
+import type { Draft } from '../form.js';
 
 /** A pause in typing. */
 const PAUSE_MS = 150;
@@ -25,7 +25,7 @@ export interface Previewing {
 export const PreviewContext = createContext<TablePreview>(NO_PREVIEW);
 
 /** Null for a node without a preview, and where nobody can be asked. */
-export function usePreview(entry: Entry, values: Values): Previewing | null {
+export function usePreview(entry: Entry, values: Draft): Previewing | null {
   const { host, store, live, palette } = useEditor();
   const isOn = palette.get(entry.type)?.previews === true && host.capabilities.run;
   const { entries } = useSnapshot(store);

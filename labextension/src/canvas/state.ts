@@ -1,0 +1,20 @@
+/** The current state of an editor, which actions and commands read. */
+
+import type { FlowSnapshot, FlowStore } from '../model/flow.js';
+import type { LiveStore } from '../model/live.js';
+import type { Palette } from '../model/palette.js';
+import type { Graph } from './graph.js';
+import type { Host } from './host.js';
+import type { Ui } from './ui.js';
+
+export interface EditorState {
+  readonly store: FlowStore;
+  readonly snapshot: FlowSnapshot;
+  readonly palette: Palette;
+  readonly live: LiveStore;
+  readonly graph: Graph;
+  readonly ui: Ui;
+  readonly host: Host;
+  /** The tab that is shown is locked: it can be looked at, not changed. */
+  readonly locked: boolean;
+}
