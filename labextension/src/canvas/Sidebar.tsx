@@ -1,6 +1,6 @@
 /** The panel at the right: a form, or one of the panels of `panels/`. Its left edge can be dragged. */
 
-import type { CSSProperties, JSX } from 'react';
+import { useState, type CSSProperties, type JSX } from 'react';
 import { useEditor, useSnapshot } from './context.js';
 import { useStoredDrafts } from './form/drafts.js';
 import { FormStack } from './form/FormStack.js';
@@ -8,8 +8,8 @@ import type { Graph } from './graph.js';
 import { Icon } from './icons.js';
 import { BODIES } from './panels/bodies.js';
 import { PANELS } from './panels/index.js';
-import { SidebarEdge, useSidebarWidth } from './SidebarEdge.js';
 import type { Panel } from './ui.js';
+import { rememberedIds, rememberIds } from './remembered.js';
 
 export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
   const { ui, store, palette } = useEditor();
@@ -92,5 +92,56 @@ function Family({ family, shown }: { family: string; shown: Panel }): JSX.Elemen
         </button>
       ))}
     </div>
+  );
+}
+
+// The left edge of the side panel: dragged, or moved by the arrow keys, it changes the width.
+
+const LEAST = 260;
+const MOST = 900;
+const STEP = 20;
+
+/** A width that is remembered under a key. */
+function useSidebarWidth(key: string, usual: number): readonly [number, (width: number) => void] {
+  const [width, setWidth] = useState(() => Number([...rememberedIds(key)][0]) || usual);
+  const set = (next: number): void => {
+    const fitting = Math.max(LEAST, Math.min(MOST, Math.round(next)));
+    setWidth(fitting);
+    rememberIds(key, [String(fitting)]);
+  };
+  return [width, set];
+}
+
+function SidebarEdge(props: {
+  readonly width: number;
+  readonly onWidth: (width: number) => void;
+}): JSX.Element {
+  const { width, onWidth } = props;
+  return (
+    <div
+      className="vgd-sidebar-edge"
+      role="separator"
+      aria-orientation="vertical"
+      aria-label="Width of the panel"
+      aria-valuenow={width}
+      aria-valuemin={LEAST}
+      aria-valuemax={MOST}
+      tabIndex={0}
+      onPointerDown={event => {
+        event.preventDefault();
+        event.currentTarget.setPointerCapture(event.pointerId);
+      }}
+      onPointerMove={event => {
+        if (!event.currentTarget.hasPointerCapture(event.pointerId)) return;
+        onWidth(width - event.movementX);
+      }}
+      onKeyDown={event => {
+        const step = { ArrowLeft: STEP, ArrowRight: -STEP }[event.key];
+        if (step === undefined) return;
+        event.preventDefault();
+        event.stopPropagation();
+        onWidth(width + step);
+      }}
+    />
   );
 }

@@ -1,6 +1,11 @@
 /** The nodes and wires of one tab for React Flow; selection and sizes stay in the view. */
 
-import { applyNodeChanges, type EdgeChange, type NodeChange } from '@xyflow/react';
+import {
+  applyNodeChanges,
+  type EdgeChange,
+  type NodeChange,
+  type NodePositionChange
+} from '@xyflow/react';
 import { useCallback, useEffect, useMemo, useRef, useState } from 'react';
 import type { Point } from '../model/geometry.js';
 import { sameJson, type Entry, type WireEnds } from '../model/entry.js';
@@ -11,8 +16,8 @@ import { isPort } from '../model/ports.js';
 import { nodeOf, shownEntries, sizing, wiresBetween, type CanvasNode, type Wire } from './drawn.js';
 import { useGliding } from './gliding.js';
 import { Guides } from './guides/guides.js';
-import { withMemberMoves } from './group/moves.js';
 import { releaseNode } from './keptFocus.js';
+import { withMembers } from '../model/groups.js';
 
 export interface Graph {
   readonly nodes: CanvasNode[];
@@ -167,4 +172,31 @@ function isSame(one: Entry, other: Entry): boolean {
 function withMarks(wires: Wire[], marked: ReadonlySet<string>): Wire[] {
   if (marked.size === 0) return wires;
   return wires.map(wire => (marked.has(wire.id) ? { ...wire, selected: true } : wire));
+}
+
+// A group that is dragged takes along what stands in it.
+
+/** The changes of React Flow, with a move for each node in a group that moves. */
+function withMemberMoves(
+  changes: NodeChange<CanvasNode>[],
+  nodes: readonly CanvasNode[]
+): NodeChange<CanvasNode>[] {
+  const moves = changes.filter(change => change.type === 'position');
+  if (moves.length === 0 || !nodes.some(node => node.type === 'frame')) return changes;
+  const byId = new Map(nodes.map(node => [node.id, node]));
+  const moving = new Set(moves.map(move => move.id));
+  const more: NodePositionChange[] = [];
+  for (const move of moves) {
+    const group = byId.get(move.id);
+    if (group?.type !== 'frame' || !move.position) continue;
+    const [x, y] = [move.position.x - group.position.x, move.position.y - group.position.y];
+    for (const id of withMembers([move.id], id => byId.get(id)?.data.entry)) {
+      const member = byId.get(id);
+      if (!member || moving.has(id)) continue;
+      moving.add(id);
+      const position = { x: member.position.x + x, y: member.position.y + y };
+      more.push({ ...move, id, position, positionAbsolute: position });
+    }
+  }
+  return [...changes, ...more];
 }

@@ -1,12 +1,17 @@
 /** The messages whose calls have failed, to send again or drop, and the recent calls. */
 
-import { useState, type JSX } from 'react';
-import { parseCalls, parseLetters, type DeadLetter } from '../../model/calls.js';
+import { useState, type JSX, type ReactNode } from 'react';
+import {
+  durationText,
+  parseCalls,
+  parseLetters,
+  type Call,
+  type DeadLetter
+} from '../../model/calls.js';
 import { useEditor, useLive } from '../context.js';
 import { NodeLink, When } from '../people/parts.js';
 import { ValueTree } from '../values/ValueTree.js';
 import { askOrSay, useAnswer } from '../watch/asking.js';
-import { Attempts } from './Attempts.js';
 
 const EVERY_MS = 1000;
 
@@ -126,5 +131,36 @@ function Decisions({ ids, decide }: { ids: string[] | null; decide: Decide }): J
         {isSure ? `Drop${all} for good?` : `Drop${all}`}
       </button>
     </div>
+  );
+}
+
+/** A call as one line that unfolds to its attempts, drawn on the time that it took. */
+function Attempts({ call, children }: { call: Call; children: ReactNode }): JSX.Element {
+  const share = (ms: number): string => `${(100 * ms) / Math.max(call.ms, 0.01)}%`;
+  const count = call.attempts.length;
+  return (
+    <details className="vgd-attempts">
+      <summary>
+        <span>{children}</span>
+        <small>
+          {count > 1 ? `${count} attempts, ` : ''}
+          {durationText(call.ms)}
+        </small>
+      </summary>
+      <ol>
+        {call.attempts.map(({ startMs, ms, code, error }, index) => (
+          <li key={index} data-failed={code !== ''} title={error} data-testid="attempt">
+            <span>{code || 'answered'}</span>
+            <span className="vgd-attempt-track">
+              <i style={{ left: `min(${share(startMs)}, 100% - 3px)`, width: share(ms) }} />
+            </span>
+            <small>{durationText(ms)}</small>
+          </li>
+        ))}
+      </ol>
+      <p>
+        Trace <code>{call.traceId}</code>
+      </p>
+    </details>
   );
 }

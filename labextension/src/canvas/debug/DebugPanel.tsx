@@ -8,8 +8,10 @@ import { useEditor, useLive, useSnapshot } from '../context.js';
 import type { Graph } from '../graph.js';
 import { DebugLine } from './DebugLine.js';
 import { filterEvents, LEVELS, NO_FILTER, type DebugFilter } from './filter.js';
-import { PinnedValues } from './PinnedValues.js';
 import { VirtualList } from './VirtualList.js';
+import { pathText } from '../../model/value.js';
+import { Icon } from '../icons.js';
+import { ValueTree } from '../values/ValueTree.js';
 
 export function DebugPanel({ graph }: { graph: Graph }): JSX.Element {
   const { live, ui, store } = useEditor();
@@ -134,4 +136,36 @@ function Nothing({ filter, total }: { filter: DebugFilter; total: number }): JSX
 
 function countAfter(events: readonly NumberedEvent[], number: number): number {
   return events.reduce((sum, event) => sum + (event.number > number ? 1 : 0), 0);
+}
+
+/** Values that a person keeps in sight, above the messages. */
+function PinnedValues(): JSX.Element | null {
+  const { live } = useEditor();
+  const pins = useLive(live, view => view.pinned(), 'pins');
+  if (pins.length === 0) return null;
+  return (
+    <section className="vgd-pins" aria-label="Pinned values" data-testid="pinned-values">
+      {pins.map((item, index) => (
+        <div key={index} className="vgd-pin">
+          <ValueTree
+            value={item.value}
+            name={pathText(item.path)}
+            path={item.path}
+            source={item.source}
+          />
+          <button
+            type="button"
+            className="vgd-tool"
+            title="Unpin"
+            aria-label={`Unpin ${pathText(item.path)}`}
+            onClick={() => {
+              live.unpin(item);
+            }}
+          >
+            <Icon name="close" size={11} />
+          </button>
+        </div>
+      ))}
+    </section>
+  );
 }

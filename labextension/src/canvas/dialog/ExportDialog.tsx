@@ -6,7 +6,6 @@ import { textOf } from '../../model/entry.js';
 import { toSnippet } from '../../model/snippet.js';
 import { useEditor, useSnapshot } from '../context.js';
 import { ChoiceRow } from '../form/rows.js';
-import { download, pngOf } from './download.js';
 import { Dialog } from './Dialog.js';
 import { reasonOf } from '../../model/reason.js';
 
@@ -175,4 +174,37 @@ export function ExportDialog(): JSX.Element {
       <p className="vgd-description">Secrets are never exported.</p>
     </Dialog>
   );
+}
+
+// Files for the person: a download, and pictures drawn from SVG.
+
+/** Pixels of a picture per pixel of the drawing: sharp on a screen of today, and in print. */
+const SHARPNESS = 2;
+
+function download(name: string, data: Blob): void {
+  const url = URL.createObjectURL(data);
+  const link = document.createElement('a');
+  link.href = url;
+  link.download = name;
+  link.click();
+  setTimeout(() => {
+    URL.revokeObjectURL(url);
+  }, 60_000);
+}
+
+/** An SVG text as PNG. */
+async function pngOf(svg: string): Promise<Blob> {
+  const image = new Image();
+  image.src = `data:image/svg+xml;charset=utf-8,${encodeURIComponent(svg)}`;
+  await image.decode();
+  const canvas = document.createElement('canvas');
+  canvas.width = image.naturalWidth * SHARPNESS;
+  canvas.height = image.naturalHeight * SHARPNESS;
+  canvas.getContext('2d')?.drawImage(image, 0, 0, canvas.width, canvas.height);
+  return await new Promise((resolve, reject) => {
+    canvas.toBlob(blob => {
+      if (blob) resolve(blob);
+      else reject(new Error('The browser could not draw the picture; it may be too large.'));
+    }, 'image/png');
+  });
 }

@@ -4,11 +4,11 @@ import { useCallback, useEffect, useMemo, useState, type JSX } from 'react';
 import type { Entry } from '../../model/entry.js';
 import { differences } from '../../model/revisions/difference.js';
 import { titleOf, type History, type Revision } from '../../model/revisions/history.js';
-import { useEditor, useSnapshot } from '../context.js';
-import { CommitForm } from './CommitForm.js';
+import { useEditor, useLive, useSnapshot } from '../context.js';
 import { DifferenceList } from './DifferenceList.js';
-import { RevisionList } from './RevisionList.js';
 import { reasonOf } from '../../model/reason.js';
+import { momentText } from '../../model/moment.js';
+import { Icon } from '../icons.js';
 
 const NOW = 'now';
 
@@ -134,4 +134,103 @@ function useEntries(history: History, revision: Revision | null): readonly Entry
     };
   }, [history, revision, live]);
   return revision && known?.key === revision.key ? known.entries : null;
+}
+
+/** Keeps the flow as it is, with a message. */
+function CommitForm(props: { readonly onCommit: (message: string) => Promise<void> }): JSX.Element {
+  const { live } = useEditor();
+  const [message, setMessage] = useState('');
+  const [busy, setBusy] = useState(false);
+  const commit = async (): Promise<void> => {
+    setBusy(true);
+    try {
+      await props.onCommit(message.trim());
+      setMessage('');
+    } catch (error) {
+      live.say('error', reasonOf(error));
+    } finally {
+      setBusy(false);
+    }
+  };
+  return (
+    <form
+      className="vgd-commit"
+      onSubmit={event => {
+        event.preventDefault();
+        void commit();
+      }}
+    >
+      <input
+        type="text"
+        aria-label="Revision message"
+        placeholder="What changed, and why?"
+        data-testid="commit-message"
+        value={message}
+        onChange={event => {
+          setMessage(event.target.value);
+        }}
+      />
+      <button
+        type="submit"
+        className="vgd-button vgd-button-primary"
+        data-testid="commit"
+        disabled={busy}
+      >
+        Save revision
+      </button>
+    </form>
+  );
+}
+
+// The revisions, newest first; one of them may be chosen.
+
+const SAVED = 'The file is saved as you edit';
+
+interface ListProps {
+  readonly revisions: readonly Revision[] | null;
+  readonly chosen: Revision | null;
+  readonly onChoose: (revision: Revision) => void;
+}
+
+function RevisionList({ revisions, chosen, onChoose }: ListProps): JSX.Element {
+  const { live } = useEditor();
+  const inNotebook = useLive(live, store => store.kept() !== null, 'kept');
+  if (!revisions) return <p className="vgd-quiet vgd-history-none">Loading the revisions…</p>;
+  if (revisions.length === 0) {
+    return (
+      <p className="vgd-quiet vgd-history-none" data-testid="history-empty">
+        No revisions yet. {inNotebook ? 'Your edits are stored in the notebook' : SAVED}; a revision
+        is what you want to find again.
+      </p>
+    );
+  }
+  return (
+    <ol className="vgd-revisions" aria-label="Revisions, newest first">
+      {revisions.map(revision => (
+        <li key={revision.key}>
+          <button
+            type="button"
+            className="vgd-revision"
+            aria-pressed={revision.key === chosen?.key}
+            data-testid={`revision-${revision.key}`}
+            onClick={() => {
+              onChoose(revision);
+            }}
+          >
+            <Icon name={revision.kind === 'deployed' ? 'deploy' : 'commit'} size={14} />
+            <span className="vgd-revision-title">{titleOf(revision)}</span>
+            <span className="vgd-revision-about">
+              {revision.kind === 'deployed' && revision.message ? 'deployed, ' : ''}
+              {revision.author} ·{' '}
+              <time dateTime={iso(revision)}>{momentText(revision.created)}</time>
+            </span>
+          </button>
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+function iso({ created }: Revision): string {
+  return new Date(created).toISOString();
 }

@@ -6,13 +6,26 @@ import {
   type JupyterFrontEndPlugin
 } from '@jupyterlab/application';
 import { ICommandPalette } from '@jupyterlab/apputils';
+import { LabIcon } from '@jupyterlab/ui-components';
 import { Api } from '../api.js';
 import { addSidePanel, SidePanel } from '../sidebar/SidePanel.js';
 import { HubContext, type Hub } from '../spaces/hub.js';
 import { IHub } from '../spaces/token.js';
 import { ClusterView } from './ClusterView.js';
-import { clusterIcon } from './icon.js';
 import { ClusterStore } from './store.js';
+
+// The icon of the cluster: a machine that leads to two others.
+
+const SVG = `<svg xmlns="http://www.w3.org/2000/svg" width="16" height="16" viewBox="0 0 24 24">
+  <g class="jp-icon3" fill="#616161">
+    <rect x="7" y="2" width="10" height="7" rx="2"/>
+    <rect x="1" y="15" width="10" height="7" rx="2"/>
+    <rect x="13" y="15" width="10" height="7" rx="2"/>
+    <path d="M11 9h2v2h6v4h-2v-2H7v2H5v-4h6z"/>
+  </g>
+</svg>`;
+
+const clusterIcon = new LabIcon({ name: 'visualgriddev:cluster', svgstr: SVG });
 
 export const clusterPlugin: JupyterFrontEndPlugin<void> = {
   id: '@visualgriddev/labextension:cluster',

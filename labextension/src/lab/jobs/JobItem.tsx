@@ -15,7 +15,7 @@ import { Bar } from './Bar.js';
 import { Comparison } from './Comparison.js';
 import { ReportLink } from './ReportLink.js';
 import { Results } from './Results.js';
-import { Runs } from './Runs.js';
+import { Runs } from './RunItem.js';
 import { useJobs, useJobsStore } from './store.js';
 
 export function JobItem({ job }: { readonly job: Job }): JSX.Element {

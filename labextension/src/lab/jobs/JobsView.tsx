@@ -1,13 +1,14 @@
 /** The panel of jobs: the jobs and the calendar of their runs, or the form of one. */
 
-import { useEffect, useRef, type JSX } from 'react';
+import { useEffect, useRef, useState, type JSX } from 'react';
 import { Icon } from '../../canvas/icons.js';
 import { textOf } from '../../model/entry.js';
 import { Answering, Section } from '../sidebar/Section.js';
 import { Calendar } from './Calendar.js';
 import { JobForm } from './form/JobForm.js';
-import { JobList } from './JobList.js';
 import { JobsContext, useJobs, useJobsStore, type JobsStore } from './store.js';
+import type { Job } from '../../model/jobs.js';
+import { JobItem } from './JobItem.js';
 
 export function JobsView({ store }: { readonly store: JobsStore }): JSX.Element {
   return (
@@ -84,5 +85,56 @@ function NoJobs(): JSX.Element {
         'Nothing is scheduled.'
       )}
     </p>
+  );
+}
+
+// The jobs, a part of them at a time: thousands of rows would hold the page up.
+
+/** Rows that are drawn at first, and with each press of the button; the calendar stands below. */
+const ROWS = 20;
+
+/** Such jobs stand first: further down nobody would notice them. */
+const hasFailed = ({ lastRun }: Job): boolean => lastRun?.state === 'failed';
+
+function JobList({ jobs }: { readonly jobs: readonly Job[] }): JSX.Element {
+  const [rows, setRows] = useState(ROWS);
+  const [text, setText] = useState('');
+  const words = text.toLowerCase();
+  const fitting = jobs
+    .filter(({ name, target }) => `${name} ${target}`.toLowerCase().includes(words))
+    .toSorted((one, other) => Number(hasFailed(other)) - Number(hasFailed(one)));
+  const rest = fitting.length - rows;
+  return (
+    <>
+      {jobs.length > ROWS ? (
+        <input
+          type="search"
+          className="vgd-job-search"
+          placeholder="Name or file"
+          aria-label="Find jobs by their name or file"
+          data-testid="find-job"
+          value={text}
+          onChange={event => {
+            setText(event.target.value);
+            setRows(ROWS);
+          }}
+        />
+      ) : null}
+      {fitting.slice(0, rows).map(job => (
+        <JobItem key={job.id} job={job} />
+      ))}
+      {rest > 0 ? (
+        <button
+          type="button"
+          className="vgd-more-jobs"
+          data-testid="more-jobs"
+          onClick={() => {
+            setRows(rows + ROWS);
+          }}
+        >
+          Show more ({rest} left)
+        </button>
+      ) : null}
+    </>
   );
 }

@@ -1,9 +1,9 @@
 /** A run: state, duration and progress; unfolded what it got, what came of it, and its log. */
 
-import { useState, type JSX } from 'react';
+import { useCallback, useRef, useState, type JSX } from 'react';
 import { Icon } from '../../canvas/icons.js';
 import { dueText } from '../../model/backfills.js';
-import { typedText, type JsonObject } from '../../model/entry.js';
+import { isObject, numberOf, textOf, typedText, type JsonObject } from '../../model/entry.js';
 import { durationOf, isOver, type Job, type JobRun } from '../../model/jobs.js';
 import { momentText, spanText } from '../../model/moment.js';
 import { Facts } from '../sidebar/Facts.js';
@@ -12,8 +12,10 @@ import { useIsGuest } from '../sidebar/store.js';
 import { useChange } from '../sidebar/useChange.js';
 import { Bar } from './Bar.js';
 import { ReportLink } from './ReportLink.js';
-import { RunLog } from './RunLog.js';
 import { useJobs, useJobsStore } from './store.js';
+import { useRuns } from './useRuns.js';
+import { useFollowing } from '../sidebar/useFollowing.js';
+import { useRepeated } from '../sidebar/useRepeated.js';
 
 interface RunProps {
   readonly run: JobRun;
@@ -148,5 +150,75 @@ function Values(props: {
       <h3>{props.title}</h3>
       <Facts facts={facts} />
     </>
+  );
+}
+
+// The runs of a job, newest first.
+
+/** Runs that are shown at first, and those that come with one press. */
+const PAGE = 15;
+
+export function Runs({ job }: { readonly job: Job }): JSX.Element {
+  const { runs, failure } = useRuns(job);
+  const [most, setMost] = useState(PAGE);
+  if (failure) return <p className="vgd-side-reason">{failure}</p>;
+  if (runs?.length === 0) return <p className="vgd-side-empty">No runs yet.</p>;
+  return (
+    <>
+      <ol className="vgd-runs" aria-label={`Runs of ${job.name}, newest first`} data-testid="runs">
+        {runs?.slice(0, most).map(run => (
+          <RunItem key={run.id} run={run} job={job} />
+        ))}
+      </ol>
+      {runs && runs.length > most ? (
+        <button
+          type="button"
+          className="vgd-side-more"
+          onClick={() => {
+            setMost(most + PAGE);
+          }}
+        >
+          Older runs ({runs.length - most})
+        </button>
+      ) : null}
+    </>
+  );
+}
+
+// What a run printed.
+
+/** Characters that are shown, the last ones; the file in the run's folder has all. */
+const MOST = 100_000;
+
+function RunLog({ run }: { readonly run: JobRun }): JSX.Element {
+  const { id, job } = run;
+  const store = useJobsStore();
+  const [text, setText] = useState<string | null>(null);
+  const next = useRef(0);
+  const look = useCallback(async () => {
+    const query = { after: String(next.current) };
+    const path = ['jobs', job, 'runs', id, 'log'];
+    const found = await store.api.request('GET', path, undefined, query);
+    return () => {
+      if (!isObject(found)) return;
+      next.current = numberOf(found['next']);
+      setText(old => ((old ?? '') + textOf(found['text'])).slice(-MOST));
+    };
+  }, [store, job, id]);
+  const failure = useRepeated(store, look, !isOver(run));
+  const following = useFollowing<HTMLPreElement>(text);
+  if (failure) return <p className="vgd-side-reason">{failure}</p>;
+  if (text === '') return <p className="vgd-side-empty">No output.</p>;
+  return (
+    <pre
+      {...following}
+      className="vgd-side-log"
+      aria-label="Log of the run"
+      role="log"
+      tabIndex={0}
+      data-testid="run-log"
+    >
+      {text}
+    </pre>
   );
 }

@@ -5,7 +5,6 @@ import { ClusterStore } from '../cluster/store.js';
 import { JobsStore } from '../jobs/store.js';
 import { useSide, type SideStore } from '../sidebar/store.js';
 import type { Hub } from './hub.js';
-import type { Space } from '../../model/spaces.js';
 
 export function useJobsOf(hub: Hub, space: string): JobsStore {
   const store = useMemo(
@@ -36,9 +35,4 @@ function useShown(hub: Hub, store: Pick<SideStore<object>, 'show'>): void {
       store.show(false);
     };
   }, [store, seen]);
-}
-
-export interface SpaceProps {
-  readonly hub: Hub;
-  readonly space: Space;
 }
