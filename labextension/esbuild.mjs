@@ -1,7 +1,7 @@
 // Bundles the notebook widget: a small loader, the canvas that it asks the kernel for (one ES module
 // and one style sheet, React and Yjs inside), and `extras.js`, which the canvas asks for when a part
 // of it is first used.
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
 import * as esbuild from 'esbuild';
 
@@ -50,6 +50,14 @@ const usedParts = {
   }
 };
 
+/** Each `features/NAME/widget/BUNDLE.tsx` is a bundle of its own. */
+const featureBundles = (await readdir('labextension/src/features', { recursive: true })).flatMap(
+  path => {
+    const [, name] = /^[^\\/]+[\\/]widget[\\/]([^\\/]+)\.tsx$/.exec(path) ?? [];
+    return name ? [[name, `labextension/src/features/${path}`]] : [];
+  }
+);
+
 const development = process.argv.includes('--dev');
 await esbuild.build({
   entryPoints: {
@@ -57,7 +65,8 @@ await esbuild.build({
     widget: 'labextension/src/widget/index.tsx',
     chat: 'labextension/src/widget/chat.tsx',
     'chat-page': 'labextension/src/widget/chatPage.tsx',
-    extras: 'labextension/src/extras/index.ts'
+    extras: 'labextension/src/extras/index.ts',
+    ...Object.fromEntries(featureBundles)
   },
   bundle: true,
   format: 'esm',

@@ -32,6 +32,7 @@ _SOURCES = ("labextension", "notebooks", "server_ext", "vgd_kernel")
 _MANIFESTS = ("package-lock.json", "package.json", "pyproject.toml")
 _GENERATED = (
     "labextension/lib",
+    "labextension/src/generated",
     "vgd_kernel/labextension",
     "vgd_kernel/notebook/static",
     "vgd_kernel/services/sandbox/bundles",

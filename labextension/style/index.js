@@ -5,5 +5,6 @@ import './sidebar.css';
 import './jobs.css';
 import './mesh.css';
 import './operations.css';
+import '../src/generated/lab.css';
 import './output.css';
 import './starters.css';

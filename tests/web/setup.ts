@@ -2,7 +2,10 @@
 
 import { cleanup, configure } from '@testing-library/react';
 import { afterEach } from 'vitest';
+import { installFeatures } from '../../labextension/src/canvas/features.js';
+import { canvasFeatures } from '../../labextension/src/generated/canvas.js';
 
+installFeatures(canvasFeatures);
 configure({ asyncUtilTimeout: 60_000 }); // for what hangs; a busy machine is no failure
 
 class FakeResizeObserver {

@@ -3,13 +3,13 @@ import { defineConfig } from 'vitest/config';
 /** The model works without a page, which takes longer to make than these tests. */
 const model = {
   name: 'model',
-  include: ['model/**/*.test.ts'],
+  include: ['{,features/*/}model/**/*.test.ts'],
   environment: 'node',
   isolate: false // one process for many files
 };
 const page = {
   name: 'page',
-  include: ['{canvas,extras,lab,widget}/**/*.test.{ts,tsx}'],
+  include: ['{,features/*/}{canvas,extras,lab,widget}/**/*.test.{ts,tsx}'],
   environment: 'jsdom',
   setupFiles: ['./setup.ts'],
   exclude: ['canvas/drafts.test.tsx'],

@@ -6,18 +6,6 @@ import { commandOf } from './commands/index.js';
 import { useEditor, useLive } from './context.js';
 import { ToolButton } from './ToolButton.js';
 
-/** What is written beside the icon of a button. */
-const TEXTS: Readonly<Record<string, string>> = {
-  run: 'Run',
-  deploy: 'Deploy',
-  'open-dashboard': 'Dashboard'
-};
-const TONES: Readonly<Record<string, 'accent' | 'danger'>> = {
-  run: 'accent',
-  deploy: 'accent',
-  stop: 'danger'
-};
-
 interface CommandButtonProps {
   readonly id: string;
   /** Something new stands behind the button. */
@@ -34,10 +22,10 @@ export function CommandButton({ id, news = false }: CommandButtonProps): JSX.Ele
   const key = keyText(command);
   const label = labelOf(command, now);
   const { running, where, edited } = live.state();
-  const again = running && edited && id === (where === 'kernel' ? 'run' : 'deploy');
-  const text = id === 'run' && running && where === 'kernel' ? 'Restart' : TEXTS[id];
+  const again = running && edited && command.button?.appliesEditsTo === where;
+  const text = id === 'run' && running && where === 'kernel' ? 'Restart' : command.button?.text;
   const pressed = command.toggled?.(now);
-  const tone = TONES[id];
+  const tone = command.button?.tone;
   return (
     <ToolButton
       name={id}

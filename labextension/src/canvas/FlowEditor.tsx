@@ -54,6 +54,7 @@ import { ViewTools } from './ViewTools.js';
 import { clipboardHandlers } from './useClipboard.js';
 import { useUi, type UiState } from './ui.js';
 import { offerKey } from './unusedKeys.js';
+import { renderSlot, SLOTS } from './slots.js';
 
 export interface FlowEditorProps {
   readonly store: FlowStore;
@@ -177,6 +178,7 @@ function Inner(props: FlowEditorProps): JSX.Element {
           <Toolbar />
           <RolloutBar />
           <UrlBar />
+          {renderSlot(SLOTS.bars, {})}
         </Still>
         <div className="vgd-body">
           <Still when={settled}>{view.paletteOpen ? <PalettePanel /> : null}</Still>
@@ -198,6 +200,7 @@ function Inner(props: FlowEditorProps): JSX.Element {
             <div className="vgd-messages">
               <PausedBanner />
               <MissingPackages />
+              {renderSlot(SLOTS.banners, {})}
               <Messages />
             </div>
             {view.giving ? <GiveMessage giving={view.giving} /> : null}
@@ -211,6 +214,7 @@ function Inner(props: FlowEditorProps): JSX.Element {
         {view.dialog?.kind === 'import' ? <ImportDialog initial={view.dialog.text} /> : null}
         {view.dialog?.kind === 'export' ? <ExportDialog /> : null}
         {view.dialog?.kind === 'cell' ? <CellDialog source={view.dialog.source} /> : null}
+        {view.dialog?.kind === 'feature' ? view.dialog.render(dark) : null}
         {view.dialog?.kind === 'deploy' && host.placing ? (
           <DeployDialog placing={host.placing} />
         ) : null}

@@ -1,6 +1,6 @@
 /** What stands below a node: its status, its figures, and the picture that it last displayed. */
 
-import { useState, type ComponentProps, type JSX } from 'react';
+import { useState, type JSX } from 'react';
 import type { DisplayEvent, NodeStatus } from '../model/frames.js';
 import { builtinType } from '../model/palette.js';
 import { DisplayedChart } from './DisplayedChart.js';
@@ -11,15 +11,11 @@ import { NodeFigures } from './overlay/NodeFigures.js';
 import { NodePlace } from './overlay/NodePlace.js';
 import { useFootRoom } from './stage/footRoom.js';
 import { usePictures } from './stage/pictures.js';
+import { PANELS } from './panels/index.js';
+import { renderSlot, SLOTS } from './slots.js';
 
 /** Over a node, its badges and the foot's own distance. */
 const BADGES = 20;
-
-/** Types whose status leads to the panel of questions and threads. */
-const ASKING = new Set(['agent', 'ask a person', 'langgraph']);
-
-/** Types whose status leads to the panel of calls and dead letters. */
-const CALLING = /^(call|a2a send|mcp (tool|resource|prompt))$/;
 
 export function NodeFoot({ id }: { id: string }): JSX.Element {
   const { live } = useEditor();
@@ -30,6 +26,7 @@ export function NodeFoot({ id }: { id: string }): JSX.Element {
       {status ? <Status id={id} status={status} /> : null}
       <NodeFigures id={id} />
       <NodePlace id={id} />
+      {renderSlot(SLOTS.nodeFooters, { id })}
       {display ? <Preview id={id} display={display} /> : null}
     </div>
   );
@@ -37,40 +34,32 @@ export function NodeFoot({ id }: { id: string }): JSX.Element {
 
 /** Ends before the next node; the whole text is its tooltip. */
 function Status({ id, status }: { id: string; status: NodeStatus }): JSX.Element {
-  const { store, palette } = useEditor();
+  const { store, palette, ui } = useEditor();
   const maxWidth = useFootRoom(id);
   const type = builtinType(palette, store.getSnapshot().byId.get(id)?.type ?? '');
-  const Line = ASKING.has(type) ? QuestionsLink : CALLING.test(type) ? CallsLink : 'span';
-  return (
-    <Line className="vgd-status" data-testid={`status-${id}`} style={{ maxWidth }}>
-      {status.shape ? (
-        <i className={`vgd-mark vgd-mark-${status.shape}`} data-fill={status.fill} />
-      ) : null}
-      <span title={status.text}>{status.text}</span>
-    </Line>
-  );
-}
-
-function QuestionsLink(props: ComponentProps<'button'>): JSX.Element {
-  return <PanelLink {...props} panel="questions" title="Show the open questions and threads" />;
-}
-
-function CallsLink(props: ComponentProps<'button'>): JSX.Element {
-  return <PanelLink {...props} panel="calls" title="Show the calls and dead letters" />;
-}
-
-function PanelLink({
-  panel,
-  ...props
-}: ComponentProps<'button'> & { panel: 'questions' | 'calls' }): JSX.Element {
-  const { ui } = useEditor();
+  const panel = PANELS.find(({ statusLink }) => statusLink?.types.test(type));
+  const line = {
+    className: 'vgd-status',
+    'data-testid': `status-${id}`,
+    style: { maxWidth },
+    children: (
+      <>
+        {status.shape ? (
+          <i className={`vgd-mark vgd-mark-${status.shape}`} data-fill={status.fill} />
+        ) : null}
+        <span title={status.text}>{status.text}</span>
+      </>
+    )
+  };
+  if (!panel) return <span {...line} />;
   return (
     <button
-      {...props}
+      {...line}
       type="button"
+      title={panel.statusLink?.title}
       onClick={event => {
         event.stopPropagation();
-        ui.set({ panel });
+        ui.set({ panel: panel.id });
       }}
     />
   );

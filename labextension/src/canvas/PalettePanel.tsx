@@ -8,6 +8,7 @@ import { Icon } from './icons.js';
 import { PaletteItem } from './palette/PaletteItem.js';
 import { usePreferences } from './palette/preferences.js';
 import { rememberedIds, rememberIds } from './remembered.js';
+import { renderSlot, SLOTS } from './slots.js';
 
 const CLOSED = 'palette-closed';
 const FAVOURITES = 'favourites';
@@ -114,6 +115,7 @@ export function PalettePanel(): JSX.Element {
           Community nodes
         </button>
       ) : null}
+      {renderSlot(SLOTS.paletteFooters, {})}
     </aside>
   );
 }

@@ -3,53 +3,66 @@
 import { useEffect, useState, type JSX } from 'react';
 import { CommandButton } from './CommandButton.js';
 import { useEditor, useLive } from './context.js';
-import { BUTTONS } from './panels/index.js';
 import { Peers } from './presence/Peers.js';
 import { useRovingFocus } from './rovingFocus.js';
 import { useFolding } from './toolbar/folding.js';
 import { MoreMenu } from './toolbar/MoreMenu.js';
+import { commandOf } from './commands/index.js';
+import { panelButtons } from './panels/index.js';
 
-/** Ids of the commands that have a button; the sets are separated by gaps. */
-const SETS: readonly (readonly string[])[] = [
-  ['palette', 'run', 'deploy', 'deploy-to', 'schedule', 'stop', 'record', 'open-dashboard'],
+/** The first set of buttons, to which features add. */
+export const RUN_BUTTONS = [
+  'palette',
+  'run',
+  'deploy',
+  'deploy-to',
+  'schedule',
+  'stop',
+  'record',
+  'open-dashboard'
+].map(id => ({ id }));
+
+/** Ids of the other commands that have a button; the sets are separated by gaps. */
+const TOOLS: readonly (readonly string[])[] = [
   ['undo', 'redo'],
   ['tool-hand', 'tool-box', 'tool-lasso', 'tool-slice'],
   ['duplicate', 'disable', 'delete'],
   ['layout', 'search', 'list-commands']
 ];
-const PANELS = BUTTONS.map(({ id }): string => id);
 
-/** What goes last into the menu, the most important at the end; run, stop and deploy never do. */
-const IMPORTANT = [
-  'schedule',
-  'delete',
-  'search',
-  'redo',
-  'undo',
-  'debug',
-  'palette',
-  'open-dashboard'
-];
-const STAYING = ['run', 'stop', 'deploy'];
+/** See `ButtonSpec.priority`; the default is 0. */
+const PRIORITIES: Readonly<Record<string, number>> = {
+  delete: 20,
+  search: 30,
+  redo: 40,
+  undo: 50,
+  debug: 60,
+  palette: 70
+};
 
-/** What goes into the menu, in this order: tools that have a key, then panels, then the rest. */
-const FOLDING = [
-  ...[...SETS.slice(1).flat(), ...PANELS.toReversed(), ...(SETS[0] ?? [])].filter(
-    id => !IMPORTANT.includes(id) && !STAYING.includes(id)
-  ),
-  ...IMPORTANT
-];
+function toolbarLayout(): { sets: (readonly string[])[]; panels: string[]; folding: string[] } {
+  const first = RUN_BUTTONS.map(({ id }) => id);
+  const panels = panelButtons().map(({ id }) => id);
+  const priority = (id: string): number => commandOf(id).button?.priority ?? PRIORITIES[id] ?? 0;
+  // Among equals, tools that have a key go into the menu first, then panels, then the rest.
+  const folding = [...TOOLS.flat(), ...panels.toReversed(), ...first]
+    .filter(id => priority(id) < Infinity)
+    .sort((one, other) => priority(one) - priority(other));
+  return { sets: [first, ...TOOLS], panels, folding };
+}
 
 export function Toolbar(): JSX.Element {
+  const [{ sets, panels, folding }] = useState(toolbarLayout);
   const roving = useRovingFocus();
-  const folded = useFolding(roving.ref, FOLDING);
+  const folded = useFolding(roving.ref, folding);
   const news = useNews();
   const shown = (ids: readonly string[]): readonly string[] =>
     ids.filter(id => !folded.includes(id));
-  const inMenu = [...SETS, PANELS].map(ids => ids.filter(id => folded.includes(id)));
+  const inMenu = [...sets, panels].map(ids => ids.filter(id => folded.includes(id)));
   return (
     <div className="vgd-toolbar" role="toolbar" aria-label="Flow" {...roving}>
-      {SETS.map(shown)
+      {sets
+        .map(shown)
         .filter(ids => ids.length > 0)
         .map((ids, index) => (
           <span key={ids[0]} className="vgd-toolset">
@@ -61,7 +74,7 @@ export function Toolbar(): JSX.Element {
         ))}
       <span className="vgd-spring" />
       <Peers />
-      {shown(PANELS).map(id => (
+      {shown(panels).map(id => (
         <CommandButton key={id} id={id} news={id === 'debug' && news} />
       ))}
       {folded.length > 0 ? (

@@ -5,6 +5,15 @@ import type { Presence } from '../model/presence.js';
 import type { History } from '../model/revisions/history.js';
 import type { Extras } from './extras.js';
 
+/** Window event: packages were installed or removed, so whoever holds node types asks for them again. */
+export const PALETTE_CHANGED = 'vgd-palette-changed';
+
+/**
+ * An event of the document by which a canvas in a notebook looks for a form of jobs; `detail.path`
+ * is the file of the flow. Who has one cancels the event and opens it.
+ */
+export const SCHEDULING = 'vgd-scheduling';
+
 export interface Capabilities {
   readonly run: boolean;
   readonly stop: boolean;

@@ -1,7 +1,7 @@
 /** Icons as strokes on a 24 by 24 field; they take the colour of the text. */
 
 import type { JSX } from 'react';
-import { darkened, isPicture, nearestIcon } from './community/packageIcons.js';
+import { darkened, isPicture, nearestIcon } from './packageIcons.js';
 
 /** Path data by name. Names of node types' icons first, then those of the canvas's own buttons. */
 const PATHS: Readonly<Record<string, string>> = {

@@ -3,12 +3,6 @@
 import { reasonOf } from '../model/reason.js';
 import type { Scope } from './commands/command.js';
 
-/**
- * An event of the document by which a canvas in a notebook looks for a form of jobs; `detail.path`
- * is the file of the flow. Who has one cancels the event and opens it.
- */
-export const SCHEDULING = 'vgd-scheduling';
-
 export async function schedule({ host, live, ui }: Scope): Promise<void> {
   try {
     const isOpen = await host.schedule?.();

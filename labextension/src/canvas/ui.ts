@@ -1,6 +1,6 @@
 /** What the view itself remembers: open panels, the tab, the node whose form is open. */
 
-import { useCallback, useMemo, useState } from 'react';
+import { useCallback, useMemo, useState, type ReactNode } from 'react';
 import type { Point } from '../model/geometry.js';
 import type { Entry, WireEnds } from '../model/entry.js';
 import { NO_FILTER, type DebugFilter } from './debug/filter.js';
@@ -14,25 +14,8 @@ import type { Tested } from '../model/pins.js';
 /** What the left button of the mouse does on the empty canvas. */
 export type Tool = 'hand' | 'box' | 'lasso' | 'slice';
 
-export type Panel =
-  | 'form'
-  | 'help'
-  | 'debug'
-  | 'chat'
-  | 'output'
-  | 'history'
-  | 'peek'
-  | 'breakpoints'
-  | 'recording'
-  | 'contexts'
-  | 'questions'
-  | 'calls'
-  | 'trace'
-  | 'tests'
-  | 'outline'
-  | 'problems'
-  | 'config'
-  | 'find';
+/** `form`, or the id of a panel in `panels/index.ts`. */
+export type Panel = string;
 
 /** A message is asked for, to be handed to a node. */
 export interface Giving {
@@ -77,6 +60,7 @@ export type OpenDialog =
   | { readonly kind: 'schedule' }
   | { readonly kind: 'packages' }
   | { readonly kind: 'original'; readonly node: Entry; readonly onSaved: () => void }
+  | { readonly kind: 'feature'; readonly render: (dark: boolean) => ReactNode }
   | { readonly kind: 'cell'; readonly source: CellSource };
 
 /** What was clicked with the right button. */

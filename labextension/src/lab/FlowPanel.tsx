@@ -5,7 +5,7 @@ import { PathExt } from '@jupyterlab/coreutils';
 import type { DocumentRegistry } from '@jupyterlab/docregistry';
 import type { Contents, Session } from '@jupyterlab/services';
 import type { JSX } from 'react';
-import { PALETTE_CHANGED } from '../canvas/community/events.js';
+import { PALETTE_CHANGED } from '../canvas/host.js';
 import { calmSchedule } from '../canvas/schedule.js';
 import { FlowEditor, type CommandRunner } from '../canvas/FlowEditor.js';
 import { deploymentOf } from '../model/deploymentName.js';

@@ -2,6 +2,7 @@
 
 import { isObject, numberOf, objectsOf, textOf, type JsonObject } from './entry.js';
 import { urlsOf, type Urls } from './urls.js';
+import { ownerOf } from './spaces.js';
 
 const STATES = ['starting', 'running', 'degraded', 'waiting', 'stopped', 'failed'] as const;
 /** The state of the `condition`: a running flow is degraded while a node of it does not work. */
@@ -86,11 +87,6 @@ export function parseDeployment(item: Readonly<Record<string, unknown>>): Deploy
     copies: objectsOf(item['partitions']).map(parseCopy),
     problems: objectsOf(item['problems']).map(problem => textOf(problem['text']))
   };
-}
-
-/** Jupyter gives who comes with a token alone a random id in place of a name. */
-export function ownerOf(name: unknown): string {
-  return /^[0-9a-f]{32}$/.test(textOf(name)) ? '' : textOf(name);
 }
 
 function parseCopy(item: Readonly<Record<string, unknown>>): Copy {

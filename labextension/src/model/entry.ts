@@ -98,3 +98,15 @@ export interface WireEnds {
   readonly port: number;
   readonly target: string;
 }
+
+export function fieldsOf(data: unknown): Readonly<Record<string, unknown>> {
+  return isObject(data) ? data : {};
+}
+
+export function numberOrNull(value: unknown): number | null {
+  return typeof value === 'number' ? value : null;
+}
+
+export function textsOf(value: unknown): string[] {
+  return Array.isArray(value) ? value.map(textOf) : [];
+}

@@ -1,6 +1,6 @@
 /** Jobs and their runs, as the server tells of them (`vgd_kernel/model/job.py`). */
 
-import { ownerOf } from './cluster.js';
+import { ownerOf } from './spaces.js';
 import { isObject, numberOf, objectsOf, textOf, type Json, type JsonObject } from './entry.js';
 
 const RUN_STATES = ['queued', 'running', 'succeeded', 'failed', 'cancelled', 'skipped'] as const;

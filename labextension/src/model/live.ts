@@ -23,7 +23,6 @@ import type {
   StateFrame
 } from './frames.js';
 import { joinPiece } from './pieces.js';
-import type { Place } from './places.js';
 import type { ValueSource } from './value.js';
 
 /** Events that are kept; older ones are forgotten, the run's log has them all. */
@@ -78,6 +77,14 @@ export type Topic =
   | 'moment'
   | 'kept'
   | `node:${string}`;
+
+export interface Place {
+  /** Names of the partitions; more than one for nodes that listen to others. */
+  readonly partitions: readonly string[];
+  readonly workers: readonly string[];
+  /** Number of the first partition in the deployment: its colour. */
+  readonly color: number;
+}
 
 export interface LiveStore {
   /** Hears of changes of a topic; without one, of all changes. */

@@ -1,8 +1,7 @@
 /** How revisions did, and what a promotion changes (`openapi.yaml`: History, previewPromotion). */
 
-import { ownerOf } from './cluster.js';
-import { isObject, numberOf, objectsOf, textOf } from './entry.js';
-import { fieldsOf, numberOrNull, textsOf } from './operations/levels.js';
+import { ownerOf } from './spaces.js';
+import { fieldsOf, isObject, numberOf, numberOrNull, objectsOf, textOf, textsOf } from './entry.js';
 import { parseRollout, type Rollout } from './rollout.js';
 
 /** What the list of deployments says of one's rollout and fitness. */

@@ -2,14 +2,7 @@
 
 import { partitionsOf, type Deployment } from './cluster.js';
 import { isObject } from './entry.js';
-
-export interface Place {
-  /** Names of the partitions; more than one for nodes that listen to others. */
-  readonly partitions: readonly string[];
-  readonly workers: readonly string[];
-  /** Number of the first partition in the deployment: its colour. */
-  readonly color: number;
-}
+import type { Place } from './live.js';
 
 /**
  * @param homes Id of each node to the names of its partitions, as the server tells them

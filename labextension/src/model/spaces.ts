@@ -96,3 +96,8 @@ function joined(shares: readonly Share[]): Share[] {
 function objects(list: unknown): Readonly<Record<string, unknown>>[] {
   return Array.isArray(list) ? list.filter(isObject) : [];
 }
+
+/** Jupyter gives who comes with a token alone a random id in place of a name. */
+export function ownerOf(name: unknown): string {
+  return /^[0-9a-f]{32}$/.test(textOf(name)) ? '' : textOf(name);
+}

@@ -1,7 +1,6 @@
 /** The host of the notebook widget: commands and questions go to the kernel over the comm. */
 
-import type { Host } from '../canvas/host.js';
-import { SCHEDULING } from '../canvas/scheduling.js';
+import { SCHEDULING, type Host } from '../canvas/host.js';
 import { isObject, textOf, type JsonObject } from '../model/entry.js';
 import type { Presence } from '../model/presence.js';
 import { kernelHistory } from './history.js';

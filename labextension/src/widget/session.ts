@@ -1,8 +1,7 @@
 /** The flow of a live kernel: its document, what its run shows, and who else looks at it. */
 
-import { Asking, AskError } from '../canvas/asking.js';
-import { PALETTE_CHANGED } from '../canvas/community/events.js';
-import type { Host } from '../canvas/host.js';
+import { AskError, Asking } from '../canvas/asking.js';
+import { PALETTE_CHANGED, type Host } from '../canvas/host.js';
 import { calmSchedule } from '../canvas/schedule.js';
 import { isObject } from '../model/entry.js';
 import { FlowDoc } from '../model/flow.js';

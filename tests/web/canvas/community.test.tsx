@@ -1,7 +1,7 @@
 import { act, fireEvent, screen, waitFor, within } from '@testing-library/react';
 import { describe, expect, it, vi } from 'vitest';
-import { PALETTE_CHANGED } from '../../../labextension/src/canvas/community/events.js';
-import { nearestIcon } from '../../../labextension/src/canvas/community/packageIcons.js';
+import { PALETTE_CHANGED } from '../../../labextension/src/canvas/host.js';
+import { nearestIcon } from '../../../labextension/src/canvas/packageIcons.js';
 import type { Json } from '../../../labextension/src/model/entry.js';
 import { askedHost, type Answers } from '../askedHost.js';
 import { PALETTE } from '../samples.js';

@@ -11,11 +11,8 @@ import {
   timeline
 } from '../../../labextension/src/model/operations/charts.js';
 import { parseHealing } from '../../../labextension/src/model/operations/happenings.js';
-import {
-  parseRecording,
-  SERIES,
-  shareText
-} from '../../../labextension/src/model/operations/levels.js';
+import { parseRecording, SERIES } from '../../../labextension/src/model/operations/levels.js';
+import { shareText } from '../../../labextension/src/model/quantities.js';
 
 const NOW = 1_800_000_000;
 const FLOWS = [

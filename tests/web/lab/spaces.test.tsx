@@ -5,7 +5,7 @@ import { DeploymentHost } from '../../../labextension/src/lab/deployment.js';
 import { JobsView } from '../../../labextension/src/lab/jobs/JobsView.js';
 import { JobsStore } from '../../../labextension/src/lab/jobs/store.js';
 import { Copying } from '../../../labextension/src/lab/spaces/copying.js';
-import { Hub, HubContext } from '../../../labextension/src/lab/spaces/hub.js';
+import { Hub, HubContext } from '../../../labextension/src/lab/spaces.js';
 import { SpacesView } from '../../../labextension/src/lab/spaces/SpacesView.js';
 import { Live } from '../../../labextension/src/model/live.js';
 
@@ -37,6 +37,7 @@ const ANSWERS: Record<string, unknown> = {
 let changes: unknown[];
 const desk = {
   showCanvas: vi.fn(),
+  shareForm: vi.fn(),
   showSpaces: vi.fn(),
   openFile: vi.fn(),
   bring: (_: string, path: string) => Promise.resolve(`ben/${path}`)

@@ -9,7 +9,7 @@ import {
   type DeadLetter
 } from '../../model/calls.js';
 import { useEditor, useLive } from '../context.js';
-import { NodeLink, When } from '../people/parts.js';
+import { NodeLink, When } from '../watch/parts.js';
 import { ValueTree } from '../values/ValueTree.js';
 import { askOrSay, useAnswer } from '../watch/asking.js';
 

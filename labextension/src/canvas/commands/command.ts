@@ -27,6 +27,17 @@ export const GROUPS = [
 ] as const;
 export type CommandGroup = (typeof GROUPS)[number];
 
+/** How the button of a command looks and behaves. */
+export interface ButtonSpec {
+  /** Shown beside the icon. */
+  readonly text?: string;
+  readonly tone?: 'accent' | 'danger';
+  /** A narrow toolbar moves buttons into its menu from the lowest priority up; Infinity: never. */
+  readonly priority?: number;
+  /** The button is marked when a flow that runs in this place has been edited. */
+  readonly appliesEditsTo?: 'kernel' | 'deployment';
+}
+
 export interface EditorCommand {
   /** `verb-noun`; JupyterLab knows the command as `vgd:ID`, tests the button as `tool-ID`. */
   readonly id: string;
@@ -40,6 +51,9 @@ export interface EditorCommand {
   readonly nativeKey?: string;
   /** Context menus that offer the command. */
   readonly menus?: readonly MenuPlace[];
+  /** Id of the submenu that holds it, in the menus that have that submenu. */
+  readonly submenu?: string;
+  readonly button?: ButtonSpec;
   /** The command changes what stands on the tab: it is not enabled while the tab is locked. */
   readonly edits?: true;
   /** Absent: always. What is not offered is in no menu, list or toolbar. */

@@ -1,4 +1,4 @@
-/** All commands of the editor. A new one joins the table of its subject, or a new table here. */
+/** All commands of the editor. A new one joins the table of its subject, or of its feature. */
 
 import { COMMUNITY } from '../community/commands.js';
 import type { EditorCommand, Scope } from './command.js';
@@ -20,9 +20,9 @@ import { WIRES } from './wires.js';
 import { REGION_COMMANDS } from './regions.js';
 import { VIEW } from './view.js';
 import { WATCH } from './watch.js';
-import { PANELS } from '../panels/index.js';
+import { PANELS, type PanelSpec } from '../panels/index.js';
 
-export const COMMANDS: readonly EditorCommand[] = [
+export const COMMANDS: EditorCommand[] = [
   ...RUN,
   ...LOOK,
   ...EDIT,
@@ -40,24 +40,20 @@ export const COMMANDS: readonly EditorCommand[] = [
   ...REGION_COMMANDS,
   ...DEBUGGING,
   ...WATCH,
-  ...panelCommands()
+  ...PANELS.map(panelCommand)
 ];
-
-const BY_ID = new Map(COMMANDS.map(command => [command.id, command]));
-const BY_KEY = new Map(
-  COMMANDS.flatMap(command => (command.keys ?? []).map(chord => [chord, command] as const))
-);
 
 /** The command of an id that stands in this code. */
 export function commandOf(id: string): EditorCommand {
-  const command = BY_ID.get(id);
-  if (!command) throw new Error(`No command "${id}"; expected one of ${[...BY_ID.keys()].join()}.`);
+  const command = COMMANDS.find(each => each.id === id);
+  if (!command)
+    throw new Error(`No command "${id}"; expected one of ${COMMANDS.map(each => each.id).join()}.`);
   return command;
 }
 
 /** The command of a key chord such as `Mod+Shift+Z`. */
 export function commandOfKey(chord: string): EditorCommand | undefined {
-  return BY_KEY.get(chord);
+  return COMMANDS.find(({ keys }) => keys?.includes(chord));
 }
 
 /** What the context menu of a place offers. */
@@ -65,9 +61,9 @@ export function menuOf(place: MenuPlace, scope: Scope): MenuSection[] {
   return sectionsOf(COMMANDS, place, scope);
 }
 
-/** One switch per panel. */
-function panelCommands(): EditorCommand[] {
-  return PANELS.map(({ id, label, icon, keys }) => ({
+/** The command that toggles a panel. */
+export function panelCommand({ id, label, icon, keys }: PanelSpec): EditorCommand {
+  return {
     ...(keys ? { keys } : {}),
     id,
     label,
@@ -77,5 +73,5 @@ function panelCommands(): EditorCommand[] {
     run: ({ ui }) => {
       ui.set({ panel: ui.panel === id ? null : id });
     }
-  }));
+  };
 }

@@ -15,13 +15,13 @@ export interface Submenu {
 export type MenuSection = readonly (EditorCommand | Submenu)[];
 
 /** A submenu takes commands by their id, and what no other one names by their group. */
-interface Folding extends Omit<Submenu, 'commands'> {
+export interface Folding extends Omit<Submenu, 'commands'> {
   readonly ids?: readonly string[];
   readonly groups?: readonly CommandGroup[];
 }
 
 /** Menus that would be too long to be read; what is taken by no submenu stands at the first level. */
-const FOLDED: Partial<Record<MenuPlace, readonly Folding[]>> = {
+export const FOLDED: Partial<Record<MenuPlace, Folding[]>> = {
   node: [
     { id: 'for-run', label: 'Run and debug', icon: 'run', groups: ['Run', 'Debug'] },
     {
@@ -73,8 +73,8 @@ export function sectionsOf(
     command => command.menus?.includes(place) && isOffered(command, scope)
   );
   const foldings = FOLDED[place] ?? [];
-  const holder = ({ id, group }: EditorCommand): Folding | undefined =>
-    foldings.find(({ ids }) => ids?.includes(id)) ??
+  const holder = ({ id, group, submenu }: EditorCommand): Folding | undefined =>
+    foldings.find(folding => folding.id === submenu || folding.ids?.includes(id)) ??
     foldings.find(({ groups }) => groups?.includes(group));
   const submenus = foldings.flatMap((folding): MenuSection => {
     const { id, label, icon } = folding;

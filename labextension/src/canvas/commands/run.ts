@@ -14,6 +14,7 @@ export const RUN: readonly EditorCommand[] = [
     },
     group: 'Run',
     icon: 'run',
+    button: { text: 'Run', tone: 'accent', priority: Infinity, appliesEditsTo: 'kernel' },
     keys: ['Mod+Enter'],
     offered: ({ host }) => host.capabilities.run,
     run: scope => {
@@ -27,6 +28,7 @@ export const RUN: readonly EditorCommand[] = [
     label: 'Deploy this flow: the platform keeps it running',
     group: 'Run',
     icon: 'deploy',
+    button: { text: 'Deploy', tone: 'accent', priority: Infinity, appliesEditsTo: 'deployment' },
     offered: ({ host }) => host.capabilities.deploy,
     run: scope => {
       deployChecked(scope, () => {
@@ -50,6 +52,7 @@ export const RUN: readonly EditorCommand[] = [
     label: 'Schedule …',
     group: 'Flow',
     icon: 'clock',
+    button: { priority: 10 },
     menus: ['pane', 'tab'],
     offered: ({ host }) => host.schedule !== undefined && host.capabilities.schedule !== false,
     run: scope => {
@@ -62,6 +65,7 @@ export const RUN: readonly EditorCommand[] = [
       live.state().where === 'deployment' ? 'Stop the deployment' : 'Stop the run',
     group: 'Run',
     icon: 'stop',
+    button: { tone: 'danger', priority: Infinity },
     offered: ({ host }) => host.capabilities.stop,
     enabled: ({ live }) => live.state().running,
     run: ({ host }) => {

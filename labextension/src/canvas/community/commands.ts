@@ -22,6 +22,7 @@ export const COMMUNITY: readonly EditorCommand[] = [
     label: 'Open the dashboard',
     group: 'Run',
     icon: 'gauge',
+    button: { text: 'Dashboard', priority: 80 },
     offered: ({ host, snapshot }) =>
       host.capabilities.inspect === true && pagesOf(snapshot.entries).length > 0,
     enabled: ({ live }) => live.state().running,

@@ -1,9 +1,7 @@
 /** Events of the window by which a canvas reaches what is around it, and other canvases. */
 
 import type { JsonObject } from '../../model/entry.js';
-
-/** Packages were installed or removed: whoever holds node types asks for them again. */
-export const PALETTE_CHANGED = 'vgd-palette-changed';
+import { PALETTE_CHANGED } from '../host.js';
 
 /** A page of a flow is to be shown; who can show it cancels the event. */
 export const OPENING_PAGE = 'vgd-opening-page';

@@ -5,6 +5,7 @@ import {
   useId,
   useRef,
   useState,
+  type ComponentType,
   type DragEvent,
   type JSX,
   type KeyboardEvent
@@ -113,6 +114,20 @@ type ControlProps = FieldsProps & {
   readonly describedBy: string | undefined;
 };
 
+export type FeatureControlProps<Kind extends Field['kind']> = InputProps & {
+  readonly field: Field & { readonly kind: Kind };
+  /** The field's path in the config: `rules.0.column`. */
+  readonly path: string;
+  /** The values of the form or row that has the field. */
+  readonly draft: Draft;
+  readonly onDraft: (change: Draft) => void;
+};
+
+/** The controls that features provide. Without its control, a field is edited as JSON. */
+export const CONTROLS: {
+  readonly [Kind in Field['kind']]?: ComponentType<FeatureControlProps<Kind>>;
+} = {};
+
 function Control(props: ControlProps): JSX.Element {
   const { field, values, path, id, describedBy, findings, onChange } = props;
   const { entry } = useForm();
@@ -218,8 +233,20 @@ function Control(props: ControlProps): JSX.Element {
       );
     case 'table':
       return <TableInput {...common} field={field} path={path + field.key} neighbours={values} />;
-    case 'json':
-      return <JsonInput {...common} />;
+    default: {
+      const Input = (CONTROLS[field.kind] ?? JsonInput) as ComponentType<
+        FeatureControlProps<Field['kind']>
+      >;
+      return (
+        <Input
+          {...common}
+          field={field}
+          path={path + field.key}
+          draft={values}
+          onDraft={onChange}
+        />
+      );
+    }
   }
 }
 

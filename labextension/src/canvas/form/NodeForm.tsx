@@ -1,6 +1,6 @@
 /** The form of one entry: edits a draft; Done writes what changed as one step of undo. */
 
-import { useEffect, useMemo, useRef, useState, type JSX } from 'react';
+import { useEffect, useMemo, useRef, useState, type JSX, type ReactNode } from 'react';
 import { sameJson, type Entry, type Json } from '../../model/entry.js';
 import { secretsPlace, secretsSet, withSecrets } from '../../model/secrets.js';
 import { nodeLabel } from '../../model/labels.js';
@@ -14,6 +14,7 @@ import { PreviewPane } from './tables/PreviewPane.js';
 import { PreviewContext, usePreview } from './tables/usePreview.js';
 import { NO_PREVIEW } from '../../model/tables.js';
 import { reasonOf } from '../../model/reason.js';
+import { renderSlot, SLOTS } from '../slots.js';
 
 interface NodeFormProps {
   readonly entry: Entry;
@@ -27,7 +28,7 @@ interface NodeFormProps {
   readonly openForm: FormScope['openForm'];
 }
 
-export function NodeForm(props: NodeFormProps): JSX.Element | null {
+export function NodeForm(props: NodeFormProps): ReactNode {
   const { entry, fresh, hidden, onClose, openForm } = props;
   const { palette, actions, live, host, store, ui } = useEditor();
   const [before] = useState(() => editsLeft({ store, host }, entry));
@@ -124,9 +125,18 @@ export function NodeForm(props: NodeFormProps): JSX.Element | null {
     if (!fresh && !isTouched && secrets.size === 0) return '';
     return props.onTop ? done() : finish(); // below nothing else it stays open, to go on with
   });
-  if (hidden) return null; // its draft is kept
+  const provide = (inner: ReactNode): ReactNode =>
+    SLOTS.formProviders.reduce(
+      (children, Provider) => (
+        <Provider entry={entry} values={values}>
+          {children}
+        </Provider>
+      ),
+      inner
+    );
+  if (hidden) return provide(null); // its draft is kept
   const shown = parts.find(item => item.id === part) ?? parts[0];
-  return (
+  return provide(
     <form
       ref={form}
       className="vgd-form"
@@ -185,6 +195,12 @@ export function NodeForm(props: NodeFormProps): JSX.Element | null {
                   Original form …
                 </button>
               ) : null}
+              {shown.id === 'properties'
+                ? renderSlot(SLOTS.formActions, {
+                    node: { ...entry, ...kept(Object.entries(changes)) },
+                    onSaved: leave
+                  })
+                : null}
               <PreviewContext.Provider value={previewing?.preview ?? NO_PREVIEW}>
                 <shown.Body
                   key={shown.id}
@@ -202,6 +218,7 @@ export function NodeForm(props: NodeFormProps): JSX.Element | null {
       {previewing && shown?.id === 'properties' ? (
         <PreviewPane {...previewing} node={entry.id} />
       ) : null}
+      {shown?.id === 'properties' ? renderSlot(SLOTS.formFooters, { node: entry.id }) : null}
       {host.readOnly === undefined ? (
         <Foot
           count={findings.length}

@@ -2,7 +2,6 @@
 
 import type { ComponentType } from 'react';
 import type { Graph } from '../graph.js';
-import type { PanelId } from './index.js';
 import { HelpPanel } from '../HelpPanel.js';
 import { OutputPanel } from '../OutputPanel.js';
 import { ChatPanel } from '../chat/ChatPanel.js';
@@ -21,7 +20,9 @@ import { FindPanel } from './FindPanel.js';
 import { OutlinePanel } from './OutlinePanel.js';
 import { ProblemsPanel } from './ProblemsPanel.js';
 
-export const BODIES: Readonly<Record<PanelId, ComponentType<{ readonly graph: Graph }>>> = {
+export type PanelBody = ComponentType<{ readonly graph: Graph }>;
+
+export const BODIES: Record<string, PanelBody> = {
   help: HelpPanel,
   debug: DebugPanel,
   peek: PeekPanel,

@@ -2,10 +2,8 @@
 
 import type { Panel } from '../ui.js';
 
-export type PanelId = Exclude<Panel, 'form'>;
-
 export interface PanelSpec {
-  readonly id: PanelId;
+  readonly id: Panel;
   readonly title: string;
   /** What the button and the command are called. */
   readonly label: string;
@@ -13,9 +11,11 @@ export interface PanelSpec {
   /** Panels of a family stand side by side as tabs; the first has the button. */
   readonly family?: 'watch' | 'lists';
   readonly keys?: readonly string[];
+  /** Makes the status below nodes of these types a link to the panel. */
+  readonly statusLink?: { readonly types: RegExp; readonly title: string };
 }
 
-export const PANELS: readonly PanelSpec[] = [
+export const PANELS: PanelSpec[] = [
   { id: 'help', title: 'Help', label: 'Help', icon: 'info' },
   {
     id: 'debug',
@@ -57,9 +57,23 @@ export const PANELS: readonly PanelSpec[] = [
     title: 'Questions',
     label: 'Open questions and threads',
     icon: 'person',
-    family: 'watch'
+    family: 'watch',
+    statusLink: {
+      types: /^(agent|ask a person|langgraph)$/,
+      title: 'Show the open questions and threads'
+    }
   },
-  { id: 'calls', title: 'Calls', label: 'Calls and dead letters', icon: 'plug', family: 'watch' },
+  {
+    id: 'calls',
+    title: 'Calls',
+    label: 'Calls and dead letters',
+    icon: 'plug',
+    family: 'watch',
+    statusLink: {
+      types: /^(call|a2a send|mcp (tool|resource|prompt))$/,
+      title: 'Show the calls and dead letters'
+    }
+  },
   { id: 'trace', title: 'Trace', label: 'The way of a message', icon: 'path', family: 'watch' },
   {
     id: 'tests',
@@ -90,10 +104,12 @@ export const PANELS: readonly PanelSpec[] = [
 ];
 
 /** Panels that have a button in the toolbar: of a family the first. */
-export const BUTTONS: readonly PanelSpec[] = PANELS.filter(
-  (panel, index) =>
-    !panel.family || PANELS.findIndex(({ family }) => family === panel.family) === index
-);
+export function panelButtons(): PanelSpec[] {
+  return PANELS.filter(
+    (panel, index) =>
+      !panel.family || PANELS.findIndex(({ family }) => family === panel.family) === index
+  );
+}
 
 /** Whether a panel lists what is in the flow: a form that is opened from it leads back to it. */
 export function isList(panel: Panel): boolean {

@@ -6,7 +6,7 @@ import { reasonOf } from '../../model/reason.js';
 import type { OpenQuestion } from '../../model/threads.js';
 import { useEditor } from '../context.js';
 import { ValueTree } from '../values/ValueTree.js';
-import { NodeLink, When } from './parts.js';
+import { NodeLink, When } from '../watch/parts.js';
 
 export function QuestionCard(props: {
   readonly question: OpenQuestion;

@@ -7,7 +7,7 @@ import { useEditor } from '../context.js';
 import { Icon } from '../icons.js';
 import { ValueTree } from '../values/ValueTree.js';
 import { askOrSay, useAnswer } from '../watch/asking.js';
-import { NodeLink, useNodeName, When } from './parts.js';
+import { NodeLink, useNodeName, When } from '../watch/parts.js';
 
 /** The checkpoints of a thread are looked up again so often while it is unfolded. */
 const EVERY_MS = 1000;

@@ -5,7 +5,7 @@ import { numberOf, objectsOf, textOf, type Json } from '../../model/entry.js';
 import { endOf, wayOf, type Step } from '../../model/trace.js';
 import { useEditor, useLive } from '../context.js';
 import { durationText } from '../overlay/figures.js';
-import { NodeLink, useNodeName, When } from '../people/parts.js';
+import { NodeLink, useNodeName, When } from '../watch/parts.js';
 import type { Followed } from '../ui.js';
 import { useAnswer } from '../watch/asking.js';
 

@@ -2,13 +2,8 @@
 
 import { useEffect, useState, type JSX } from 'react';
 import { momentText, spanText } from '../../model/moment.js';
-import {
-  countText,
-  fieldsOf,
-  numberOrNull,
-  shareText,
-  UNKNOWN
-} from '../../model/operations/levels.js';
+import { countText, shareText, UNKNOWN } from '../../model/quantities.js';
+import { fieldsOf, numberOrNull } from '../../model/entry.js';
 import { parseOutcomes } from '../../model/outcomes.js';
 import { reasonOf } from '../../model/reason.js';
 import { useCluster, useClusterStore, type PageProps } from './store.js';

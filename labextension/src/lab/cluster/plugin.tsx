@@ -9,8 +9,7 @@ import { ICommandPalette } from '@jupyterlab/apputils';
 import { LabIcon } from '@jupyterlab/ui-components';
 import { Api } from '../api.js';
 import { addSidePanel, SidePanel } from '../sidebar/SidePanel.js';
-import { HubContext, type Hub } from '../spaces/hub.js';
-import { IHub } from '../spaces/token.js';
+import { HubContext, IHub, type Hub } from '../spaces.js';
 import { ClusterView } from './ClusterView.js';
 import { ClusterStore } from './store.js';
 

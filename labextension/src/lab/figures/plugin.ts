@@ -4,7 +4,7 @@ import type { JupyterFrontEnd, JupyterFrontEndPlugin } from '@jupyterlab/applica
 import { DRAWING_FIGURE, type FigureRequest } from '../../canvas/Figure.js';
 import { isObject, objectsOf } from '../../model/entry.js';
 import { Api } from '../api.js';
-import { plotlyLoader, type Plotly } from '../operations/Plot.js';
+import { plotlyLoader, type Plotly } from './plotly.js';
 
 /** A lower box is the picture below a node: no title, no legend, nothing to point at. */
 const SMALL_PX = 150;

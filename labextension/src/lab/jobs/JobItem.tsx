@@ -9,7 +9,6 @@ import { Pages } from '../sidebar/Pages.js';
 import { Removing } from '../sidebar/Removing.js';
 import { Refused } from '../sidebar/Refused.js';
 import { useChange, type Change } from '../sidebar/useChange.js';
-import { useSharePage } from '../spaces/sharePage.js';
 import { Backfill } from './Backfill.js';
 import { Bar } from './Bar.js';
 import { Comparison } from './Comparison.js';
@@ -17,6 +16,7 @@ import { ReportLink } from './ReportLink.js';
 import { Results } from './Results.js';
 import { Runs } from './RunItem.js';
 import { useJobs, useJobsStore } from './store.js';
+import { useSharePage } from '../spaces.js';
 
 export function JobItem({ job }: { readonly job: Job }): JSX.Element {
   const { name, target, problem, when, paused, nextRun, lastRun, owner } = job;

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'react';
 import { Icon } from '../../canvas/icons.js';
-import { useHub } from '../spaces/hub.js';
+import { useHub } from '../spaces.js';
 import { useJobsStore } from './store.js';
 
 export function ReportLink(props: { readonly job: string; readonly run?: string }): JSX.Element {

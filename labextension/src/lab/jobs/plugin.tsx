@@ -7,14 +7,13 @@ import {
 } from '@jupyterlab/application';
 import { ICommandPalette } from '@jupyterlab/apputils';
 import { LabIcon } from '@jupyterlab/ui-components';
-import { SCHEDULING } from '../../canvas/scheduling.js';
+import { SCHEDULING } from '../../canvas/host.js';
 import { parsePermissions } from '../../model/spaces.js';
 import { Api } from '../api.js';
 import { CATEGORY } from '../commands.js';
 import { addSidePanel, SidePanel } from '../sidebar/SidePanel.js';
-import { HubContext, type Hub } from '../spaces/hub.js';
-import { IHub } from '../spaces/token.js';
-import { chosenInBrowser, openInFront } from './chosenFile.js';
+import { HubContext, IHub, type Hub } from '../spaces.js';
+import { chosenInBrowser, openInFront } from '../chosenFile.js';
 import { JobsView } from './JobsView.js';
 import { JobsStore } from './store.js';
 

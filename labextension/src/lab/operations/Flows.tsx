@@ -2,10 +2,8 @@
 
 import { useState, type JSX } from 'react';
 import { Icon } from '../../canvas/icons.js';
+import { bytesText, countText, latencyText } from '../../model/quantities.js';
 import {
-  bytesText,
-  countText,
-  latencyText,
   SERIES,
   sinceFirst,
   type FlowRow,

@@ -4,38 +4,11 @@ import { createContext, useContext, useEffect, useRef, useState, type JSX } from
 import { secondsOf, type Figure } from '../../model/operations/charts.js';
 import { objectsOf } from '../../model/entry.js';
 import { reasonOf } from '../../model/reason.js';
-
-interface Drawn extends HTMLElement {
-  on(event: string, listener: (details: Readonly<Record<string, unknown>>) => void): void;
-}
-
-export interface Plotly {
-  react(element: HTMLElement, data: unknown, layout: unknown, config: unknown): Promise<Drawn>;
-  purge(element: HTMLElement): void;
-}
+import type { Plotly } from '../figures/plotly.js';
 
 export const PlotlyContext = createContext<() => Promise<Plotly>>(() =>
   Promise.reject(new Error('There is no Plotly here.'))
 );
-
-/** Returns what runs the script of Plotly, once; after a failure it tries again. */
-export function plotlyLoader(fetchScript: () => Promise<Blob>): () => Promise<Plotly> {
-  let loading: Promise<Plotly> | null = null;
-  const load = async (): Promise<Plotly> => {
-    const url = URL.createObjectURL(await fetchScript());
-    try {
-      await import(/* webpackIgnore: true */ url);
-    } finally {
-      URL.revokeObjectURL(url);
-    }
-    return (window as unknown as { Plotly: Plotly }).Plotly;
-  };
-  return () =>
-    (loading ??= load().catch((error: unknown) => {
-      loading = null;
-      throw error;
-    }));
-}
 
 const CONFIG = { displayModeBar: false, doubleClick: false, showTips: false };
 

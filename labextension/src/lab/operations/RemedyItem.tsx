@@ -1,9 +1,8 @@
 /** What healing did, or would do, in its own sentence; and the person's say in it. */
 
 import { useState, type JSX } from 'react';
-import { textOf } from '../../model/entry.js';
+import { fieldsOf, textOf } from '../../model/entry.js';
 import type { Remedy } from '../../model/operations/happenings.js';
-import { fieldsOf } from '../../model/operations/levels.js';
 import { Refused } from '../sidebar/Refused.js';
 import { useChange } from '../sidebar/useChange.js';
 import { Ask } from './Ask.js';

@@ -1,9 +1,8 @@
 /** Messages that were set aside as poison: a person reads, mends and sends them again. */
 
 import { useCallback, useState, type JSX } from 'react';
-import { isObject, numberOf, objectsOf, textOf } from '../../model/entry.js';
+import { fieldsOf, isObject, numberOf, objectsOf, textOf } from '../../model/entry.js';
 import { momentText } from '../../model/moment.js';
-import { fieldsOf } from '../../model/operations/levels.js';
 import { reasonOf } from '../../model/reason.js';
 import { Item } from '../sidebar/Item.js';
 import { Refused } from '../sidebar/Refused.js';

@@ -2,14 +2,8 @@
 
 import type { JSX } from 'react';
 import { spanText } from '../../model/moment.js';
-import {
-  countText,
-  latencyText,
-  shareText,
-  UNKNOWN,
-  type FlowRow,
-  type Health
-} from '../../model/operations/levels.js';
+import { countText, latencyText, shareText, UNKNOWN } from '../../model/quantities.js';
+import type { FlowRow, Health } from '../../model/operations/levels.js';
 import { useOperations } from './store.js';
 
 type Tile = readonly [title: string, value: string, note: string, health?: Health | undefined];

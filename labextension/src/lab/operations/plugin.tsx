@@ -12,7 +12,8 @@ import { Api } from '../api.js';
 import { CATEGORY, NO_ARGUMENTS } from '../commands.js';
 import { SidePanel } from '../sidebar/SidePanel.js';
 import { OperationsView } from './OperationsView.js';
-import { PlotlyContext, plotlyLoader } from './Plot.js';
+import { PlotlyContext } from './Plot.js';
+import { plotlyLoader } from '../figures/plotly.js';
 import { OperationsStore } from './store.js';
 
 const COMMAND = 'vgd:show-operations';

@@ -12,7 +12,7 @@ import { useDeploymentsOf, useJobsOf } from './stores.js';
 import { isObject, textOf } from '../../model/entry.js';
 import { momentText } from '../../model/moment.js';
 import { useRepeated } from '../sidebar/useRepeated.js';
-import type { Hub } from './hub.js';
+import type { Hub } from '../spaces.js';
 import type { Space } from '../../model/spaces.js';
 
 interface SpaceProps {

@@ -5,9 +5,9 @@ import { Icon } from '../../canvas/icons.js';
 import { isObject } from '../../model/entry.js';
 import { reasonOf } from '../../model/reason.js';
 import { groupsWith, parseShares, type Share } from '../../model/spaces.js';
-import type { Hub } from './hub.js';
+import type { Hub, Shareable } from '../spaces.js';
 
-type Kind = 'job' | 'deployment' | 'flow';
+type Kind = Shareable['kind'];
 
 /** The kind and level of a share, in words; what the one who shares must have; what it means. */
 type Level = readonly [value: string, words: string, needs: string, about: string];
@@ -33,15 +33,7 @@ const LEVELS: Readonly<Record<Kind, readonly Level[]>> = {
   ]
 };
 
-export function ShareForm(props: {
-  readonly hub: Hub;
-  /** Where the thing is; empty: in one's own space. */
-  readonly space: string;
-  readonly kind: Kind;
-  readonly name: string;
-  /** Of the one who shares. */
-  readonly permissions: ReadonlySet<string>;
-}): JSX.Element {
+export function ShareForm(props: Shareable): JSX.Element {
   const { hub, space, kind, name, permissions } = props;
   const id = useId();
   const levels = LEVELS[kind].filter(([, , needs]) => permissions.has(needs));

@@ -9,7 +9,7 @@ import { JobForm } from '../jobs/form/JobForm.js';
 import { JobItem } from '../jobs/JobItem.js';
 import { JobsContext } from '../jobs/store.js';
 import { GuestContext, useSide } from '../sidebar/store.js';
-import type { Hub } from './hub.js';
+import type { Hub } from '../spaces.js';
 import { useDeploymentsOf, useJobsOf } from './stores.js';
 
 interface SharedProps {

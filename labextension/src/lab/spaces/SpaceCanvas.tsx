@@ -15,7 +15,7 @@ import { DeploymentHost } from '../deployment.js';
 import { deploymentName } from '../../model/deploymentName.js';
 import { flowIcon } from '../icon.js';
 import { StillFlow } from '../output/stillFlow.js';
-import type { Shown } from './hub.js';
+import type { Shown } from '../spaces.js';
 
 export class SpaceCanvas extends ReactWidget {
   private readonly live = new Live(calmSchedule());

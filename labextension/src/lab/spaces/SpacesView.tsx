@@ -4,7 +4,7 @@ import type { JSX } from 'react';
 import { Answering, Section } from '../sidebar/Section.js';
 import { useSide } from '../sidebar/store.js';
 import { GroupSpace } from './GroupSpace.js';
-import { HubContext, type Hub } from './hub.js';
+import { HubContext, type Hub } from '../spaces.js';
 import { SharedBy } from './SharedBy.js';
 
 export function SpacesView({ hub }: { readonly hub: Hub }): JSX.Element {

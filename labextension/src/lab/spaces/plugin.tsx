@@ -18,13 +18,12 @@ import { reasonOf } from '../../model/reason.js';
 import { groupsWith } from '../../model/spaces.js';
 import { Api } from '../api.js';
 import { CATEGORY, NO_ARGUMENTS } from '../commands.js';
-import { allChosenInBrowser, chosenInBrowser, openInFront } from '../jobs/chosenFile.js';
+import { allChosenInBrowser, chosenInBrowser, openInFront } from '../chosenFile.js';
 import { addSidePanel, SidePanel } from '../sidebar/SidePanel.js';
 import { CONFIRMING, LabDesk, PANEL } from './desk.js';
-import { Hub } from './hub.js';
+import { Hub, IHub } from '../spaces.js';
 import { ShareForm } from './ShareForm.js';
 import { SpacesView } from './SpacesView.js';
-import { IHub } from './token.js';
 
 const SHARE = 'vgd:share-flow';
 

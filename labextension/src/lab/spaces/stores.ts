@@ -4,7 +4,7 @@ import { useEffect, useMemo } from 'react';
 import { ClusterStore } from '../cluster/store.js';
 import { JobsStore } from '../jobs/store.js';
 import { useSide, type SideStore } from '../sidebar/store.js';
-import type { Hub } from './hub.js';
+import type { Hub } from '../spaces.js';
 
 export function useJobsOf(hub: Hub, space: string): JobsStore {
   const store = useMemo(

@@ -1,8 +1,15 @@
 /** Alerts, incidents and revisions as one list, and what else healing and history tell. */
 
-import { isObject, numberOf, objectsOf, textOf } from '../entry.js';
-import { ownerOf } from '../cluster.js';
-import { fieldsOf, numberOrNull, textsOf } from './levels.js';
+import {
+  fieldsOf,
+  isObject,
+  numberOf,
+  numberOrNull,
+  objectsOf,
+  textOf,
+  textsOf
+} from '../entry.js';
+import { ownerOf } from '../spaces.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 

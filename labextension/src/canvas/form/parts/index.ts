@@ -18,6 +18,7 @@ import { subflowPart } from './Subflow.js';
 import { tabPart } from './Tab.js';
 import { reasonOf } from '../../../model/reason.js';
 import type { FormPart } from '../form.js';
+import { SLOTS } from '../../slots.js';
 
 const NOTHING: Findings = new Map();
 const fine = (): Findings => NOTHING;
@@ -43,11 +44,12 @@ const appearance: FormPart = {
 const inputs: FormPart = { id: 'inputs', title: 'Inputs', Body: SubflowInputs, check: fine };
 
 export function partsOf(entry: Entry, palette: Palette, snapshot: FlowSnapshot): FormPart[] {
+  const added = SLOTS.formParts.filter(part => part.appliesTo(entry, snapshot));
   switch (entry.type) {
     case 'tab':
-      return [tabPart, environment, description, placementPart];
+      return [tabPart, environment, description, placementPart, ...added];
     case 'group':
-      return [groupPart, environment, ...placing(entry, snapshot)];
+      return [groupPart, environment, ...placing(entry, snapshot), ...added];
     case 'subflow':
       return [subflowPart, inputs, description, appearance];
   }
@@ -57,7 +59,8 @@ export function partsOf(entry: Entry, palette: Palette, snapshot: FlowSnapshot):
       subflow ? instancePart(subflow) : rawPart('Its subflow is not in this flow.'),
       description,
       appearance,
-      ...placing(entry, snapshot)
+      ...placing(entry, snapshot),
+      ...added
     ];
   }
   const type = palette.get(entry.type);
@@ -65,7 +68,7 @@ export function partsOf(entry: Entry, palette: Palette, snapshot: FlowSnapshot):
   const schema = readSchema(type.schema);
   if (!schema.fields) return [rawPart(schema.broken)];
   const parts = [propertiesPart(schema.fields, type), description];
-  return type.config ? parts : [...parts, appearance, ...placing(entry, snapshot)];
+  return type.config ? parts : [...parts, appearance, ...placing(entry, snapshot), ...added];
 }
 
 /** Instances of subflows run as a whole: what stands inside has no place of its own. */

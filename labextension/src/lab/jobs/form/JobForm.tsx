@@ -21,7 +21,7 @@ import { groupsWith } from '../../../model/spaces.js';
 import type { Findings } from '../../../model/validate.js';
 import { ApiError } from '../../api.js';
 import { useIsGuest } from '../../sidebar/store.js';
-import { useHub, type Hub } from '../../spaces/hub.js';
+import { useHub, type Hub } from '../../spaces.js';
 import { useJobsStore, type Draft } from '../store.js';
 import { NotifyFields } from './NotifyFields.js';
 import { ParameterFields, useParameters } from './ParameterFields.js';

@@ -1,6 +1,6 @@
 /** Icons of community nodes: a picture of their package, or the nearest of ours. */
 
-import { iconOf } from '../nodeIcon.js';
+import { iconOf } from './nodeIcon.js';
 
 /** Our icon to words in names of Font Awesome and of Node-RED that mean about the same. */
 const NEAREST: readonly (readonly [string, RegExp])[] = [

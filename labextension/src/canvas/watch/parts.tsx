@@ -1,4 +1,4 @@
-/** What questions and threads both show: a node by its name, and a time. */
+/** What several panels show: a node by its name, and a time. */
 
 import type { JSX } from 'react';
 import type { Entry } from '../../model/entry.js';

@@ -1,9 +1,10 @@
 /** What the panels know of the hub: one's spaces, the addresses of reports, the way to a canvas. */
 
-import { createContext, useContext, useSyncExternalStore } from 'react';
-import { parseBelonging, type Belonging } from '../../model/spaces.js';
-import type { Api } from '../api.js';
-import { SideStore } from '../sidebar/store.js';
+import { createContext, useContext, useSyncExternalStore, type ReactNode } from 'react';
+import { Token } from '@lumino/coreutils';
+import { parseBelonging, type Belonging } from '../model/spaces.js';
+import type { Api } from './api.js';
+import { SideStore, type Requests } from './sidebar/store.js';
 
 /** A flow file or a deployment of a space, to be shown on a canvas. */
 export interface Shown {
@@ -15,9 +16,20 @@ export interface Shown {
   readonly permissions: ReadonlySet<string>;
 }
 
-/** What JupyterLab does for the panels. */
+export interface Shareable {
+  readonly hub: Hub;
+  /** Where the thing is; empty: in one's own space. */
+  readonly space: string;
+  readonly kind: 'job' | 'deployment' | 'flow';
+  readonly name: string;
+  /** Of the one who shares. */
+  readonly permissions: ReadonlySet<string>;
+}
+
+/** What JupyterLab does for the panels; the feature that provides `IHub` implements it. */
 export interface Desk {
   showCanvas(shown: Shown): void;
+  shareForm(thing: Shareable): ReactNode;
   /** Opens the panel of the spaces. */
   showSpaces(): void;
   /** Opens a copy of a group's file. */
@@ -74,4 +86,20 @@ export function useHub(): Hub | null {
     () => hub !== null && hub.getSnapshot().spaces.length > 0
   );
   return isThere ? hub : null;
+}
+
+/** By this the other plug-ins get the hub. */
+export const IHub = new Token<Hub>('@visualgriddev/labextension:hub');
+
+/** The "Share" page of a job or a deployment, for `Pages`; none outside of a hub, and for who may not share. */
+export function useSharePage(
+  { api }: { readonly api: Requests },
+  kind: 'job' | 'deployment',
+  name: string,
+  permissions: ReadonlySet<string>
+): (readonly [string, string, () => ReactNode])[] {
+  const hub = useHub();
+  if (!hub || !permissions.has('spaces:share')) return [];
+  const thing = { hub, space: api.space ?? '', kind, name, permissions };
+  return [['share', 'Share', () => hub.desk.shareForm(thing)]];
 }

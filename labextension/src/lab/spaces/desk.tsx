@@ -2,12 +2,14 @@
 
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import { Dialog, Notification, showDialog, type IThemeManager } from '@jupyterlab/apputils';
+import type { JSX } from 'react';
 import { reasonOf } from '../../model/reason.js';
 import type { Belonging } from '../../model/spaces.js';
 import type { Api } from '../api.js';
 import { Copying } from './copying.js';
-import type { Desk, Shown } from './hub.js';
+import type { Desk, Shareable, Shown } from '../spaces.js';
 import { SpaceCanvas } from './SpaceCanvas.js';
+import { ShareForm } from './ShareForm.js';
 
 export const PANEL = 'vgd-spaces';
 
@@ -24,6 +26,10 @@ export class LabDesk implements Desk {
     private readonly belonging: () => Belonging
   ) {
     this.copying = new Copying(app.serviceManager.contents, api);
+  }
+
+  shareForm(thing: Shareable): JSX.Element {
+    return <ShareForm {...thing} />;
   }
 
   showSpaces(): void {

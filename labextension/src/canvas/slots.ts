@@ -1,0 +1,58 @@
+/** The places in the editor where features render components of their own. */
+
+import { createElement, type ComponentType, type ReactNode } from 'react';
+import type { Entry } from '../model/entry.js';
+import type { FlowSnapshot } from '../model/flow.js';
+import type { Draft, FormPart } from './form/form.js';
+
+export interface FormProps {
+  readonly entry: Entry;
+  readonly values: Draft;
+}
+
+export interface FormActionProps {
+  /** The entry with the changes made in the form. */
+  readonly node: Entry;
+  /** Closes the form, after something else has saved the entry. */
+  readonly onSaved: () => void;
+}
+
+export interface Slots {
+  /** Below the toolbar. */
+  readonly bars: ComponentType[];
+  /** Over the stage, above the notices. */
+  readonly banners: ComponentType[];
+  /** Below the node types of the palette. */
+  readonly paletteFooters: ComponentType[];
+  /** Below each node, after its metrics. */
+  readonly nodeFooters: ComponentType<{ readonly id: string }>[];
+  /** Around a form, to provide a context to its fields and footers. */
+  readonly formProviders: ComponentType<FormProps & { readonly children: ReactNode }>[];
+  /** Above the properties of a node. */
+  readonly formActions: ComponentType<FormActionProps>[];
+  /** Below the properties of a node. */
+  readonly formFooters: ComponentType<{ readonly node: string }>[];
+  /** The last tabs in the form of a tab, group or node. */
+  readonly formParts: (FormPart & {
+    readonly appliesTo: (entry: Entry, snapshot: FlowSnapshot) => boolean;
+  })[];
+}
+
+/** Filled by `installFeatures`. */
+export const SLOTS: Slots = {
+  bars: [],
+  banners: [],
+  paletteFooters: [],
+  nodeFooters: [],
+  formProviders: [],
+  formActions: [],
+  formFooters: [],
+  formParts: []
+};
+
+export function renderSlot<Props extends object>(
+  components: readonly ComponentType<Props>[],
+  props: Props
+): ReactNode {
+  return components.map((component, key) => createElement(component, { ...props, key }));
+}

@@ -1,0 +1,29 @@
+/** Loads Plotly from the server on first use. */
+
+export interface Plotly {
+  react(element: HTMLElement, data: unknown, layout: unknown, config: unknown): Promise<Drawn>;
+  purge(element: HTMLElement): void;
+}
+
+/** Returns what runs the script of Plotly, once; after a failure it tries again. */
+export function plotlyLoader(fetchScript: () => Promise<Blob>): () => Promise<Plotly> {
+  let loading: Promise<Plotly> | null = null;
+  const load = async (): Promise<Plotly> => {
+    const url = URL.createObjectURL(await fetchScript());
+    try {
+      await import(/* webpackIgnore: true */ url);
+    } finally {
+      URL.revokeObjectURL(url);
+    }
+    return (window as unknown as { Plotly: Plotly }).Plotly;
+  };
+  return () =>
+    (loading ??= load().catch((error: unknown) => {
+      loading = null;
+      throw error;
+    }));
+}
+
+interface Drawn extends HTMLElement {
+  on(event: string, listener: (details: Readonly<Record<string, unknown>>) => void): void;
+}
