@@ -1,13 +1,8 @@
 /** What the Mesh panel shows: the live picture, or one of the last day. */
 
-import {
-  parseHistory,
-  parsePicture,
-  type MeshHistory,
-  type MeshPicture
-} from '../../model/mesh.js';
-import { reasonOf } from '../../model/reason.js';
-import { SideStore, type Requests } from '../sidebar/store.js';
+import { parseHistory, parsePicture, type MeshHistory, type MeshPicture } from '../model/mesh.js';
+import { reasonOf } from '../../../model/reason.js';
+import { SideStore, type Requests } from '../../../lab/sidebar/store.js';
 
 export interface MeshFacts {
   readonly live: MeshPicture;

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
-import { parsePicture } from '../../../labextension/src/model/mesh.js';
-import { layOutMesh, spread } from '../../../labextension/src/model/meshLayout.js';
+import { parsePicture } from '../../../../../labextension/src/features/mesh/model/mesh.js';
+import {
+  layOutMesh,
+  spread
+} from '../../../../../labextension/src/features/mesh/model/meshLayout.js';
 
 function workers(count: number) {
   const machines = Array.from({ length: count }, (_, index) => ({

@@ -1,10 +1,10 @@
 /** One machine of the mesh: what it is, what runs there, and how it reaches the others. */
 
 import type { JSX } from 'react';
-import { rateText } from '../../canvas/overlay/figures.js';
-import { shortName, type Machine, type MeshPicture } from '../../model/mesh.js';
-import { Facts } from '../sidebar/Facts.js';
-import { Section } from '../sidebar/Section.js';
+import { rateText } from '../../../canvas/overlay/figures.js';
+import { shortName, type Machine, type MeshPicture } from '../model/mesh.js';
+import { Facts } from '../../../lab/sidebar/Facts.js';
+import { Section } from '../../../lab/sidebar/Section.js';
 import { clockText, latencyText, lossText, pathText, roleText } from './texts.js';
 
 interface DetailsProps {

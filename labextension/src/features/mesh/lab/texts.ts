@@ -1,7 +1,7 @@
 /** Figures of the mesh as texts. */
 
-import { durationText, percentText, rateText } from '../../canvas/overlay/figures.js';
-import type { Machine, MeshLink } from '../../model/mesh.js';
+import { durationText, percentText, rateText } from '../../../canvas/overlay/figures.js';
+import type { Machine, MeshLink } from '../model/mesh.js';
 
 export function latencyText({ latencyS }: MeshLink): string {
   return latencyS === null ? '' : durationText(latencyS * 1e6);

@@ -1,14 +1,14 @@
 /** A deployment that was reached from a machine: as it is now, its log, and its file. */
 
 import { useCallback, useEffect, useMemo, useState, type JSX } from 'react';
-import { isObject, objectsOf, textOf } from '../../model/entry.js';
-import { DeploymentItem } from '../cluster/DeploymentItem.js';
-import { LogLines } from '../cluster/LogLines.js';
-import { ClusterContext, ClusterStore } from '../cluster/store.js';
-import { deploymentOf } from '../../model/deploymentName.js';
-import { useSide } from '../sidebar/store.js';
-import { useChange } from '../sidebar/useChange.js';
-import { useRepeated } from '../sidebar/useRepeated.js';
+import { isObject, objectsOf, textOf } from '../../../model/entry.js';
+import { DeploymentItem } from '../../../lab/cluster/DeploymentItem.js';
+import { LogLines } from '../../../lab/cluster/LogLines.js';
+import { ClusterContext, ClusterStore } from '../../../lab/cluster/store.js';
+import { deploymentOf } from '../../../model/deploymentName.js';
+import { useSide } from '../../../lab/sidebar/store.js';
+import { useChange } from '../../../lab/sidebar/useChange.js';
+import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
 import type { MeshStore } from './store.js';
 
 interface FlowProps {

@@ -8,11 +8,12 @@ import {
 import { ICommandPalette, WidgetTracker } from '@jupyterlab/apputils';
 import { ILauncher } from '@jupyterlab/launcher';
 import { LabIcon } from '@jupyterlab/ui-components';
-import { Api } from '../api.js';
-import { CATEGORY, NO_ARGUMENTS } from '../commands.js';
-import { SidePanel } from '../sidebar/SidePanel.js';
+import { Api } from '../../../lab/api.js';
+import { CATEGORY, NO_ARGUMENTS } from '../../../lab/commands.js';
+import { SidePanel } from '../../../lab/sidebar/SidePanel.js';
 import { MeshView } from './MeshView.js';
 import { MeshStore } from './store.js';
+import type { LabFeature } from '../../../lab/features.js';
 
 export const SHOW_MESH = 'vgd:show-mesh';
 
@@ -26,7 +27,7 @@ const meshIcon = new LabIcon({
 </svg>`
 });
 
-export const meshPlugin: JupyterFrontEndPlugin<void> = {
+const meshPlugin: JupyterFrontEndPlugin<void> = {
   id: '@visualgriddev/labextension:mesh',
   description: 'Shows machines, their links and what runs where, now and over the last day.',
   autoStart: true,
@@ -83,3 +84,5 @@ class MeshPanel extends SidePanel {
     this.dispose();
   }
 }
+
+export default { plugins: [meshPlugin] } satisfies LabFeature;

@@ -1,9 +1,9 @@
 /** The links to look at first, also where there are too many to draw. */
 
 import type { JSX } from 'react';
-import { shortName, type MeshPicture } from '../../model/mesh.js';
-import { notableLinks } from '../../model/meshLayout.js';
-import { Section } from '../sidebar/Section.js';
+import { shortName, type MeshPicture } from '../model/mesh.js';
+import { notableLinks } from '../model/meshLayout.js';
+import { Section } from '../../../lab/sidebar/Section.js';
 import { linkText } from './texts.js';
 
 const MOST_LINKS = 8;

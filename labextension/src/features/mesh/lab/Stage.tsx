@@ -1,15 +1,15 @@
 /** The picture itself: machines as buttons, links as lines between them. */
 
 import { useEffect, useMemo, useRef, useState, type JSX, type KeyboardEvent } from 'react';
-import { flowLevel, percentText } from '../../canvas/overlay/figures.js';
+import { flowLevel, percentText } from '../../../canvas/overlay/figures.js';
 import {
   machineMatches,
   shortName,
   type Machine,
   type MeshLink,
   type MeshPicture
-} from '../../model/mesh.js';
-import { courseOf, layOutMesh, spread, type MeshLayout } from '../../model/meshLayout.js';
+} from '../model/mesh.js';
+import { courseOf, layOutMesh, spread, type MeshLayout } from '../model/meshLayout.js';
 import { linkText, roleText } from './texts.js';
 
 /** Up to so many links all have their figures written on them; of more, those that matter. */

@@ -1,6 +1,6 @@
 /** The picture of the mesh and its history, as the server describes them. */
 
-import { isObject, numberOf, objectsOf, textOf } from './entry.js';
+import { isObject, numberOf, objectsOf, textOf } from '../../../model/entry.js';
 
 const ROLES = ['worker', 'server', 'peer'] as const;
 const STATES = ['alive', 'suspect', 'apart', 'left', 'refused'] as const;

@@ -1,8 +1,8 @@
 /** The last day of the mesh: a slider that turns time back, and the list of changes. */
 
 import type { JSX } from 'react';
-import type { MeshHistory } from '../../model/mesh.js';
-import { Section } from '../sidebar/Section.js';
+import type { MeshHistory } from '../model/mesh.js';
+import { Section } from '../../../lab/sidebar/Section.js';
 import { clockText } from './texts.js';
 
 /** Changes that are listed; the marks on the slider show all. */

@@ -1,9 +1,9 @@
 /** The Mesh panel: a summary, the picture, details beside it, and the last day below. */
 
 import { useState, type JSX } from 'react';
-import type { MeshPicture } from '../../model/mesh.js';
-import { Answering } from '../sidebar/Section.js';
-import { useSide } from '../sidebar/store.js';
+import type { MeshPicture } from '../model/mesh.js';
+import { Answering } from '../../../lab/sidebar/Section.js';
+import { useSide } from '../../../lab/sidebar/store.js';
 import { FlowDetails } from './FlowDetails.js';
 import { MachineDetails } from './MachineDetails.js';
 import { NotableLinks } from './NotableLinks.js';

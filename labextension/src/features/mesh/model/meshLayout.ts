@@ -4,7 +4,7 @@
  */
 
 import { isInTrouble, type Machine, type MeshLink } from './mesh.js';
-import type { Point } from './geometry.js';
+import type { Point } from '../../../model/geometry.js';
 
 export interface MeshLayout {
   readonly shape: 'ring' | 'rows';
