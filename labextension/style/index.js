@@ -3,7 +3,6 @@ import './canvas.css';
 import './lab.css';
 import './sidebar.css';
 import './jobs.css';
-import './operations.css';
 import '../src/generated/lab.css';
 import './output.css';
 import './starters.css';

@@ -8,13 +8,14 @@ import {
 import { ICommandPalette, MainAreaWidget, WidgetTracker } from '@jupyterlab/apputils';
 import { ILauncher } from '@jupyterlab/launcher';
 import { LabIcon } from '@jupyterlab/ui-components';
-import { Api } from '../api.js';
-import { CATEGORY, NO_ARGUMENTS } from '../commands.js';
-import { SidePanel } from '../sidebar/SidePanel.js';
+import { Api } from '../../../lab/api.js';
+import { CATEGORY, NO_ARGUMENTS } from '../../../lab/commands.js';
+import { SidePanel } from '../../../lab/sidebar/SidePanel.js';
 import { OperationsView } from './OperationsView.js';
 import { PlotlyContext } from './Plot.js';
-import { plotlyLoader } from '../figures/plotly.js';
+import { plotlyLoader } from '../../../lab/figures/plotly.js';
 import { OperationsStore } from './store.js';
+import type { LabFeature } from '../../../lab/features.js';
 
 const COMMAND = 'vgd:show-operations';
 const CAPTION = 'VisualGridDev: how the deployed flows do';
@@ -27,7 +28,7 @@ const icon = new LabIcon({
 </svg>`
 });
 
-export const operationsPlugin: JupyterFrontEndPlugin<void> = {
+const operationsPlugin: JupyterFrontEndPlugin<void> = {
   id: '@visualgriddev/labextension:operations',
   description: 'Shows the health of deployed flows, what happened, and what was done.',
   autoStart: true,
@@ -74,3 +75,5 @@ export const operationsPlugin: JupyterFrontEndPlugin<void> = {
     void restorer?.restore(tracker, { command: COMMAND, name: () => 'operations' });
   }
 };
+
+export default { plugins: [operationsPlugin] } satisfies LabFeature;

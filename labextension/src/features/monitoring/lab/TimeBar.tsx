@@ -1,8 +1,8 @@
 /** The head of the panel: which flow, how long a stretch, and when it ends. */
 
 import type { JSX } from 'react';
-import { Icon } from '../../canvas/icons.js';
-import { localText, secondsOf } from '../../model/operations/charts.js';
+import { Icon } from '../../../canvas/icons.js';
+import { localText, secondsOf } from '../model/charts.js';
 import { useOperations, useOperationsStore } from './store.js';
 
 const SPANS = [

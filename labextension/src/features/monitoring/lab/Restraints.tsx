@@ -1,10 +1,10 @@
 /** What people have silenced or ruled, so that it is not forgotten and can be lifted. */
 
 import type { JSX } from 'react';
-import { momentOfDay } from '../../model/moment.js';
-import { Refused } from '../sidebar/Refused.js';
-import { Section } from '../sidebar/Section.js';
-import { useChange } from '../sidebar/useChange.js';
+import { momentOfDay } from '../../../model/moment.js';
+import { Refused } from '../../../lab/sidebar/Refused.js';
+import { Section } from '../../../lab/sidebar/Section.js';
+import { useChange } from '../../../lab/sidebar/useChange.js';
 import { Ask } from './Ask.js';
 import { useOperations, useOperationsStore } from './store.js';
 

@@ -1,10 +1,10 @@
 /** The Operations panel: how flows do, what happened, and what was done about it. */
 
 import { useMemo, useState, type JSX } from 'react';
-import { timeline } from '../../model/operations/charts.js';
-import { happeningsIn } from '../../model/operations/happenings.js';
-import { sinceFirst } from '../../model/operations/levels.js';
-import { Answering } from '../sidebar/Section.js';
+import { timeline } from '../model/charts.js';
+import { happeningsIn } from '../model/happenings.js';
+import { sinceFirst } from '../model/levels.js';
+import { Answering } from '../../../lab/sidebar/Section.js';
 import { Flows } from './Flows.js';
 import { Happenings } from './Happenings.js';
 import { Outlook } from './Outlook.js';

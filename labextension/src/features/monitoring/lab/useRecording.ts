@@ -1,9 +1,9 @@
 /** Series that a part of the panel needs for itself, kept fresh while the panel is seen. */
 
 import { useCallback, useState } from 'react';
-import { parseRecording, type Recording } from '../../model/operations/levels.js';
-import type { Query } from '../api.js';
-import { useRepeated } from '../sidebar/useRepeated.js';
+import { parseRecording, type Recording } from '../model/levels.js';
+import type { Query } from '../../../lab/api.js';
+import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
 import { useOperationsStore } from './store.js';
 
 /** @param query Of the route `series`; one with an `end` is asked once. */

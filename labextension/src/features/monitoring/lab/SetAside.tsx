@@ -1,14 +1,14 @@
 /** Messages that were set aside as poison: a person reads, mends and sends them again. */
 
 import { useCallback, useState, type JSX } from 'react';
-import { fieldsOf, isObject, numberOf, objectsOf, textOf } from '../../model/entry.js';
-import { momentText } from '../../model/moment.js';
-import { reasonOf } from '../../model/reason.js';
-import { Item } from '../sidebar/Item.js';
-import { Refused } from '../sidebar/Refused.js';
-import { Section } from '../sidebar/Section.js';
-import { useChange } from '../sidebar/useChange.js';
-import { useRepeated } from '../sidebar/useRepeated.js';
+import { fieldsOf, isObject, numberOf, objectsOf, textOf } from '../../../model/entry.js';
+import { momentText } from '../../../model/moment.js';
+import { reasonOf } from '../../../model/reason.js';
+import { Item } from '../../../lab/sidebar/Item.js';
+import { Refused } from '../../../lab/sidebar/Refused.js';
+import { Section } from '../../../lab/sidebar/Section.js';
+import { useChange } from '../../../lab/sidebar/useChange.js';
+import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
 import { Ask } from './Ask.js';
 import { useOperations, useOperationsStore } from './store.js';
 

@@ -8,7 +8,7 @@ import {
   type Alerts,
   type Healing,
   type History
-} from '../../model/operations/happenings.js';
+} from '../model/happenings.js';
 import {
   NODE_ERRORS,
   parseOverview,
@@ -16,10 +16,10 @@ import {
   SERIES,
   type Overview,
   type Recording
-} from '../../model/operations/levels.js';
-import { reasonOf } from '../../model/reason.js';
-import type { Query } from '../api.js';
-import { SideStore, useSide, type Requests, type Side } from '../sidebar/store.js';
+} from '../model/levels.js';
+import { reasonOf } from '../../../model/reason.js';
+import type { Query } from '../../../lab/api.js';
+import { SideStore, useSide, type Requests, type Side } from '../../../lab/sidebar/store.js';
 
 /** What the person looks at. */
 export interface Sight {

@@ -1,9 +1,9 @@
 /** The figures at the top: those of the moment, then those of the last weeks. */
 
 import type { JSX } from 'react';
-import { spanText } from '../../model/moment.js';
-import { countText, latencyText, shareText, UNKNOWN } from '../../model/quantities.js';
-import type { FlowRow, Health } from '../../model/operations/levels.js';
+import { spanText } from '../../../model/moment.js';
+import { countText, latencyText, shareText, UNKNOWN } from '../../../model/quantities.js';
+import type { FlowRow, Health } from '../model/levels.js';
 import { useOperations } from './store.js';
 
 type Tile = readonly [title: string, value: string, note: string, health?: Health | undefined];

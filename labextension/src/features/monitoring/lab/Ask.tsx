@@ -1,7 +1,7 @@
 /** A button that asks the server for a change; it is there only for those who may. */
 
 import type { JSX } from 'react';
-import type { Change } from '../sidebar/useChange.js';
+import type { Change } from '../../../lab/sidebar/useChange.js';
 import { useOperations } from './store.js';
 
 export function Ask(props: {

@@ -1,6 +1,13 @@
 /** How flows do: the server's overview and its time series. Times are seconds since 1970. */
 
-import { fieldsOf, numberOf, numberOrNull, objectsOf, textOf, textsOf } from '../entry.js';
+import {
+  fieldsOf,
+  numberOf,
+  numberOrNull,
+  objectsOf,
+  textOf,
+  textsOf
+} from '../../../model/entry.js';
 
 export const HEALTHS = ['failing', 'degraded', 'healthy', 'stopped'] as const;
 export type Health = (typeof HEALTHS)[number];

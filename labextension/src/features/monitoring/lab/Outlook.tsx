@@ -1,8 +1,8 @@
 /** What lies ahead: the capacity of the cluster, and limits that are coming closer. */
 
 import { useMemo, type JSX } from 'react';
-import { outlook } from '../../model/operations/charts.js';
-import type { Forecast } from '../../model/operations/happenings.js';
+import { outlook } from '../model/charts.js';
+import type { Forecast } from '../model/happenings.js';
 import { Plot } from './Plot.js';
 import { useOperations } from './store.js';
 import { useRecording } from './useRecording.js';

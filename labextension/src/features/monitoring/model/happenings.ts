@@ -8,8 +8,8 @@ import {
   objectsOf,
   textOf,
   textsOf
-} from '../entry.js';
-import { ownerOf } from '../spaces.js';
+} from '../../../model/entry.js';
+import { ownerOf } from '../../../model/spaces.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -1,10 +1,10 @@
 /** What healing did, or would do, in its own sentence; and the person's say in it. */
 
 import { useState, type JSX } from 'react';
-import { fieldsOf, textOf } from '../../model/entry.js';
-import type { Remedy } from '../../model/operations/happenings.js';
-import { Refused } from '../sidebar/Refused.js';
-import { useChange } from '../sidebar/useChange.js';
+import { fieldsOf, textOf } from '../../../model/entry.js';
+import type { Remedy } from '../model/happenings.js';
+import { Refused } from '../../../lab/sidebar/Refused.js';
+import { useChange } from '../../../lab/sidebar/useChange.js';
 import { Ask } from './Ask.js';
 import { useOperations, useOperationsStore } from './store.js';
 

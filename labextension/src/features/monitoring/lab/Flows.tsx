@@ -1,15 +1,9 @@
 /** Every flow as a square, and a table of them, a page at a time. */
 
 import { useState, type JSX } from 'react';
-import { Icon } from '../../canvas/icons.js';
-import { bytesText, countText, latencyText } from '../../model/quantities.js';
-import {
-  SERIES,
-  sinceFirst,
-  type FlowRow,
-  type Level,
-  type Recording
-} from '../../model/operations/levels.js';
+import { Icon } from '../../../canvas/icons.js';
+import { bytesText, countText, latencyText } from '../../../model/quantities.js';
+import { SERIES, sinceFirst, type FlowRow, type Level, type Recording } from '../model/levels.js';
 import { stretchOf, useOperations, useOperationsStore } from './store.js';
 import { useRecording } from './useRecording.js';
 

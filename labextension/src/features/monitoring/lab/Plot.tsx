@@ -1,10 +1,10 @@
 /** A Plotly figure. The library comes from the server when the first one is drawn. */
 
 import { createContext, useContext, useEffect, useRef, useState, type JSX } from 'react';
-import { secondsOf, type Figure } from '../../model/operations/charts.js';
-import { objectsOf } from '../../model/entry.js';
-import { reasonOf } from '../../model/reason.js';
-import type { Plotly } from '../figures/plotly.js';
+import { secondsOf, type Figure } from '../model/charts.js';
+import { objectsOf } from '../../../model/entry.js';
+import { reasonOf } from '../../../model/reason.js';
+import type { Plotly } from '../../../lab/figures/plotly.js';
 
 export const PlotlyContext = createContext<() => Promise<Plotly>>(() =>
   Promise.reject(new Error('There is no Plotly here.'))

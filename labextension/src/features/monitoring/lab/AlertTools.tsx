@@ -1,9 +1,9 @@
 /** What a person does with an alert that fires: read its runbook, acknowledge it, silence it. */
 
 import type { JSX } from 'react';
-import type { Alert } from '../../model/operations/happenings.js';
-import { Refused } from '../sidebar/Refused.js';
-import { useChange } from '../sidebar/useChange.js';
+import type { Alert } from '../model/happenings.js';
+import { Refused } from '../../../lab/sidebar/Refused.js';
+import { useChange } from '../../../lab/sidebar/useChange.js';
 import { Ask } from './Ask.js';
 import { useOperationsStore } from './store.js';
 

@@ -1,9 +1,9 @@
 /** Alerts, incidents and revisions in one list: what happened, why, and what was done. */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
-import { momentText, spanText } from '../../model/moment.js';
-import type { Happening } from '../../model/operations/happenings.js';
-import { Section } from '../sidebar/Section.js';
+import { momentText, spanText } from '../../../model/moment.js';
+import type { Happening } from '../model/happenings.js';
+import { Section } from '../../../lab/sidebar/Section.js';
 import { AlertTools } from './AlertTools.js';
 import { RemedyItem } from './RemedyItem.js';
 import { useOperationsStore } from './store.js';

@@ -1,18 +1,21 @@
 import { act, fireEvent, render, screen, within } from '@testing-library/react';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { OperationsView } from '../../../labextension/src/lab/operations/OperationsView.js';
-import { OperationsStore } from '../../../labextension/src/lab/operations/store.js';
-import { EVERY_MS } from '../../../labextension/src/lab/sidebar/repeated.js';
+import { OperationsView } from '../../../../../labextension/src/features/monitoring/lab/OperationsView.js';
+import { OperationsStore } from '../../../../../labextension/src/features/monitoring/lab/store.js';
+import { EVERY_MS } from '../../../../../labextension/src/lab/sidebar/repeated.js';
 import {
   localText,
   outlook,
   plainText,
   secondsOf,
   timeline
-} from '../../../labextension/src/model/operations/charts.js';
-import { parseHealing } from '../../../labextension/src/model/operations/happenings.js';
-import { parseRecording, SERIES } from '../../../labextension/src/model/operations/levels.js';
-import { shareText } from '../../../labextension/src/model/quantities.js';
+} from '../../../../../labextension/src/features/monitoring/model/charts.js';
+import { parseHealing } from '../../../../../labextension/src/features/monitoring/model/happenings.js';
+import {
+  parseRecording,
+  SERIES
+} from '../../../../../labextension/src/features/monitoring/model/levels.js';
+import { shareText } from '../../../../../labextension/src/model/quantities.js';
 
 const NOW = 1_800_000_000;
 const FLOWS = [
