@@ -2,8 +2,8 @@
 
 import { PathExt } from '@jupyterlab/coreutils';
 import type { Contents } from '@jupyterlab/services';
-import { isObject, textOf } from '../../model/entry.js';
-import type { Api } from '../api.js';
+import { isObject, textOf } from '../../../model/entry.js';
+import type { Api } from '../../../lab/api.js';
 
 /** The server's limit, checked before a file is read into the page. */
 const MOST_BYTES = 25_000_000;

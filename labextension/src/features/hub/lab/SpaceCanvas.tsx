@@ -2,20 +2,20 @@
 
 import { ReactWidget, type IThemeManager } from '@jupyterlab/apputils';
 import type { JSX } from 'react';
-import { FlowEditor } from '../../canvas/FlowEditor.js';
-import { calmSchedule } from '../../canvas/schedule.js';
-import { isObject, textOf } from '../../model/entry.js';
-import { FlowDoc, type FlowStore } from '../../model/flow.js';
-import { Live } from '../../model/live.js';
-import { parsePalette, type Palette } from '../../model/palette.js';
-import { checkEntries } from '../../model/parse.js';
-import { reasonOf } from '../../model/reason.js';
-import type { Api } from '../api.js';
-import { DeploymentHost } from '../deployment.js';
-import { deploymentName } from '../../model/deploymentName.js';
-import { flowIcon } from '../icon.js';
-import { StillFlow } from '../output/stillFlow.js';
-import type { Shown } from '../spaces.js';
+import { FlowEditor } from '../../../canvas/FlowEditor.js';
+import { calmSchedule } from '../../../canvas/schedule.js';
+import { isObject, textOf } from '../../../model/entry.js';
+import { FlowDoc, type FlowStore } from '../../../model/flow.js';
+import { Live } from '../../../model/live.js';
+import { parsePalette, type Palette } from '../../../model/palette.js';
+import { checkEntries } from '../../../model/parse.js';
+import { reasonOf } from '../../../model/reason.js';
+import type { Api } from '../../../lab/api.js';
+import { DeploymentHost } from '../../../lab/deployment.js';
+import { deploymentName } from '../../../model/deploymentName.js';
+import { flowIcon } from '../../../lab/icon.js';
+import { StillFlow } from '../../../lab/output/stillFlow.js';
+import type { Shown } from '../../../lab/spaces.js';
 
 export class SpaceCanvas extends ReactWidget {
   private readonly live = new Live(calmSchedule());

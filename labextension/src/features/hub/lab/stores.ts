@@ -1,10 +1,10 @@
 /** The stores of another space's jobs and deployments; they ask while their rows can be seen. */
 
 import { useEffect, useMemo } from 'react';
-import { ClusterStore } from '../cluster/store.js';
-import { JobsStore } from '../jobs/store.js';
-import { useSide, type SideStore } from '../sidebar/store.js';
-import type { Hub } from '../spaces.js';
+import { ClusterStore } from '../../../lab/cluster/store.js';
+import { JobsStore } from '../../../lab/jobs/store.js';
+import { useSide, type SideStore } from '../../../lab/sidebar/store.js';
+import type { Hub } from '../../../lab/spaces.js';
 
 export function useJobsOf(hub: Hub, space: string): JobsStore {
   const store = useMemo(

@@ -1,11 +1,11 @@
 /** With whom one thing is shared: the list, to withdraw from, and a row to add somebody. */
 
 import { useCallback, useEffect, useId, useState, type FormEvent, type JSX } from 'react';
-import { Icon } from '../../canvas/icons.js';
-import { isObject } from '../../model/entry.js';
-import { reasonOf } from '../../model/reason.js';
-import { groupsWith, parseShares, type Share } from '../../model/spaces.js';
-import type { Hub, Shareable } from '../spaces.js';
+import { Icon } from '../../../canvas/icons.js';
+import { isObject } from '../../../model/entry.js';
+import { reasonOf } from '../../../model/reason.js';
+import { groupsWith, parseShares, type Share } from '../../../model/spaces.js';
+import type { Hub, Shareable } from '../../../lab/spaces.js';
 
 type Kind = Shareable['kind'];
 

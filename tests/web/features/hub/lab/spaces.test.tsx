@@ -1,13 +1,13 @@
 import { act, fireEvent, render, screen } from '@testing-library/react';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Api } from '../../../labextension/src/lab/api.js';
-import { DeploymentHost } from '../../../labextension/src/lab/deployment.js';
-import { JobsView } from '../../../labextension/src/lab/jobs/JobsView.js';
-import { JobsStore } from '../../../labextension/src/lab/jobs/store.js';
-import { Copying } from '../../../labextension/src/lab/spaces/copying.js';
-import { Hub, HubContext } from '../../../labextension/src/lab/spaces.js';
-import { SpacesView } from '../../../labextension/src/lab/spaces/SpacesView.js';
-import { Live } from '../../../labextension/src/model/live.js';
+import type { Api } from '../../../../../labextension/src/lab/api.js';
+import { DeploymentHost } from '../../../../../labextension/src/lab/deployment.js';
+import { JobsView } from '../../../../../labextension/src/lab/jobs/JobsView.js';
+import { JobsStore } from '../../../../../labextension/src/lab/jobs/store.js';
+import { Copying } from '../../../../../labextension/src/features/hub/lab/copying.js';
+import { Hub, HubContext } from '../../../../../labextension/src/lab/spaces.js';
+import { SpacesView } from '../../../../../labextension/src/features/hub/lab/SpacesView.js';
+import { Live } from '../../../../../labextension/src/model/live.js';
 
 const OPERATOR = ['jobs:read', 'jobs:run', 'jobs:change', 'spaces:read', 'spaces:share'];
 const JOB = { id: 'j1', name: 'weekly', target: 'weekly.ipynb', trigger: { kind: 'none' } };

@@ -1,15 +1,15 @@
 /** The rows of what one space shares with the person; each offers only what its share allows. */
 
 import type { JSX } from 'react';
-import { Icon } from '../../canvas/icons.js';
-import type { Share } from '../../model/spaces.js';
-import { DeploymentItem } from '../cluster/DeploymentItem.js';
-import { ClusterContext } from '../cluster/store.js';
-import { JobForm } from '../jobs/form/JobForm.js';
-import { JobItem } from '../jobs/JobItem.js';
-import { JobsContext } from '../jobs/store.js';
-import { GuestContext, useSide } from '../sidebar/store.js';
-import type { Hub } from '../spaces.js';
+import { Icon } from '../../../canvas/icons.js';
+import type { Share } from '../../../model/spaces.js';
+import { DeploymentItem } from '../../../lab/cluster/DeploymentItem.js';
+import { ClusterContext } from '../../../lab/cluster/store.js';
+import { JobForm } from '../../../lab/jobs/form/JobForm.js';
+import { JobItem } from '../../../lab/jobs/JobItem.js';
+import { JobsContext } from '../../../lab/jobs/store.js';
+import { GuestContext, useSide } from '../../../lab/sidebar/store.js';
+import type { Hub } from '../../../lab/spaces.js';
 import { useDeploymentsOf, useJobsOf } from './stores.js';
 
 interface SharedProps {

@@ -14,16 +14,17 @@ import {
   ReactWidget
 } from '@jupyterlab/apputils';
 import { LabIcon } from '@jupyterlab/ui-components';
-import { reasonOf } from '../../model/reason.js';
-import { groupsWith } from '../../model/spaces.js';
-import { Api } from '../api.js';
-import { CATEGORY, NO_ARGUMENTS } from '../commands.js';
-import { allChosenInBrowser, chosenInBrowser, openInFront } from '../chosenFile.js';
-import { addSidePanel, SidePanel } from '../sidebar/SidePanel.js';
+import { reasonOf } from '../../../model/reason.js';
+import { groupsWith } from '../../../model/spaces.js';
+import { Api } from '../../../lab/api.js';
+import { CATEGORY, NO_ARGUMENTS } from '../../../lab/commands.js';
+import { allChosenInBrowser, chosenInBrowser, openInFront } from '../../../lab/chosenFile.js';
+import { addSidePanel, SidePanel } from '../../../lab/sidebar/SidePanel.js';
 import { CONFIRMING, LabDesk, PANEL } from './desk.js';
-import { Hub, IHub } from '../spaces.js';
+import { Hub, IHub } from '../../../lab/spaces.js';
 import { ShareForm } from './ShareForm.js';
 import { SpacesView } from './SpacesView.js';
+import type { LabFeature } from '../../../lab/features.js';
 
 const SHARE = 'vgd:share-flow';
 
@@ -37,7 +38,7 @@ const SVG = `<svg xmlns="http://www.w3.org/2000/svg" width="16" height="16" view
 
 const spacesIcon = new LabIcon({ name: 'visualgriddev:spaces', svgstr: SVG });
 
-export const spacesPlugin: JupyterFrontEndPlugin<Hub> = {
+const spacesPlugin: JupyterFrontEndPlugin<Hub> = {
   id: '@visualgriddev/labextension:spaces',
   description: 'In a JupyterHub, shows what is shared and the spaces of groups in a side bar.',
   autoStart: true,
@@ -142,3 +143,5 @@ function addCopy(app: JupyterFrontEnd, hub: Hub): void {
     }
   });
 }
+
+export default { plugins: [spacesPlugin] } satisfies LabFeature;

@@ -1,19 +1,19 @@
 /** The space of a group: its jobs with their runs, its deployments, its files. */
 
 import { useCallback, useState, type JSX } from 'react';
-import { Icon } from '../../canvas/icons.js';
-import { DeploymentItem } from '../cluster/DeploymentItem.js';
-import { ClusterContext } from '../cluster/store.js';
-import { JobsView } from '../jobs/JobsView.js';
-import { Pages } from '../sidebar/Pages.js';
-import { Answering } from '../sidebar/Section.js';
-import { useSide } from '../sidebar/store.js';
+import { Icon } from '../../../canvas/icons.js';
+import { DeploymentItem } from '../../../lab/cluster/DeploymentItem.js';
+import { ClusterContext } from '../../../lab/cluster/store.js';
+import { JobsView } from '../../../lab/jobs/JobsView.js';
+import { Pages } from '../../../lab/sidebar/Pages.js';
+import { Answering } from '../../../lab/sidebar/Section.js';
+import { useSide } from '../../../lab/sidebar/store.js';
 import { useDeploymentsOf, useJobsOf } from './stores.js';
-import { isObject, textOf } from '../../model/entry.js';
-import { momentText } from '../../model/moment.js';
-import { useRepeated } from '../sidebar/useRepeated.js';
-import type { Hub } from '../spaces.js';
-import type { Space } from '../../model/spaces.js';
+import { isObject, textOf } from '../../../model/entry.js';
+import { momentText } from '../../../model/moment.js';
+import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
+import type { Hub } from '../../../lab/spaces.js';
+import type { Space } from '../../../model/spaces.js';
 
 interface SpaceProps {
   readonly hub: Hub;

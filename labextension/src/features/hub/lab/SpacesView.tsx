@@ -1,10 +1,10 @@
 /** The panel of spaces: what others share with the person, and the spaces of their groups. */
 
 import type { JSX } from 'react';
-import { Answering, Section } from '../sidebar/Section.js';
-import { useSide } from '../sidebar/store.js';
+import { Answering, Section } from '../../../lab/sidebar/Section.js';
+import { useSide } from '../../../lab/sidebar/store.js';
 import { GroupSpace } from './GroupSpace.js';
-import { HubContext, type Hub } from '../spaces.js';
+import { HubContext, type Hub } from '../../../lab/spaces.js';
 import { SharedBy } from './SharedBy.js';
 
 export function SpacesView({ hub }: { readonly hub: Hub }): JSX.Element {

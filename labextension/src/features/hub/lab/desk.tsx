@@ -3,11 +3,11 @@
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import { Dialog, Notification, showDialog, type IThemeManager } from '@jupyterlab/apputils';
 import type { JSX } from 'react';
-import { reasonOf } from '../../model/reason.js';
-import type { Belonging } from '../../model/spaces.js';
-import type { Api } from '../api.js';
+import { reasonOf } from '../../../model/reason.js';
+import type { Belonging } from '../../../model/spaces.js';
+import type { Api } from '../../../lab/api.js';
 import { Copying } from './copying.js';
-import type { Desk, Shareable, Shown } from '../spaces.js';
+import type { Desk, Shareable, Shown } from '../../../lab/spaces.js';
 import { SpaceCanvas } from './SpaceCanvas.js';
 import { ShareForm } from './ShareForm.js';
 
