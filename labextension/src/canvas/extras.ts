@@ -1,25 +1,20 @@
 /**
  * The heavy parts of the editor, which a host loads when they are first used: code editors, layout.
  *
- * The canvas knows only these types. `extras/index.ts` is the other side; the notebook gets it from
+ * The canvas knows only these types; features add members of their own.
+ * `extras/index.ts` is the other side; the notebook gets it from
  * the kernel over the comm, the JupyterLab document as a chunk of its own.
  */
 
 import type { Completions } from '../model/completion.js';
 import type { Arrange } from '../model/layout.js';
+import type { DatabaseOptions } from '../features/sql/canvas/extras.js';
 
 export interface Extras {
   /** Puts a code editor into an element, at its end. */
   codeEditor(parent: HTMLElement, options: CodeOptions): CodeEditor;
   /** Places nodes by their wires (dagre). */
   readonly arrange: Arrange;
-  /** Fills an element with what shows the tables and rows of a database. */
-  databaseView(parent: HTMLElement, options: DatabaseOptions): void;
-}
-
-export interface DatabaseOptions {
-  /** Returns the node's `tables` or `preview`, as JSON. */
-  readonly ask: (field: string) => Promise<string>;
 }
 
 /** Something is wrong with a line of the code, counted from 1. */

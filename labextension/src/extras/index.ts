@@ -3,10 +3,9 @@
 import type { Extras } from '../canvas/extras.js';
 import { arrange } from '../model/layout.js';
 import { codeEditor } from './codeEditor.js';
-import { databaseView } from './databaseView.js';
 import { extrasFeatures } from '../generated/extras.js';
 
-const extras: Extras = { codeEditor, arrange, databaseView };
+const extras: Extras = { codeEditor, arrange };
 Object.assign(extras, ...extrasFeatures);
 
 export default extras;

@@ -16,7 +16,6 @@ import type { Findings } from '../../model/validate.js';
 import { ArgumentsInput } from './ArgumentsInput.js';
 import { CodeInput } from './CodeInput.js';
 import { ConfigInput } from './ConfigInput.js';
-import { DatabaseInput } from './DatabaseInput.js';
 import { EnvInput } from './EnvInput.js';
 import { useForm, type Draft } from './form.js';
 import { CheckInput, NumberInput, SelectInput, TextInput, type InputProps } from './inputs.js';
@@ -149,8 +148,6 @@ function Control(props: ControlProps): JSX.Element {
       return <TextInput {...common} />;
     case 'offered':
       return <OfferedInput {...common} field={field.key} draft={values} />;
-    case 'database':
-      return <DatabaseInput {...common} draft={values} />;
     case 'arguments':
       return (
         <ArgumentsInput

@@ -1,7 +1,7 @@
 /** Tables and rows of a database, for the form of the sql node. All that it shows is set as text. */
 
-import type { DatabaseOptions } from '../canvas/extras.js';
-import { reasonOf } from '../model/reason.js';
+import type { DatabaseExtras, DatabaseOptions } from '../canvas/extras.js';
+import { reasonOf } from '../../../model/reason.js';
 
 interface Tables {
   readonly tables: readonly { name: string; columns: readonly (readonly [string, string])[] }[];
@@ -22,7 +22,7 @@ type Shown = readonly [HTMLElement[], string];
 const MOST_OPEN = 3;
 
 /** Nobody is asked before a button is pressed: opening a form must not reach a server. */
-export function databaseView(parent: HTMLElement, { ask }: DatabaseOptions): void {
+function databaseView(parent: HTMLElement, { ask }: DatabaseOptions): void {
   const body = element('div', 'vgd-database-body');
   body.hidden = true;
   body.tabIndex = 0; // it scrolls
@@ -108,3 +108,5 @@ function element<Tag extends keyof HTMLElementTagNameMap>(
   made.append(...children);
   return made;
 }
+
+export default { databaseView } satisfies DatabaseExtras;

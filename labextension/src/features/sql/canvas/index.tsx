@@ -1,12 +1,14 @@
 /** Values for a preview, and below them what the database has; that part comes with the extras. */
 
 import { useEffect, useRef, type JSX } from 'react';
-import { useExtras } from '../context.js';
-import { TextInput, type InputProps } from './inputs.js';
-import { useChoices } from './useChoices.js';
-import type { Draft } from './form.js';
+import { useExtras } from '../../../canvas/context.js';
+import { TextInput } from '../../../canvas/form/inputs.js';
+import { useChoices } from '../../../canvas/form/useChoices.js';
+import type { FeatureControlProps } from '../../../canvas/form/Fields.js';
+import type { CanvasFeature } from '../../../canvas/features.js';
+import type { DatabaseExtras } from './extras.js';
 
-export function DatabaseInput(props: InputProps & { readonly draft: Draft }): JSX.Element {
+function DatabaseInput(props: FeatureControlProps<'database'>): JSX.Element {
   const { extras, failed } = useExtras();
   const askChoices = useChoices();
   const parent = useRef<HTMLDivElement>(null);
@@ -16,7 +18,7 @@ export function DatabaseInput(props: InputProps & { readonly draft: Draft }): JS
   });
   useEffect(() => {
     if (!parent.current) return;
-    extras?.databaseView(parent.current, {
+    (extras as DatabaseExtras | null)?.databaseView(parent.current, {
       ask: async field => (await newest.current.askChoices(field, newest.current.draft)).join('')
     });
   }, [extras]);
@@ -29,3 +31,5 @@ export function DatabaseInput(props: InputProps & { readonly draft: Draft }): JS
     </>
   );
 }
+
+export default { controls: { database: DatabaseInput } } satisfies CanvasFeature;

@@ -1,0 +1,11 @@
+/** The interface between the form of the sql node and its lazily loaded part. */
+
+export interface DatabaseOptions {
+  /** Returns the node's `tables` or `preview`, as JSON. */
+  readonly ask: (field: string) => Promise<string>;
+}
+
+export interface DatabaseExtras {
+  /** Fills an element with what shows the tables and rows of a database. */
+  databaseView(parent: HTMLElement, options: DatabaseOptions): void;
+}
