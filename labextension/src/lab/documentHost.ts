@@ -15,6 +15,7 @@ import { DeploymentHost, type DeploymentOptions } from './deployment.js';
 import type { EditWatch } from './editWatch.js';
 import { KernelRun } from './kernelRun.js';
 import { reasonOf } from '../model/reason.js';
+import { isKernelQuestion } from './features.js';
 
 export interface DocumentOptions extends Omit<DeploymentOptions, 'isHidden' | 'isEdited'> {
   readonly sessions: Session.IManager;
@@ -29,9 +30,6 @@ export interface DocumentOptions extends Omit<DeploymentOptions, 'isHidden' | 'i
 
 /** Questions that need the flow as it is, but no run. */
 const ABOUT_FLOW = /^(tests|pin)\./;
-
-/** Questions of forms about tables, which the kernel answers even while the flow is deployed. */
-const ABOUT_TABLES = 'table.';
 
 /** Questions that the server answers. */
 const OF_SERVER = /^(editor|packages)\./;
@@ -132,7 +130,7 @@ export class DocumentHost implements Host {
   ask(question: string, args: JsonObject = {}): Promise<Json> {
     if (OF_SERVER.test(question)) return this.deployment.ask(question, args);
     if (ABOUT_FLOW.test(question)) return this.kernel.ask(question, args, true);
-    if (question.startsWith(ABOUT_TABLES)) return this.kernel.ask(question, args, false);
+    if (isKernelQuestion(question)) return this.kernel.ask(question, args, false);
     if (this.isDeployed()) return this.deployment.ask(question, args);
     return this.kernel.ask(question, args, false);
   }

@@ -17,7 +17,7 @@ import { ArgumentsInput } from './ArgumentsInput.js';
 import { CodeInput } from './CodeInput.js';
 import { ConfigInput } from './ConfigInput.js';
 import { EnvInput } from './EnvInput.js';
-import { useForm, type Draft } from './form.js';
+import { FieldHintsContext, useForm, type Draft } from './form.js';
 import { CheckInput, NumberInput, SelectInput, TextInput, type InputProps } from './inputs.js';
 import { JsonInput } from './JsonInput.js';
 import { LinksInput } from './LinksInput.js';
@@ -27,8 +27,6 @@ import { PairsInput, TextsInput } from './PairsInput.js';
 import { ScheduleInput } from './ScheduleInput.js';
 import { Section } from './Section.js';
 import { SpanInput } from './SpanInput.js';
-import { TableInput } from './tables/TableInput.js';
-import { PreviewContext } from './tables/usePreview.js';
 import { TypedInput } from './TypedInput.js';
 import { Icon } from '../icons.js';
 
@@ -81,7 +79,7 @@ function isTouched(field: Field, { values, findings, path }: FieldsProps): boole
 function FieldRow(props: FieldsProps & { field: Field }): JSX.Element {
   const { field, path, findings } = props;
   const id = useId();
-  const { problem } = useContext(PreviewContext);
+  const { problem } = useContext(FieldHintsContext);
   // what the table says of a field keeps nobody from saving: tomorrow's table may differ
   const finding =
     findings.get(path + field.key) ?? (problem?.field === path + field.key ? problem.text : '');
@@ -130,7 +128,7 @@ export const CONTROLS: {
 function Control(props: ControlProps): JSX.Element {
   const { field, values, path, id, describedBy, findings, onChange } = props;
   const { entry } = useForm();
-  const guess = useContext(PreviewContext).guesses[path + field.key];
+  const guess = useContext(FieldHintsContext).guesses[path + field.key];
   const value = values[field.key] ?? field.initial;
   const set = (next: Json): void => {
     onChange({ [field.key]: next });
@@ -228,8 +226,6 @@ function Control(props: ControlProps): JSX.Element {
           onOuter={onChange}
         />
       );
-    case 'table':
-      return <TableInput {...common} field={field} path={path + field.key} neighbours={values} />;
     default: {
       const Input = (CONTROLS[field.kind] ?? JsonInput) as ComponentType<
         FeatureControlProps<Field['kind']>

@@ -10,9 +10,6 @@ import { editsLeft, useKeptEdits } from './drafts.js';
 import { FormContext, type Draft, type FormScope } from './form.js';
 import { useOpenForm } from './openForms.js';
 import { partsOf } from './parts/index.js';
-import { PreviewPane } from './tables/PreviewPane.js';
-import { PreviewContext, usePreview } from './tables/usePreview.js';
-import { NO_PREVIEW } from '../../model/tables.js';
 import { reasonOf } from '../../model/reason.js';
 import { renderSlot, SLOTS } from '../slots.js';
 
@@ -38,7 +35,6 @@ export function NodeForm(props: NodeFormProps): ReactNode {
   const [part, setPart] = useState('properties');
   const [refused, setRefused] = useState('');
   const values: Draft = { ...entry, ...changes };
-  const previewing = usePreview(entry, values);
   const parts = partsOf(entry, palette, store.getSnapshot());
   const findings = parts.flatMap(item => [...item.check(values)]);
   const known = useLive(live, view => view.problemsOf(entry.id));
@@ -201,23 +197,19 @@ export function NodeForm(props: NodeFormProps): ReactNode {
                     onSaved: leave
                   })
                 : null}
-              <PreviewContext.Provider value={previewing?.preview ?? NO_PREVIEW}>
-                <shown.Body
-                  key={shown.id}
-                  values={values}
-                  findings={shown.check(values)}
-                  onChange={change => {
-                    setChanges(old => ({ ...old, ...change }));
-                  }}
-                />
-              </PreviewContext.Provider>
+
+              <shown.Body
+                key={shown.id}
+                values={values}
+                findings={shown.check(values)}
+                onChange={change => {
+                  setChanges(old => ({ ...old, ...change }));
+                }}
+              />
             </fieldset>
           ) : null}
         </FormContext.Provider>
       </div>
-      {previewing && shown?.id === 'properties' ? (
-        <PreviewPane {...previewing} node={entry.id} />
-      ) : null}
       {shown?.id === 'properties' ? renderSlot(SLOTS.formFooters, { node: entry.id }) : null}
       {host.readOnly === undefined ? (
         <Foot

@@ -40,3 +40,13 @@ export function useForm(): FormScope {
   if (!scope) throw new Error('useForm was called outside a form; render it inside.');
   return scope;
 }
+
+/** What a feature knows about the fields of a form, by their path. */
+export interface FieldHints {
+  /** Shown at its field, but it does not prevent saving. */
+  readonly problem: { readonly field: string; readonly text: string } | null;
+  /** The value that an automatic choice has resolved to. */
+  readonly guesses: Readonly<Record<string, string>>;
+}
+
+export const FieldHintsContext = createContext<FieldHints>({ problem: null, guesses: {} });

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { copies } from '../../../labextension/src/model/copying.js';
+import { copies } from '../../../../../labextension/src/model/copying.js';
 import {
   completeExpression,
   parsePreview,
   sizeText,
   type Column
-} from '../../../labextension/src/model/tables.js';
+} from '../../../../../labextension/src/features/tables/model/tables.js';
 
 const COLUMNS: Column[] = ['price', 'unit price', 'Größe', 'and'].map(name => ({
   name,

@@ -1,10 +1,10 @@
 /** Below the form of a table node: what it would send, following each edit. */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
-import { NO_PREVIEW, sizeText, tableOf, type Column, type Table } from '../../../model/tables.js';
-import { useEditor } from '../../context.js';
-import { Figure } from '../../Figure.js';
-import { Icon } from '../../icons.js';
+import { NO_PREVIEW, sizeText, tableOf, type Column, type Table } from '../model/tables.js';
+import { useEditor } from '../../../canvas/context.js';
+import { Figure } from '../../../canvas/Figure.js';
+import { Icon } from '../../../canvas/icons.js';
 import type { Previewing } from './usePreview.js';
 
 export function PreviewPane(props: Previewing & { readonly node: string }): JSX.Element {

@@ -10,8 +10,9 @@ import { PageConfig } from '@jupyterlab/coreutils';
 import { ABCWidgetFactory, DocumentWidget, type DocumentRegistry } from '@jupyterlab/docregistry';
 import type { Contents } from '@jupyterlab/services';
 import { downloadIcon, html5Icon, ToolbarButton } from '@jupyterlab/ui-components';
-import { isObject, textOf } from '../../model/entry.js';
+import { isObject, textOf } from '../../../model/entry.js';
 import { ReportPage } from './ReportPage.js';
+import type { LabFeature } from '../../../lab/features.js';
 
 const FACTORY = 'Report';
 const FILE_TYPE = 'vgd-report';
@@ -28,7 +29,7 @@ class ReportFactory extends ABCWidgetFactory<ReportTab> {
   }
 }
 
-export const reportPlugin: JupyterFrontEndPlugin<void> = {
+const reportPlugin: JupyterFrontEndPlugin<void> = {
   id: '@visualgriddev/labextension:report',
   description: 'Shows the pages of report nodes in tabs.',
   autoStart: true,
@@ -145,3 +146,5 @@ async function servedPath(contents: Contents.IManager, absolute: string): Promis
   const files = await Promise.all(ends.map(end => fileAt(contents, end)));
   return ends.find((_, at) => files[at]) ?? '';
 }
+
+export default { plugins: [reportPlugin], kernelQuestions: ['table.'] } satisfies LabFeature;

@@ -3,29 +3,24 @@
 import { useContext, useEffect, useMemo, useState, type JSX } from 'react';
 import { typedText, wiresOf } from '../../../model/entry.js';
 import { nodeLabel } from '../../../model/labels.js';
-import type { TableField } from '../../../model/schema.js';
-import { completeExpression, tableOf, type Column } from '../../../model/tables.js';
-import { useEditor, useSnapshot } from '../../context.js';
-import { CodeText } from '../CodeText.js';
-import { useForm, type Draft } from '../form.js';
-import { SelectInput, TextInput, type InputProps } from '../inputs.js';
-import { TextsInput } from '../PairsInput.js';
+import { completeExpression, tableOf, type Column } from '../model/tables.js';
+import { useEditor, useSnapshot } from '../../../canvas/context.js';
+import { CodeText } from '../../../canvas/form/CodeText.js';
+import { useForm } from '../../../canvas/form/form.js';
+import { SelectInput, TextInput, type InputProps } from '../../../canvas/form/inputs.js';
+import { TextsInput } from '../../../canvas/form/PairsInput.js';
 import { PreviewContext } from './usePreview.js';
+import type { FeatureControlProps } from '../../../canvas/form/Fields.js';
 
-interface TableInputProps extends InputProps {
-  readonly field: TableField;
-  /** The field's path in the config: `rules.0.column`. */
-  readonly path: string;
-  readonly neighbours: Draft;
-}
+type TableInputProps = FeatureControlProps<'table'>;
 
 /** While no table is known, names and values are typed. */
 export function TableInput(props: TableInputProps): JSX.Element {
-  const { field, value, neighbours, onChange } = props;
+  const { field, value, draft, onChange } = props;
   const table = tableOf(useContext(PreviewContext), field.table);
   const columns = table?.columns ?? [];
   const fitting = columns.filter(({ type }) => !field.types[0] || field.types.includes(type));
-  const counts = Object.entries(table?.values ?? {}).find(([of]) => of === neighbours[field.of]);
+  const counts = Object.entries(table?.values ?? {}).find(([of]) => of === draft[field.of]);
   const values = (counts?.[1] ?? []).map(([text, count]): Option => [text, `${count}×`]);
   switch (field.widget) {
     case 'column': {

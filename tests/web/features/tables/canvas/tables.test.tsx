@@ -1,9 +1,9 @@
 import { fireEvent, screen, waitFor, within } from '@testing-library/react';
 import { describe, expect, it, vi } from 'vitest';
-import type { Host } from '../../../labextension/src/canvas/host.js';
-import type { Json } from '../../../labextension/src/model/entry.js';
-import { parsePalette } from '../../../labextension/src/model/palette.js';
-import { showEditor, type Shown } from './host.js';
+import type { Host } from '../../../../../labextension/src/canvas/host.js';
+import type { Json } from '../../../../../labextension/src/model/entry.js';
+import { parsePalette } from '../../../../../labextension/src/model/palette.js';
+import { showEditor, type Shown } from '../../../canvas/host.js';
 
 const widget = (name: string, initial: Json, more: object = {}): object => ({
   default: initial,

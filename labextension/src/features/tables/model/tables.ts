@@ -1,7 +1,7 @@
 /** What a form knows of tables: the answer to `table.preview` (`services/inspection/tables`). */
 
-import type { Completion, Completions } from './completion.js';
-import { isObject } from './entry.js';
+import type { Completion, Completions } from '../../../model/completion.js';
+import { isObject } from '../../../model/entry.js';
 
 export interface Column {
   readonly name: string;

@@ -3,9 +3,9 @@
 import { createContext, useEffect, useMemo, useRef, useState } from 'react';
 import { newId, type Entry, type JsonObject } from '../../../model/entry.js';
 import { reasonOf } from '../../../model/reason.js';
-import { NO_PREVIEW, parsePreview, type TablePreview } from '../../../model/tables.js';
-import { useEditor, useLive, useSnapshot } from '../../context.js';
-import type { Draft } from '../form.js';
+import { NO_PREVIEW, parsePreview, type TablePreview } from '../model/tables.js';
+import { useEditor, useLive, useSnapshot } from '../../../canvas/context.js';
+import type { Draft } from '../../../canvas/form/form.js';
 
 /** A pause in typing. */
 const PAUSE_MS = 150;
