@@ -63,8 +63,6 @@ await esbuild.build({
   entryPoints: {
     loader: 'labextension/src/widget/loader.ts',
     widget: 'labextension/src/widget/index.tsx',
-    chat: 'labextension/src/widget/chat.tsx',
-    'chat-page': 'labextension/src/widget/chatPage.tsx',
     extras: 'labextension/src/extras/index.ts',
     ...Object.fromEntries(featureBundles)
   },

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { nodesOf } from '../../../labextension/src/model/chat/ends.js';
+import { nodesOf } from '../../../labextension/src/features/ai/model/chat/ends.js';
 import { configsOf } from '../../../labextension/src/model/configs.js';
 import type { Entry } from '../../../labextension/src/model/entry.js';
 import { FlowDoc } from '../../../labextension/src/model/flow.js';

@@ -4,11 +4,9 @@ import type { ComponentType } from 'react';
 import type { Graph } from '../graph.js';
 import { HelpPanel } from '../HelpPanel.js';
 import { OutputPanel } from '../OutputPanel.js';
-import { ChatPanel } from '../chat/ChatPanel.js';
 import { CallsPanel } from '../calls/CallsPanel.js';
 import { DebugPanel } from '../debug/DebugPanel.js';
 import { HistoryPanel } from '../history/HistoryPanel.js';
-import { QuestionsPanel } from '../people/QuestionsPanel.js';
 import { TracePanel } from '../trace/TracePanel.js';
 import { BreakpointPanel } from '../watch/BreakpointPanel.js';
 import { ContextPanel } from '../watch/ContextPanel.js';
@@ -29,11 +27,9 @@ export const BODIES: Record<string, PanelBody> = {
   breakpoints: BreakpointPanel,
   recording: RecordingPanel,
   contexts: ContextPanel,
-  questions: QuestionsPanel,
   calls: CallsPanel,
   trace: TracePanel,
   tests: TestsPanel,
-  chat: ChatPanel,
   output: OutputPanel,
   history: HistoryPanel,
   outline: OutlinePanel,

@@ -53,17 +53,6 @@ export const PANELS: PanelSpec[] = [
     family: 'watch'
   },
   {
-    id: 'questions',
-    title: 'Questions',
-    label: 'Open questions and threads',
-    icon: 'person',
-    family: 'watch',
-    statusLink: {
-      types: /^(agent|ask a person|langgraph)$/,
-      title: 'Show the open questions and threads'
-    }
-  },
-  {
     id: 'calls',
     title: 'Calls',
     label: 'Calls and dead letters',
@@ -82,7 +71,6 @@ export const PANELS: PanelSpec[] = [
     icon: 'check',
     family: 'watch'
   },
-  { id: 'chat', title: 'Chat', label: 'Chat with the flow', icon: 'chat' },
   { id: 'output', title: 'Pictures', label: 'Pictures', icon: 'chart' },
   {
     id: 'history',

@@ -1,6 +1,13 @@
 /** What a `chat in` node tells of its conversations; see `vgd_kernel/nodes/ai/_turn.py`. */
 
-import { isObject, numberOf, objectsOf, textOf, type Json, type JsonObject } from '../entry.js';
+import {
+  isObject,
+  numberOf,
+  objectsOf,
+  textOf,
+  type Json,
+  type JsonObject
+} from '../../../../model/entry.js';
 
 /** Asks a `chat in` node one of its questions. */
 export type AskChat = (name: string, args?: JsonObject) => Promise<Json>;

@@ -1,13 +1,13 @@
 /** The chat under a cell, which `loader.ts` fetches; its twin is `notebook/chat_widget.py`. */
 
 import { createRoot } from 'react-dom/client';
-import '../../style/chat.css';
-import { Asking } from '../canvas/asking.js';
+import './style.css';
+import { Asking } from '../../../canvas/asking.js';
 import { Chat, createChatStore } from '../canvas/chat/Chat.js';
 import type { AskChat } from '../model/chat/turn.js';
-import { isObject, textOf } from '../model/entry.js';
-import { listen, numberTrait, type WidgetModel } from './model.js';
-import { isDark, onThemeChange } from './theme.js';
+import { isObject, textOf } from '../../../model/entry.js';
+import { listen, numberTrait, type WidgetModel } from '../../../widget/model.js';
+import { isDark, onThemeChange } from '../../../widget/theme.js';
 
 const WAIT_S = 2;
 

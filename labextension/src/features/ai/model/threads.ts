@@ -1,6 +1,6 @@
 /** Open questions, and the threads of graphs with their checkpoints, as a run tells of them. */
 
-import { isObject, textOf, type Json, type JsonObject } from './entry.js';
+import { isObject, textOf, type Json, type JsonObject } from '../../../model/entry.js';
 
 export interface OpenQuestion {
   readonly id: string;

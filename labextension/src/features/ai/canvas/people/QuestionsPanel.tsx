@@ -2,8 +2,8 @@
 
 import { useState, type JSX } from 'react';
 import { parseQuestions, parseThreads } from '../../model/threads.js';
-import { useEditor, useLive } from '../context.js';
-import { useAnswer } from '../watch/asking.js';
+import { useEditor, useLive } from '../../../../canvas/context.js';
+import { useAnswer } from '../../../../canvas/watch/asking.js';
 import { QuestionCard } from './QuestionCard.js';
 import { ThreadRow } from './ThreadRow.js';
 

@@ -1,12 +1,12 @@
 /** One question that waits for a person, with what answers it. */
 
 import { useState, type JSX } from 'react';
-import type { Json } from '../../model/entry.js';
-import { reasonOf } from '../../model/reason.js';
+import type { Json } from '../../../../model/entry.js';
+import { reasonOf } from '../../../../model/reason.js';
 import type { OpenQuestion } from '../../model/threads.js';
-import { useEditor } from '../context.js';
-import { ValueTree } from '../values/ValueTree.js';
-import { NodeLink, When } from '../watch/parts.js';
+import { useEditor } from '../../../../canvas/context.js';
+import { ValueTree } from '../../../../canvas/values/ValueTree.js';
+import { NodeLink, When } from '../../../../canvas/watch/parts.js';
 
 export function QuestionCard(props: {
   readonly question: OpenQuestion;

@@ -3,7 +3,7 @@
 import { useEffect, useRef, useState, useSyncExternalStore, type JSX, type ReactNode } from 'react';
 import { ChatStore, type ChatOptions, type ChatState } from '../../model/chat/store.js';
 import { isOpen } from '../../model/chat/turn.js';
-import { Icon } from '../icons.js';
+import { Icon } from '../../../../canvas/icons.js';
 import { IconButton } from './buttons.js';
 import { CaseForm } from './CaseForm.js';
 import { Composer } from './Composer.js';

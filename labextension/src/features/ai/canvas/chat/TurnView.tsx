@@ -3,8 +3,8 @@
 import { memo, useEffect, useState, type JSX } from 'react';
 import type { ChatStore } from '../../model/chat/store.js';
 import { costText, isOpen, type Source, type ToolCall, type Turn } from '../../model/chat/turn.js';
-import { textOf } from '../../model/entry.js';
-import { Icon } from '../icons.js';
+import { textOf } from '../../../../model/entry.js';
+import { Icon } from '../../../../canvas/icons.js';
 import { AnswerText, Link } from './AnswerText.js';
 import { CopyButton, IconButton } from './buttons.js';
 import { QuestionCard } from './QuestionCard.js';

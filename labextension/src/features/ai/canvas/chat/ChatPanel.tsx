@@ -11,11 +11,11 @@ import {
 } from 'react';
 import { addChatEnds, ANSWERING, nodesOf } from '../../model/chat/ends.js';
 import type { AskChat } from '../../model/chat/turn.js';
-import { labelOf, type Entry, type JsonObject } from '../../model/entry.js';
-import type { FlowStore } from '../../model/flow.js';
-import { builtinType } from '../../model/palette.js';
-import { putTest, testsOf } from '../../model/pins.js';
-import { useEditor, useLive, useSnapshot } from '../context.js';
+import { labelOf, type Entry, type JsonObject } from '../../../../model/entry.js';
+import type { FlowStore } from '../../../../model/flow.js';
+import { builtinType } from '../../../../model/palette.js';
+import { putTest, testsOf } from '../../../../model/pins.js';
+import { useEditor, useLive, useSnapshot } from '../../../../canvas/context.js';
 import { Chat, createChatStore, Empty } from './Chat.js';
 
 /** The server answers the questions of a canvas in turn, so a look must not hold up the others. */

@@ -1,11 +1,11 @@
 /** The chat as a page of its own; its twin is `vgd_kernel/nodes/ai/_chat_page.py`. */
 
 import { createRoot } from 'react-dom/client';
-import '../../style/chat.css';
+import './style.css';
 import { Chat, createChatStore } from '../canvas/chat/Chat.js';
 import type { AskChat } from '../model/chat/turn.js';
-import { isObject, textOf, type Json } from '../model/entry.js';
-import { isDark, onThemeChange } from './theme.js';
+import { isObject, textOf, type Json } from '../../../model/entry.js';
+import { isDark, onThemeChange } from '../../../widget/theme.js';
 
 const WAIT_S = 20;
 const VISITOR = 'vgd-chat-visitor';

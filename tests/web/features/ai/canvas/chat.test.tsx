@@ -1,9 +1,13 @@
 import { render } from '@testing-library/react';
 import { describe, expect, it } from 'vitest';
-import { AnswerText } from '../../../labextension/src/canvas/chat/AnswerText.js';
-import { ChatStore } from '../../../labextension/src/model/chat/store.js';
-import { costText, parseTurn, type AskChat } from '../../../labextension/src/model/chat/turn.js';
-import type { Json } from '../../../labextension/src/model/entry.js';
+import { AnswerText } from '../../../../../labextension/src/features/ai/canvas/chat/AnswerText.js';
+import { ChatStore } from '../../../../../labextension/src/features/ai/model/chat/store.js';
+import {
+  costText,
+  parseTurn,
+  type AskChat
+} from '../../../../../labextension/src/features/ai/model/chat/turn.js';
+import type { Json } from '../../../../../labextension/src/model/entry.js';
 
 const drawn = (text: string): HTMLElement => render(<AnswerText text={text} />).container;
 

@@ -1,9 +1,9 @@
 /** Where a chat enters and leaves a flow. Python's twin is `vgd_kernel/notebook/chat_wiring.py`. */
 
-import { addWire, newEntry } from '../commands.js';
-import { isTab, numberOf, tabOf, wiresOf, type Entry } from '../entry.js';
-import type { FlowWriter } from '../flow.js';
-import { builtinName, builtinType, type Palette } from '../palette.js';
+import { addWire, newEntry } from '../../../../model/commands.js';
+import { isTab, numberOf, tabOf, wiresOf, type Entry } from '../../../../model/entry.js';
+import type { FlowWriter } from '../../../../model/flow.js';
+import { builtinName, builtinType, type Palette } from '../../../../model/palette.js';
 
 export const ANSWERING = ['agent', 'answer', 'chat'];
 

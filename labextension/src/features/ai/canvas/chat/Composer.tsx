@@ -3,7 +3,7 @@
 import { useLayoutEffect, useRef, useState, type JSX, type SyntheticEvent } from 'react';
 import type { ChatState, ChatStore } from '../../model/chat/store.js';
 import { isOpen } from '../../model/chat/turn.js';
-import { Icon } from '../icons.js';
+import { Icon } from '../../../../canvas/icons.js';
 import { IconButton } from './buttons.js';
 import { readImage } from './image.js';
 

@@ -1,7 +1,7 @@
 /** The small buttons of a chat, which also stands where there is no canvas around it. */
 
 import { useState, type JSX } from 'react';
-import { Icon } from '../icons.js';
+import { Icon } from '../../../../canvas/icons.js';
 
 export function IconButton(props: {
   readonly name: string;

@@ -1,7 +1,7 @@
 /** The conversation that a chat shows: it asks the node, and follows an answer while it grows. */
 
-import { isObject, objectsOf, textOf, type JsonObject } from '../entry.js';
-import { reasonOf } from '../reason.js';
+import { isObject, objectsOf, textOf, type JsonObject } from '../../../../model/entry.js';
+import { reasonOf } from '../../../../model/reason.js';
 import { isOpen, parseAbout, parseTurn, type About, type AskChat, type Turn } from './turn.js';
 
 /** Between two looks at an answer; 20 a second read as fluent. */

@@ -1,13 +1,13 @@
 /** A thread of a graph; unfolded, its checkpoints, each with its state and a way to go on from it. */
 
 import { useState, type JSX } from 'react';
-import type { JsonObject } from '../../model/entry.js';
+import type { JsonObject } from '../../../../model/entry.js';
 import { parseCheckpoints, type Checkpoint, type Thread } from '../../model/threads.js';
-import { useEditor } from '../context.js';
-import { Icon } from '../icons.js';
-import { ValueTree } from '../values/ValueTree.js';
-import { askOrSay, useAnswer } from '../watch/asking.js';
-import { NodeLink, useNodeName, When } from '../watch/parts.js';
+import { useEditor } from '../../../../canvas/context.js';
+import { Icon } from '../../../../canvas/icons.js';
+import { ValueTree } from '../../../../canvas/values/ValueTree.js';
+import { askOrSay, useAnswer } from '../../../../canvas/watch/asking.js';
+import { NodeLink, useNodeName, When } from '../../../../canvas/watch/parts.js';
 
 /** The checkpoints of a thread are looked up again so often while it is unfolded. */
 const EVERY_MS = 1000;

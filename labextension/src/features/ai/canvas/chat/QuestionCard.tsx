@@ -2,7 +2,7 @@
 
 import { useState, type JSX } from 'react';
 import type { Question } from '../../model/chat/turn.js';
-import { Icon } from '../icons.js';
+import { Icon } from '../../../../canvas/icons.js';
 
 export function QuestionCard(props: {
   readonly question: Question;

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { addChatEnds } from '../../../labextension/src/model/chat/ends.js';
-import { wiresOf, type Entry } from '../../../labextension/src/model/entry.js';
-import { FlowDoc } from '../../../labextension/src/model/flow.js';
-import { parsePalette } from '../../../labextension/src/model/palette.js';
+import { addChatEnds } from '../../../../../labextension/src/features/ai/model/chat/ends.js';
+import { wiresOf, type Entry } from '../../../../../labextension/src/model/entry.js';
+import { FlowDoc } from '../../../../../labextension/src/model/flow.js';
+import { parsePalette } from '../../../../../labextension/src/model/palette.js';
 
 const PALETTE = parsePalette(
   ['chat in', 'chat out'].map(type => ({ type, inputs: 1, outputs: 1, defaults: {}, schema: {} }))

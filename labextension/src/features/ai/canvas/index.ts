@@ -1,0 +1,35 @@
+/** The panels of AI flows: open questions and threads, and the chat. */
+
+import type { CanvasFeature } from '../../../canvas/features.js';
+import { ChatPanel } from './chat/ChatPanel.js';
+import { QuestionsPanel } from './people/QuestionsPanel.js';
+
+const feature: CanvasFeature = {
+  panels: [
+    {
+      after: 'contexts',
+      items: [
+        {
+          id: 'questions',
+          title: 'Questions',
+          label: 'Open questions and threads',
+          icon: 'person',
+          family: 'watch',
+          statusLink: {
+            types: /^(agent|ask a person|langgraph)$/,
+            title: 'Show the open questions and threads'
+          },
+          Body: QuestionsPanel
+        }
+      ]
+    },
+    {
+      before: 'output',
+      items: [
+        { id: 'chat', title: 'Chat', label: 'Chat with the flow', icon: 'chat', Body: ChatPanel }
+      ]
+    }
+  ]
+};
+
+export default feature;
