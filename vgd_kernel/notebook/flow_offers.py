@@ -1,6 +1,6 @@
 """*Offer as …* in Python: adds the nodes that make a tab or a subflow something others call.
 
-The canvas has the same rule in ``labextension/src/model/offering.ts``.
+The canvas has the same rule in ``labextension/src/features/agents/model/offering.ts``.
 """
 
 from __future__ import annotations

@@ -11,7 +11,6 @@ import { FLOW } from './flow.js';
 import { GROUP_COMMANDS } from './groups.js';
 import { DEBUGGING } from './debugging.js';
 import { LOOK } from './look.js';
-import { OFFER_COMMANDS } from './offers.js';
 import { RUN } from './run.js';
 import { SELECT } from './select.js';
 import { SUBFLOW_COMMANDS } from './subflows.js';
@@ -34,7 +33,6 @@ export const COMMANDS: EditorCommand[] = [
   ...SUBFLOW_COMMANDS,
   ...TAB_COMMANDS,
   ...FLOW,
-  ...OFFER_COMMANDS,
   ...COMMUNITY,
   ...VIEW,
   ...REGION_COMMANDS,

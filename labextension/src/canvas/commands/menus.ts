@@ -47,10 +47,6 @@ export const FOLDED: Partial<Record<MenuPlace, Folding[]>> = {
       ...{ id: 'for-tab', label: 'Tab', icon: 'file' },
       ids: ['edit-tab', 'lock', 'schedule', 'deploy-to', 'export-flow']
     },
-    {
-      ...{ id: 'for-offer', label: 'Offer as', icon: 'plug' },
-      ids: ['offer-mcp', 'offer-a2a', 'offer-http']
-    },
     { id: 'for-view', label: 'View', icon: 'fit', groups: ['View'] },
     {
       ...{ id: 'for-subflow', label: 'Subflow', icon: 'subflow' },

@@ -13,7 +13,6 @@ import {
 import { isObject, sameJson, textOf, typedText, type Json } from '../../model/entry.js';
 import { isShown, typeOf, typesOf, type Choice, type Field } from '../../model/schema.js';
 import type { Findings } from '../../model/validate.js';
-import { ArgumentsInput } from './ArgumentsInput.js';
 import { CodeInput } from './CodeInput.js';
 import { ConfigInput } from './ConfigInput.js';
 import { EnvInput } from './EnvInput.js';
@@ -146,16 +145,6 @@ function Control(props: ControlProps): JSX.Element {
       return <TextInput {...common} />;
     case 'offered':
       return <OfferedInput {...common} field={field.key} draft={values} />;
-    case 'arguments':
-      return (
-        <ArgumentsInput
-          {...common}
-          field={field.key}
-          of={field.of}
-          draft={values}
-          onDraft={onChange}
-        />
-      );
     case 'number':
       return <NumberInput {...common} field={field} />;
     case 'boolean':

@@ -4,7 +4,6 @@ import type { ComponentType } from 'react';
 import type { Graph } from '../graph.js';
 import { HelpPanel } from '../HelpPanel.js';
 import { OutputPanel } from '../OutputPanel.js';
-import { CallsPanel } from '../calls/CallsPanel.js';
 import { DebugPanel } from '../debug/DebugPanel.js';
 import { HistoryPanel } from '../history/HistoryPanel.js';
 import { TracePanel } from '../trace/TracePanel.js';
@@ -27,7 +26,6 @@ export const BODIES: Record<string, PanelBody> = {
   breakpoints: BreakpointPanel,
   recording: RecordingPanel,
   contexts: ContextPanel,
-  calls: CallsPanel,
   trace: TracePanel,
   tests: TestsPanel,
   output: OutputPanel,

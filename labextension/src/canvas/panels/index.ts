@@ -52,17 +52,6 @@ export const PANELS: PanelSpec[] = [
     icon: 'database',
     family: 'watch'
   },
-  {
-    id: 'calls',
-    title: 'Calls',
-    label: 'Calls and dead letters',
-    icon: 'plug',
-    family: 'watch',
-    statusLink: {
-      types: /^(call|a2a send|mcp (tool|resource|prompt))$/,
-      title: 'Show the calls and dead letters'
-    }
-  },
   { id: 'trace', title: 'Trace', label: 'The way of a message', icon: 'path', family: 'watch' },
   {
     id: 'tests',

@@ -1,6 +1,6 @@
 /** Calls to other services with their attempts, and dead letters, as a run tells of them. */
 
-import { isObject, textOf, type Json, type JsonObject } from './entry.js';
+import { isObject, textOf, type Json, type JsonObject } from '../../../model/entry.js';
 
 export interface Attempt {
   /** Since the call began. */

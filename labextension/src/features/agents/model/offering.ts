@@ -1,13 +1,22 @@
 /** *Offer as …*: the nodes that make a tab or subflow something that others call. */
 // Python has the same rule in `vgd_kernel/notebook/flow_offers.py`.
 
-import { addWire, newEntry } from './commands.js';
-import type { Point } from './geometry.js';
-import { isTab, labelOf, newId, numberOf, tabOf, textOf, wiresOf, type Entry } from './entry.js';
-import type { FlowWriter } from './flow.js';
-import { builtinName, builtinType, countInputs, type Palette } from './palette.js';
-import { portsOf } from './ports.js';
-import { isSubflow } from './subflows.js';
+import { addWire, newEntry } from '../../../model/commands.js';
+import type { Point } from '../../../model/geometry.js';
+import {
+  isTab,
+  labelOf,
+  newId,
+  numberOf,
+  tabOf,
+  textOf,
+  wiresOf,
+  type Entry
+} from '../../../model/entry.js';
+import type { FlowWriter } from '../../../model/flow.js';
+import { builtinName, builtinType, countInputs, type Palette } from '../../../model/palette.js';
+import { portsOf } from '../../../model/ports.js';
+import { isSubflow } from '../../../model/subflows.js';
 
 export type OfferedProtocol = 'mcp' | 'a2a' | 'http';
 

@@ -1,9 +1,9 @@
 /** *Offer as …*: switches that let others call the tab or subflow that is shown. */
 
-import { tabOf, type Entry } from '../../model/entry.js';
-import { addOffer, offerOf, type OfferedProtocol } from '../../model/offering.js';
-import { reasonOf } from '../../model/reason.js';
-import type { EditorCommand, Scope } from './command.js';
+import { tabOf, type Entry } from '../../../model/entry.js';
+import { addOffer, offerOf, type OfferedProtocol } from '../model/offering.js';
+import { reasonOf } from '../../../model/reason.js';
+import type { EditorCommand, Scope } from '../../../canvas/commands/command.js';
 
 const LABELS: readonly (readonly [OfferedProtocol, string])[] = [
   ['mcp', 'MCP tool'],
@@ -48,6 +48,7 @@ export const OFFER_COMMANDS: readonly EditorCommand[] = LABELS.map(([protocol, l
   group: 'Flow',
   icon: 'plug',
   menus: ['pane', 'tab'],
+  submenu: 'for-offer',
   edits: true,
   offered: ({ palette }) => palette.get('offer') !== undefined,
   toggled: scope => isOn(scope, protocol),

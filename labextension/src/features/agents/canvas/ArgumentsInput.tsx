@@ -5,28 +5,21 @@
  */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
-import { isObject, textOf, type Json, type JsonObject } from '../../model/entry.js';
-import { reasonOf } from '../../model/reason.js';
-import { formFields } from '../../model/schema.js';
-import { Fields } from './Fields.js';
-import type { InputProps } from './inputs.js';
-import { JsonInput } from './JsonInput.js';
-import { useChoices } from './useChoices.js';
-import type { Draft } from './form.js';
+import { isObject, textOf, type Json, type JsonObject } from '../../../model/entry.js';
+import { reasonOf } from '../../../model/reason.js';
+import { formFields } from '../../../model/schema.js';
+import { Fields, type FeatureControlProps } from '../../../canvas/form/Fields.js';
+import { JsonInput } from '../../../canvas/form/JsonInput.js';
+import { useChoices } from '../../../canvas/form/useChoices.js';
 
 /** After the choice has changed; a name that is being typed asks nobody. */
 const SETTLED_MS = 600;
 
-interface ArgumentsProps extends InputProps {
-  readonly field: string;
-  /** The field that chooses. */
-  readonly of: string;
-  readonly draft: Draft;
-  readonly onDraft: (change: Draft) => void;
-}
+type ArgumentsProps = FeatureControlProps<'arguments'>;
 
 export function ArgumentsInput(props: ArgumentsProps): JSX.Element {
-  const { id, field, of, draft, value, title, testId, onChange } = props;
+  const { id, draft, value, title, testId, onChange } = props;
+  const { key: field, of } = props.field;
   const chosen = textOf(draft[of]);
   const [note, setNote] = useState('');
   const askChoices = useChoices();
@@ -95,7 +88,7 @@ export function ArgumentsInput(props: ArgumentsProps): JSX.Element {
 function take(schema: JsonObject, { field, value, onDraft }: ArgumentsProps): void {
   const known = objectOf(schema['properties']);
   const staying = Object.entries(objectOf(value)).filter(([name]) => Object.hasOwn(known, name));
-  onDraft({ fields: schema, [field]: Object.fromEntries(staying) });
+  onDraft({ fields: schema, [field.key]: Object.fromEntries(staying) });
 }
 
 function objectOf(value: Json | undefined): JsonObject {

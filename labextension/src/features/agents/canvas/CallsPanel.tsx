@@ -7,11 +7,11 @@ import {
   parseLetters,
   type Call,
   type DeadLetter
-} from '../../model/calls.js';
-import { useEditor, useLive } from '../context.js';
-import { NodeLink, When } from '../watch/parts.js';
-import { ValueTree } from '../values/ValueTree.js';
-import { askOrSay, useAnswer } from '../watch/asking.js';
+} from '../model/calls.js';
+import { useEditor, useLive } from '../../../canvas/context.js';
+import { NodeLink, When } from '../../../canvas/watch/parts.js';
+import { ValueTree } from '../../../canvas/values/ValueTree.js';
+import { askOrSay, useAnswer } from '../../../canvas/watch/asking.js';
 
 const EVERY_MS = 1000;
 

@@ -1,9 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { wiresOf, type Entry } from '../../../labextension/src/model/entry.js';
-import { FlowDoc } from '../../../labextension/src/model/flow.js';
-import { addOffer, offerOf } from '../../../labextension/src/model/offering.js';
-import type { NodeType, Palette } from '../../../labextension/src/model/palette.js';
-import { PALETTE } from '../samples.js';
+import { wiresOf, type Entry } from '../../../../../labextension/src/model/entry.js';
+import { FlowDoc } from '../../../../../labextension/src/model/flow.js';
+import {
+  addOffer,
+  offerOf
+} from '../../../../../labextension/src/features/agents/model/offering.js';
+import type { NodeType, Palette } from '../../../../../labextension/src/model/palette.js';
+import { PALETTE } from '../../../samples.js';
 
 const [SOME] = PALETTE.values();
 const typeOf = (type: string, inputs: number, outputs: number): [string, NodeType] => [
