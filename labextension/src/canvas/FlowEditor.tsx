@@ -20,8 +20,6 @@ import { BrokenFlow } from './BrokenFlow.js';
 import { Chooser } from './Chooser.js';
 import { isEnabled, labelOf, type Scope } from './commands/command.js';
 import { commandOf } from './commands/index.js';
-import { MissingPackages, PackagesDialog } from './community/PackagesDialog.js';
-import { OriginalForm } from './community/OriginalForm.js';
 import { EditorContext, useSnapshot } from './context.js';
 import { DeployDialog } from './dialog/DeployDialog.js';
 import { ExportDialog } from './dialog/ExportDialog.js';
@@ -199,7 +197,7 @@ function Inner(props: FlowEditorProps): JSX.Element {
             <Conflicts />
             <div className="vgd-messages">
               <PausedBanner />
-              <MissingPackages />
+
               {renderSlot(SLOTS.banners, {})}
               <Messages />
             </div>
@@ -219,8 +217,6 @@ function Inner(props: FlowEditorProps): JSX.Element {
           <DeployDialog placing={host.placing} />
         ) : null}
         {view.dialog?.kind === 'schedule' ? <ScheduleDialog /> : null}
-        {view.dialog?.kind === 'packages' ? <PackagesDialog /> : null}
-        {view.dialog?.kind === 'original' ? <OriginalForm {...view.dialog} dark={dark} /> : null}
       </div>
     </EditorContext.Provider>
   );

@@ -102,19 +102,6 @@ export function PalettePanel(): JSX.Element {
           </p>
         ) : null}
       </div>
-      {host.readOnly === undefined ? (
-        <button
-          type="button"
-          className="vgd-palette-more"
-          data-testid="palette-more"
-          onClick={() => {
-            ui.set({ dialog: { kind: 'packages' } });
-          }}
-        >
-          <Icon name="package" size={14} />
-          Community nodes
-        </button>
-      ) : null}
       {renderSlot(SLOTS.paletteFooters, {})}
     </aside>
   );

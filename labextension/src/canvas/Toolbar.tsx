@@ -18,8 +18,7 @@ export const RUN_BUTTONS = [
   'deploy-to',
   'schedule',
   'stop',
-  'record',
-  'open-dashboard'
+  'record'
 ].map(id => ({ id }));
 
 /** Ids of the other commands that have a button; the sets are separated by gaps. */

@@ -2,7 +2,7 @@
 
 import { useCallback, useMemo, useState, type ReactNode } from 'react';
 import type { Point } from '../model/geometry.js';
-import type { Entry, WireEnds } from '../model/entry.js';
+import type { WireEnds } from '../model/entry.js';
 import { NO_FILTER, type DebugFilter } from './debug/filter.js';
 import type { NumberedEvent } from '../model/live.js';
 import type { Compared } from './history/picture.js';
@@ -58,8 +58,6 @@ export type OpenDialog =
   | { readonly kind: 'export' }
   | { readonly kind: 'deploy' }
   | { readonly kind: 'schedule' }
-  | { readonly kind: 'packages' }
-  | { readonly kind: 'original'; readonly node: Entry; readonly onSaved: () => void }
   | { readonly kind: 'feature'; readonly render: (dark: boolean) => ReactNode }
   | { readonly kind: 'cell'; readonly source: CellSource };
 

@@ -14,8 +14,8 @@ import { groupsWith, parseBelonging, parsePermissions } from '../model/spaces.js
 import { parseFrame, parseProblems, type StateFrame } from '../model/frames.js';
 import type { Live } from '../model/live.js';
 import { ApiError, type Api } from './api.js';
-import { askPackages, PACKAGES } from './packages.js';
 import { Stream } from './stream.js';
+import { serverQuestion } from './features.js';
 
 export interface DeploymentOptions {
   readonly api: Api;
@@ -175,7 +175,8 @@ export class DeploymentHost implements Host {
   }
 
   async ask(question: string, args: JsonObject = {}): Promise<Json> {
-    if (question.startsWith(PACKAGES)) return await askPackages(this.options.api, question, args);
+    const askServer = serverQuestion(question);
+    if (askServer) return await askServer(this.options.api, question, args);
     if (question === 'hosting.name') return this.options.name();
     if (!question.startsWith(EDITOR)) return await this.asking.ask(question, args);
     // these need no run: the server answers them itself

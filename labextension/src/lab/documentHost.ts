@@ -15,7 +15,7 @@ import { DeploymentHost, type DeploymentOptions } from './deployment.js';
 import type { EditWatch } from './editWatch.js';
 import { KernelRun } from './kernelRun.js';
 import { reasonOf } from '../model/reason.js';
-import { isKernelQuestion } from './features.js';
+import { isKernelQuestion, serverQuestion } from './features.js';
 
 export interface DocumentOptions extends Omit<DeploymentOptions, 'isHidden' | 'isEdited'> {
   readonly sessions: Session.IManager;
@@ -32,7 +32,7 @@ export interface DocumentOptions extends Omit<DeploymentOptions, 'isHidden' | 'i
 const ABOUT_FLOW = /^(tests|pin)\./;
 
 /** Questions that the server answers. */
-const OF_SERVER = /^(editor|packages)\./;
+const OF_SERVER = 'editor.';
 
 const TRYING: Partial<Capabilities> = { run: true, parts: true, test: true };
 
@@ -128,7 +128,8 @@ export class DocumentHost implements Host {
   }
 
   ask(question: string, args: JsonObject = {}): Promise<Json> {
-    if (OF_SERVER.test(question)) return this.deployment.ask(question, args);
+    if (question.startsWith(OF_SERVER) || serverQuestion(question))
+      return this.deployment.ask(question, args);
     if (ABOUT_FLOW.test(question)) return this.kernel.ask(question, args, true);
     if (isKernelQuestion(question)) return this.kernel.ask(question, args, false);
     if (this.isDeployed()) return this.deployment.ask(question, args);

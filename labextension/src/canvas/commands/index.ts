@@ -1,6 +1,5 @@
 /** All commands of the editor. A new one joins the table of its subject, or of its feature. */
 
-import { COMMUNITY } from '../community/commands.js';
 import type { EditorCommand, Scope } from './command.js';
 import type { MenuPlace } from '../ui.js';
 import { sectionsOf, type MenuSection } from './menus.js';
@@ -33,7 +32,6 @@ export const COMMANDS: EditorCommand[] = [
   ...SUBFLOW_COMMANDS,
   ...TAB_COMMANDS,
   ...FLOW,
-  ...COMMUNITY,
   ...VIEW,
   ...REGION_COMMANDS,
   ...DEBUGGING,

@@ -178,19 +178,6 @@ export function NodeForm(props: NodeFormProps): ReactNode {
         <FormContext.Provider value={scope}>
           {shown ? (
             <fieldset className="vgd-form-fields" disabled={host.readOnly !== undefined}>
-              {shown.id === 'properties' && palette.get(entry.type)?.package ? (
-                <button
-                  type="button"
-                  className="vgd-button vgd-original-button"
-                  data-testid="form-original"
-                  onClick={() => {
-                    const node = { ...entry, ...kept(Object.entries(changes)) };
-                    ui.set({ dialog: { kind: 'original', node, onSaved: leave } });
-                  }}
-                >
-                  Original form …
-                </button>
-              ) : null}
               {shown.id === 'properties'
                 ? renderSlot(SLOTS.formActions, {
                     node: { ...entry, ...kept(Object.entries(changes)) },

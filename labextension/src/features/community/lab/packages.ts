@@ -1,7 +1,7 @@
 /** Questions of the palette manager in a document: the server answers them. */
 
-import { textOf, type Json, type JsonObject } from '../model/entry.js';
-import type { Api } from './api.js';
+import { textOf, type Json, type JsonObject } from '../../../model/entry.js';
+import type { Api } from '../../../lab/api.js';
 
 export const PACKAGES = 'packages.';
 

@@ -1,11 +1,11 @@
 import { act, fireEvent, screen, waitFor, within } from '@testing-library/react';
 import { describe, expect, it, vi } from 'vitest';
-import { PALETTE_CHANGED } from '../../../labextension/src/canvas/host.js';
-import { nearestIcon } from '../../../labextension/src/canvas/packageIcons.js';
-import type { Json } from '../../../labextension/src/model/entry.js';
-import { askedHost, type Answers } from '../askedHost.js';
-import { PALETTE } from '../samples.js';
-import { showEditor, type Shown } from './host.js';
+import { PALETTE_CHANGED } from '../../../../../labextension/src/canvas/host.js';
+import { nearestIcon } from '../../../../../labextension/src/canvas/packageIcons.js';
+import type { Json } from '../../../../../labextension/src/model/entry.js';
+import { askedHost, type Answers } from '../../../askedHost.js';
+import { PALETTE } from '../../../samples.js';
+import { showEditor, type Shown } from '../../../canvas/host.js';
 
 const MOMENT = 'node-red-contrib-moment';
 const FLOW = [

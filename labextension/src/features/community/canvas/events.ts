@@ -1,7 +1,7 @@
 /** Events of the window by which a canvas reaches what is around it, and other canvases. */
 
-import type { JsonObject } from '../../model/entry.js';
-import { PALETTE_CHANGED } from '../host.js';
+import type { JsonObject } from '../../../model/entry.js';
+import { PALETTE_CHANGED } from '../../../canvas/host.js';
 
 /** A page of a flow is to be shown; who can show it cancels the event. */
 export const OPENING_PAGE = 'vgd-opening-page';

@@ -1,9 +1,9 @@
 /** The answer to a question of the palette manager, asked again when its arguments change. */
 
 import { useEffect, useState } from 'react';
-import { isObject, type JsonObject } from '../../model/entry.js';
-import { reasonOf } from '../../model/reason.js';
-import { useEditor } from '../context.js';
+import { isObject, type JsonObject } from '../../../model/entry.js';
+import { reasonOf } from '../../../model/reason.js';
+import { useEditor } from '../../../canvas/context.js';
 
 export interface Answer {
   /** Null until it has come, and when it failed. */

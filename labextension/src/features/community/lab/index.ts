@@ -3,12 +3,14 @@
 import type { JupyterFrontEnd, JupyterFrontEndPlugin } from '@jupyterlab/application';
 import { MainAreaWidget } from '@jupyterlab/apputils';
 import { IFrame, launchIcon, refreshIcon, ToolbarButton } from '@jupyterlab/ui-components';
-import { OPENING_PAGE, type PageRequest } from '../canvas/community/events.js';
-import { isObject, textOf } from '../model/entry.js';
-import { Api } from './api.js';
-import { flowIcon } from './icon.js';
+import { OPENING_PAGE, type PageRequest } from '../canvas/events.js';
+import { isObject, textOf } from '../../../model/entry.js';
+import { Api } from '../../../lab/api.js';
+import { flowIcon } from '../../../lab/icon.js';
+import type { LabFeature } from '../../../lab/features.js';
+import { askPackages, PACKAGES } from './packages.js';
 
-export const pagesPlugin: JupyterFrontEndPlugin<void> = {
+const pagesPlugin: JupyterFrontEndPlugin<void> = {
   id: '@visualgriddev/labextension:pages',
   description: 'Opens the dashboards of flows in tabs.',
   autoStart: true,
@@ -62,3 +64,8 @@ function newTab(title: string, address: string): MainAreaWidget<IFrame> {
   );
   return tab;
 }
+
+export default {
+  plugins: [pagesPlugin],
+  serverQuestions: { [PACKAGES]: askPackages }
+} satisfies LabFeature;

@@ -1,12 +1,12 @@
 /** The installation that a canvas follows; its banner and its dialogs show the same one. */
 
 import { useSyncExternalStore } from 'react';
-import { parseInstallation, type Installation } from '../../model/community.js';
-import type { JsonObject } from '../../model/entry.js';
-import type { FlowStore } from '../../model/flow.js';
-import { reasonOf } from '../../model/reason.js';
-import { useEditor } from '../context.js';
-import type { Host } from '../host.js';
+import { parseInstallation, type Installation } from '../model/community.js';
+import type { JsonObject } from '../../../model/entry.js';
+import type { FlowStore } from '../../../model/flow.js';
+import { reasonOf } from '../../../model/reason.js';
+import { useEditor } from '../../../canvas/context.js';
+import type { Host } from '../../../canvas/host.js';
 import { announcePalette } from './events.js';
 
 export class Installing {

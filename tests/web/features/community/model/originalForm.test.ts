@@ -1,6 +1,9 @@
 import { expect, it } from 'vitest';
-import { formInput, savedEntries } from '../../../labextension/src/model/originalForm.js';
-import { parsePalette } from '../../../labextension/src/model/palette.js';
+import {
+  formInput,
+  savedEntries
+} from '../../../../../labextension/src/features/community/model/originalForm.js';
+import { parsePalette } from '../../../../../labextension/src/model/palette.js';
 
 const PALETTE = parsePalette([
   { type: 'led', package: 'leds', schema: { group: 'ui_group', tls: 'tls-config' } },

@@ -1,8 +1,8 @@
 /** Packages of community nodes: what the palette manager says of them, and what a flow needs. */
 
-import { isObject, textOf, type Entry } from './entry.js';
-import { missingTypes } from './packages.js';
-import type { Palette } from './palette.js';
+import { isObject, textOf, type Entry } from '../../../model/entry.js';
+import { missingTypes } from '../../../model/packages.js';
+import type { Palette } from '../../../model/palette.js';
 
 export interface Package {
   readonly name: string;

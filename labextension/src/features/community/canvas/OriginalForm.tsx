@@ -7,16 +7,17 @@
  */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
-import { isObject, textOf, type Entry, type Json, type JsonObject } from '../../model/entry.js';
-import { formInput, savedEntries, type SavedEntry } from '../../model/originalForm.js';
-import { reasonOf } from '../../model/reason.js';
-import { secretsPlace, secretsSet, withSecrets } from '../../model/secrets.js';
-import type { Scope } from '../commands/command.js';
-import { useEditor } from '../context.js';
-import { Dialog } from '../dialog/Dialog.js';
+import { isObject, textOf, type Entry, type Json, type JsonObject } from '../../../model/entry.js';
+import { formInput, savedEntries, type SavedEntry } from '../model/originalForm.js';
+import { reasonOf } from '../../../model/reason.js';
+import { secretsPlace, secretsSet, withSecrets } from '../../../model/secrets.js';
+import type { Scope } from '../../../canvas/commands/command.js';
+import { useEditor } from '../../../canvas/context.js';
+import { Dialog } from '../../../canvas/dialog/Dialog.js';
 import { InstallationState } from './InstallationState.js';
 import { useInstalling } from './installing.js';
 import { useAnswer } from './useAnswer.js';
+import type { FormActionProps } from '../../../canvas/slots.js';
 
 const POLICY =
   "default-src 'none'; script-src 'unsafe-inline' 'unsafe-eval' blob:; form-action 'none'; " +
@@ -53,7 +54,26 @@ export interface OriginalFormProps {
   readonly dark: boolean;
 }
 
-export function OriginalForm({ node, onSaved, dark }: OriginalFormProps): JSX.Element {
+export function OriginalFormButton(props: FormActionProps): JSX.Element | null {
+  const { palette, ui } = useEditor();
+  if (!palette.get(props.node.type)?.package) return null;
+  return (
+    <button
+      type="button"
+      className="vgd-button vgd-original-button"
+      data-testid="form-original"
+      onClick={() => {
+        ui.set({
+          dialog: { kind: 'feature', render: dark => <OriginalForm {...props} dark={dark} /> }
+        });
+      }}
+    >
+      Original form …
+    </button>
+  );
+}
+
+function OriginalForm({ node, onSaved, dark }: OriginalFormProps): JSX.Element {
   const { host, ui, store, palette, scope } = useEditor();
   const installing = useInstalling();
   const [input] = useState(() => formInput(node, store.getSnapshot().entries, palette));

@@ -1,10 +1,11 @@
 /** Commands for community nodes: the palette manager, and the dashboards of a flow. */
 
-import { pagesOf, type FlowPage } from '../../model/community.js';
-import { isObject, textOf } from '../../model/entry.js';
-import { reasonOf } from '../../model/reason.js';
-import type { EditorCommand, Scope } from '../commands/command.js';
+import { pagesOf, type FlowPage } from '../model/community.js';
+import { isObject, textOf } from '../../../model/entry.js';
+import { reasonOf } from '../../../model/reason.js';
+import type { EditorCommand, Scope } from '../../../canvas/commands/command.js';
 import { OPENING_PAGE, type PageRequest } from './events.js';
+import { openPackages } from './PackagesDialog.js';
 
 export const COMMUNITY: readonly EditorCommand[] = [
   {
@@ -14,7 +15,7 @@ export const COMMUNITY: readonly EditorCommand[] = [
     icon: 'package',
     offered: ({ host }) => host.readOnly === undefined,
     run: ({ ui }) => {
-      ui.set({ dialog: { kind: 'packages' } });
+      openPackages(ui);
     }
   },
   {

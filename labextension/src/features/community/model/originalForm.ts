@@ -1,7 +1,7 @@
 /** What goes into a node's original form, and what of its answer may enter the flow. */
 
-import { isObject, textOf, type Entry, type Json } from './entry.js';
-import type { Palette } from './palette.js';
+import { isObject, textOf, type Entry, type Json } from '../../../model/entry.js';
+import type { Palette } from '../../../model/palette.js';
 
 /** What the canvas says of an entry; a form has no say in it. */
 const PLACE = new Set(['id', 'type', 'z', 'g', 'x', 'y', 'wires', 'vgd', 'credentials']);

@@ -1,19 +1,20 @@
 /** The palette manager: what the flow lacks, what is installed, and a search of the registry. */
 
 import { useEffect, useMemo, useState, type JSX, type ReactNode } from 'react';
-import { neededPackages, parsePackages, type Package } from '../../model/community.js';
-import { isObject, textOf } from '../../model/entry.js';
-import { reasonOf } from '../../model/reason.js';
-import { useEditor, useSnapshot } from '../context.js';
-import { Dialog } from '../dialog/Dialog.js';
-import { Icon } from '../icons.js';
+import { neededPackages, parsePackages, type Package } from '../model/community.js';
+import { isObject, textOf } from '../../../model/entry.js';
+import { reasonOf } from '../../../model/reason.js';
+import { useEditor, useSnapshot } from '../../../canvas/context.js';
+import { Dialog } from '../../../canvas/dialog/Dialog.js';
+import { Icon } from '../../../canvas/icons.js';
 import { announcePalette } from './events.js';
 import { InstallationState } from './InstallationState.js';
 import { useInstalling, type Installing } from './installing.js';
 import { useAnswer, type Answer } from './useAnswer.js';
-import type { Scope } from '../commands/command.js';
+import type { Scope } from '../../../canvas/commands/command.js';
+import type { Ui } from '../../../canvas/ui.js';
 
-export function PackagesDialog(): JSX.Element {
+function PackagesDialog(): JSX.Element {
   const { host, ui, store, palette, scope } = useEditor();
   const { entries } = useSnapshot(store);
   const installing = useInstalling();
@@ -298,7 +299,7 @@ export function MissingPackages(): JSX.Element | null {
         className="vgd-button"
         data-testid="missing-details"
         onClick={() => {
-          ui.set({ dialog: { kind: 'packages' } });
+          openPackages(ui);
         }}
       >
         Details
@@ -342,7 +343,7 @@ async function installForFlow(
   if (scripted.length > 0) {
     const names = scripted.map(({ name }) => name).join(', ');
     const run = (): void => {
-      ui.set({ dialog: { kind: 'packages' } });
+      openPackages(ui);
     };
     const skipped = `The install scripts of ${names} were not run; most packages work without.`;
     live.say('warn', `${text} ${skipped}`, { label: 'Review', run });
@@ -351,4 +352,25 @@ async function installForFlow(
   } else {
     live.say('info', text);
   }
+}
+
+export function openPackages(ui: Ui): void {
+  ui.set({ dialog: { kind: 'feature', render: () => <PackagesDialog /> } });
+}
+
+export function PackagesButton(): JSX.Element | null {
+  const { host, ui } = useEditor();
+  return host.readOnly === undefined ? (
+    <button
+      type="button"
+      className="vgd-palette-more"
+      data-testid="palette-more"
+      onClick={() => {
+        openPackages(ui);
+      }}
+    >
+      <Icon name="package" size={14} />
+      Community nodes
+    </button>
+  ) : null;
 }

@@ -1,7 +1,7 @@
 /** How far an installation is, with a button that cancels it; at its end, what went wrong. */
 
 import type { JSX } from 'react';
-import { useEditor } from '../context.js';
+import { useEditor } from '../../../canvas/context.js';
 import { useInstalling } from './installing.js';
 
 export function InstallationState(): JSX.Element | null {

@@ -1,0 +1,18 @@
+/** Community nodes: the palette manager, original forms and dashboards. */
+
+import type { CanvasFeature } from '../../../canvas/features.js';
+import { COMMUNITY } from './commands.js';
+import { OriginalFormButton } from './OriginalForm.js';
+import { MissingPackages, PackagesButton } from './PackagesDialog.js';
+
+const feature: CanvasFeature = {
+  commands: [{ before: 'list-commands', items: COMMUNITY }],
+  buttons: [{ after: 'record', items: [{ id: 'open-dashboard' }] }],
+  slots: {
+    banners: [MissingPackages],
+    paletteFooters: [PackagesButton],
+    formActions: [OriginalFormButton]
+  }
+};
+
+export default feature;
