@@ -2,7 +2,6 @@ import '@xyflow/react/dist/style.css';
 import './canvas.css';
 import './lab.css';
 import './sidebar.css';
-import './jobs.css';
 import '../src/generated/lab.css';
 import './output.css';
 import './starters.css';

@@ -24,7 +24,6 @@ import { EditorContext, useSnapshot } from './context.js';
 import { DeployDialog } from './dialog/DeployDialog.js';
 import { ExportDialog } from './dialog/ExportDialog.js';
 import { ImportDialog } from './dialog/ImportDialog.js';
-import { ScheduleDialog } from './dialog/ScheduleDialog.js';
 import { FlowTabs } from './FlowTabs.js';
 import { useGraph } from './graph.js';
 import type { Host } from './host.js';
@@ -216,7 +215,6 @@ function Inner(props: FlowEditorProps): JSX.Element {
         {view.dialog?.kind === 'deploy' && host.placing ? (
           <DeployDialog placing={host.placing} />
         ) : null}
-        {view.dialog?.kind === 'schedule' ? <ScheduleDialog /> : null}
       </div>
     </EditorContext.Provider>
   );

@@ -11,15 +11,9 @@ import { commandOf } from './commands/index.js';
 import { panelButtons } from './panels/index.js';
 
 /** The first set of buttons, to which features add. */
-export const RUN_BUTTONS = [
-  'palette',
-  'run',
-  'deploy',
-  'deploy-to',
-  'schedule',
-  'stop',
-  'record'
-].map(id => ({ id }));
+export const RUN_BUTTONS = ['palette', 'run', 'deploy', 'deploy-to', 'stop', 'record'].map(id => ({
+  id
+}));
 
 /** Ids of the other commands that have a button; the sets are separated by gaps. */
 const TOOLS: readonly (readonly string[])[] = [

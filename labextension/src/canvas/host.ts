@@ -9,7 +9,7 @@ import type { Extras } from './extras.js';
 export const PALETTE_CHANGED = 'vgd-palette-changed';
 
 /**
- * An event of the document by which a canvas in a notebook looks for a form of jobs; `detail.path`
+ * An event of the document by which a canvas looks for a form of jobs; `detail.path`
  * is the file of the flow. Who has one cancels the event and opens it.
  */
 export const SCHEDULING = 'vgd-scheduling';

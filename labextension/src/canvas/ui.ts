@@ -57,7 +57,6 @@ export type OpenDialog =
   | { readonly kind: 'import'; readonly text: string }
   | { readonly kind: 'export' }
   | { readonly kind: 'deploy' }
-  | { readonly kind: 'schedule' }
   | { readonly kind: 'feature'; readonly render: (dark: boolean) => ReactNode }
   | { readonly kind: 'cell'; readonly source: CellSource };
 

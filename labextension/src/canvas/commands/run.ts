@@ -2,7 +2,6 @@
 
 import { deployChecked } from '../deploying.js';
 import { afterForms } from '../form/openForms.js';
-import { schedule } from '../scheduling.js';
 import type { EditorCommand } from './command.js';
 
 export const RUN: readonly EditorCommand[] = [
@@ -45,18 +44,6 @@ export const RUN: readonly EditorCommand[] = [
     offered: ({ host }) => host.capabilities.deploy && host.placing !== undefined,
     run: ({ ui }) => {
       ui.set({ dialog: { kind: 'deploy' } });
-    }
-  },
-  {
-    id: 'schedule',
-    label: 'Schedule …',
-    group: 'Flow',
-    icon: 'clock',
-    button: { priority: 10 },
-    menus: ['pane', 'tab'],
-    offered: ({ host }) => host.schedule !== undefined && host.capabilities.schedule !== false,
-    run: scope => {
-      afterForms(scope, () => void schedule(scope));
     }
   },
   {

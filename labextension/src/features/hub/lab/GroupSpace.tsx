@@ -4,7 +4,7 @@ import { useCallback, useState, type JSX } from 'react';
 import { Icon } from '../../../canvas/icons.js';
 import { DeploymentItem } from '../../../lab/cluster/DeploymentItem.js';
 import { ClusterContext } from '../../../lab/cluster/store.js';
-import { JobsView } from '../../../lab/jobs/JobsView.js';
+import { JobsView } from '../../jobs/lab/JobsView.js';
 import { Pages } from '../../../lab/sidebar/Pages.js';
 import { Answering } from '../../../lab/sidebar/Section.js';
 import { useSide } from '../../../lab/sidebar/store.js';

@@ -2,7 +2,7 @@
 
 import { useEffect, useMemo } from 'react';
 import { ClusterStore } from '../../../lab/cluster/store.js';
-import { JobsStore } from '../../../lab/jobs/store.js';
+import { JobsStore } from '../../jobs/lab/store.js';
 import { useSide, type SideStore } from '../../../lab/sidebar/store.js';
 import type { Hub } from '../../../lab/spaces.js';
 

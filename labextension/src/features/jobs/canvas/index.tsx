@@ -1,0 +1,35 @@
+/** Has a flow run by the clock: by the form of the surroundings, or by one of the canvas. */
+
+import { reasonOf } from '../../../model/reason.js';
+import type { EditorCommand, Scope } from '../../../canvas/commands/command.js';
+import type { CanvasFeature } from '../../../canvas/features.js';
+import { afterForms } from '../../../canvas/form/openForms.js';
+import { ScheduleDialog } from './ScheduleDialog.js';
+
+async function schedule({ host, live, ui }: Scope): Promise<void> {
+  try {
+    const isOpen = await host.schedule?.();
+    if (isOpen === false) ui.set({ dialog: { kind: 'feature', render: () => <ScheduleDialog /> } });
+  } catch (error) {
+    live.say('error', reasonOf(error));
+  }
+}
+
+const SCHEDULE: EditorCommand = {
+  id: 'schedule',
+  label: 'Schedule …',
+  group: 'Flow',
+  icon: 'clock',
+  button: { priority: 10 },
+  menus: ['pane', 'tab'],
+  submenu: 'for-tab',
+  offered: ({ host }) => host.schedule !== undefined && host.capabilities.schedule !== false,
+  run: scope => {
+    afterForms(scope, () => void schedule(scope));
+  }
+};
+
+export default {
+  commands: [{ before: 'stop', items: [SCHEDULE] }],
+  buttons: [{ before: 'stop', items: [SCHEDULE] }]
+} satisfies CanvasFeature;

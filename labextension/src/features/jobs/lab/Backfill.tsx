@@ -1,0 +1,185 @@
+/** Runs a job for a past range: the range, what would run, and the progress of its backfills. */
+
+import { useCallback, useEffect, useState, type JSX } from 'react';
+import {
+  dueText,
+  parseBackfillPlan,
+  parseBackfills,
+  type Backfill as Status,
+  type BackfillPlan
+} from '../model/backfills.js';
+import { textOf } from '../../../model/entry.js';
+import type { Job } from '../model/jobs.js';
+import { reasonOf } from '../../../model/reason.js';
+import { fieldAt } from '../model/plan.js';
+import { Refused } from '../../../lab/sidebar/Refused.js';
+import { useChange } from '../../../lab/sidebar/useChange.js';
+import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
+import { Bar } from './Bar.js';
+import { useJobs, useJobsStore } from './store.js';
+
+const SKIPPED: Readonly<Record<string, string>> = {
+  succeeded: 'already succeeded',
+  pending: 'already queued'
+};
+
+interface Range {
+  readonly start: string;
+  readonly end: string;
+  readonly rerun: boolean;
+}
+
+export function Backfill({ job }: { readonly job: Job }): JSX.Element {
+  const store = useJobsStore();
+  const { mayRun } = useJobs();
+  const { id, lastRun } = job;
+  const [backfills, setBackfills] = useState<readonly Status[] | null>(null);
+  const look = useCallback(async () => {
+    const statuses = parseBackfills(await store.api.request('GET', ['jobs', id, 'backfills']));
+    return () => {
+      setBackfills(statuses);
+    };
+    // oxlint-disable-next-line react-hooks/exhaustive-deps -- a new backfill changes the last run
+  }, [store, id, lastRun?.id, lastRun?.state]);
+  const isRunning = backfills?.some(each => each.state === 'running') ?? true;
+  const failure = useRepeated(store, look, isRunning);
+  return (
+    <div className="vgd-backfill" data-testid="backfill">
+      {mayRun ? <RangeForm job={job} /> : null}
+      <Refused refused={failure} />
+      {backfills?.map(each => (
+        <Progress key={each.id} job={id} backfill={each} />
+      ))}
+    </div>
+  );
+}
+
+function RangeForm({ job }: { readonly job: Job }): JSX.Element {
+  const store = useJobsStore();
+  const { busy, refused, ask } = useChange(store);
+  const [range, setRange] = useState<Range>({ start: '', end: '', rerun: false });
+  const { plan, problem } = usePreview(job, range, busy);
+  const count = plan?.times.filter(each => each.action === 'run').length ?? 0;
+  const zone = textOf(fieldAt(job.plan, 'trigger.timezone')) || 'the job’s time zone';
+  const field = (name: 'start' | 'end', title: string): JSX.Element => (
+    <label>
+      <span>{title}</span>
+      <input
+        type="text"
+        value={range[name]}
+        placeholder={name === 'start' ? 'YYYY-MM-DD [HH:MM]' : 'now'}
+        data-testid={`backfill-${name}`}
+        onChange={event => {
+          setRange({ ...range, [name]: event.target.value });
+        }}
+      />
+    </label>
+  );
+  return (
+    <form
+      aria-label={`Backfill ${job.name}`}
+      onSubmit={event => {
+        event.preventDefault();
+        ask('POST', ['jobs', job.id, 'backfills'], range);
+      }}
+    >
+      <p>One run for each due time, up to 1,000. Both ends are included, in {zone}.</p>
+      {field('start', 'From')}
+      {field('end', 'To')}
+      <label>
+        <input
+          type="checkbox"
+          checked={range.rerun}
+          data-testid="backfill-rerun"
+          onChange={event => {
+            setRange({ ...range, rerun: event.target.checked });
+          }}
+        />
+        Rerun times that succeeded
+      </label>
+      {plan ? (
+        <ol aria-label="Due times" tabIndex={0} data-testid="backfill-times">
+          {plan.times.map(({ dueTime, action }) => (
+            <li key={dueTime} title={dueTime} data-action={action}>
+              {dueText(dueTime)} <i>{SKIPPED[action]}</i>
+            </li>
+          ))}
+        </ol>
+      ) : null}
+      {plan?.warnings.map(warning => (
+        <p key={warning}>{warning}</p>
+      ))}
+      <Refused refused={problem ?? refused} />
+      <div className="vgd-side-actions">
+        <button type="submit" disabled={busy || count === 0} data-testid="backfill-run">
+          {plan ? `Start ${count} ${count === 1 ? 'run' : 'runs'}` : 'Start'}
+        </button>
+      </div>
+    </form>
+  );
+}
+
+/** A person who types is not interrupted. */
+const PAUSE_MS = 400;
+
+/** What the server would run for a range, or why it refuses it; neither until it has answered. */
+function usePreview(
+  { id }: Job,
+  range: Range,
+  isStarting: boolean
+): { readonly plan?: BackfillPlan; readonly problem?: string } {
+  const { api } = useJobsStore();
+  const [answer, setAnswer] = useState<{ range: Range; plan?: BackfillPlan; problem?: string }>();
+  useEffect(() => {
+    if (isStarting || !range.start.trim()) return undefined;
+    const over = new AbortController();
+    const timer = setTimeout(() => {
+      void api
+        .request('POST', ['jobs', id, 'backfills'], { ...range, dry_run: true })
+        .then(
+          data => ({ range, plan: parseBackfillPlan(data) }),
+          (error: unknown) => ({ range, problem: reasonOf(error) })
+        )
+        .then(result => {
+          if (!over.signal.aborted) setAnswer(result);
+        });
+    }, PAUSE_MS);
+    return () => {
+      over.abort();
+      clearTimeout(timer);
+    };
+  }, [api, id, range, isStarting]);
+  return answer?.range === range ? answer : {};
+}
+
+function Progress(props: { readonly job: string; readonly backfill: Status }): JSX.Element {
+  const { id, state, first, last, done, total, counts } = props.backfill;
+  const { mayRun } = useJobs();
+  const { busy, refused, ask } = useChange(useJobsStore());
+  return (
+    <section data-state={state} data-testid="backfill-status">
+      <h3>
+        {dueText(first)} to {dueText(last)}
+      </h3>
+      {state === 'running' ? (
+        <Bar progress={{ done, of: total, text: '' }} of="the backfill" />
+      ) : null}
+      <p>{counts}</p>
+      {state === 'running' && mayRun ? (
+        <div className="vgd-side-actions">
+          <button
+            type="button"
+            disabled={busy}
+            data-testid="backfill-cancel"
+            onClick={() => {
+              ask('POST', ['jobs', props.job, 'backfills', id, 'cancel'], {});
+            }}
+          >
+            Cancel
+          </button>
+        </div>
+      ) : null}
+      <Refused refused={refused} />
+    </section>
+  );
+}

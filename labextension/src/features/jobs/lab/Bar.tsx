@@ -1,0 +1,17 @@
+/** How far a run has come. */
+
+import type { JSX } from 'react';
+import type { Progress } from '../model/jobs.js';
+
+export function Bar(props: { readonly progress: Progress; readonly of: string }): JSX.Element {
+  const { done, of, text } = props.progress;
+  return (
+    <div className="vgd-run-progress" data-testid="progress">
+      <progress aria-label={`Progress of ${props.of}`} value={done} max={Math.max(1, of)} />
+      <span>
+        {done} of {of}
+        {text ? ` · ${text}` : ''}
+      </span>
+    </div>
+  );
+}

@@ -1,0 +1,249 @@
+/** The runs of all jobs in a month, past and coming; the day that is chosen tells them one by one. */
+
+import { useCallback, useState, type JSX } from 'react';
+import { Icon } from '../../../canvas/icons.js';
+import { useRovingFocus } from '../../../canvas/rovingFocus.js';
+import {
+  durationOf,
+  parseComing,
+  parseCounts,
+  parseRuns,
+  type Coming,
+  type Counts,
+  type JobRun
+} from '../model/jobs.js';
+import { addDays, boundsOf, daysOf, type Day } from '../model/calendar.js';
+import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
+import { useJobs, useJobsStore } from './store.js';
+import { spanText, timeText } from '../../../model/moment.js';
+import { useIsGuest } from '../../../lab/sidebar/store.js';
+
+const WEEK = 7;
+
+/** Marks that fit below the number of a day. */
+const MOST_MARKS = 3;
+
+export function Calendar(): JSX.Element {
+  const store = useJobsStore();
+  const [month, setMonth] = useState(() => new Date());
+  const [chosen, setChosen] = useState(() => new Date().toDateString());
+  const [counted, setCounted] = useState({ at: '', counts: [] as readonly Counts[] });
+  const { jobs } = useJobs();
+  const known = jobs.map(({ id, nextRun, lastRun }) => [id, nextRun, lastRun?.id, lastRun?.state]);
+  const at = boundsOf(month)
+    .map(date => date.getTime() / 1000)
+    .join(',');
+  const look = useCallback(async () => {
+    const counts = parseCounts(await store.api.request('GET', ['runs', 'days'], undefined, { at }));
+    return () => {
+      setCounted({ at, counts });
+    };
+    // oxlint-disable-next-line react-hooks/exhaustive-deps -- what the jobs did is to be seen
+  }, [store, at, JSON.stringify(known)]);
+  const failure = useRepeated(store, look, false);
+  const days = daysOf(month, counted.at === at ? counted.counts : []);
+  const day = days.find(({ date }) => date.toDateString() === chosen);
+  const turn = (months: number): void => {
+    setMonth(new Date(month.getFullYear(), month.getMonth() + months, 1));
+  };
+  const title = month.toLocaleDateString([], { month: 'long', year: 'numeric' });
+  return (
+    <section aria-label="Calendar" className="vgd-calendar" data-testid="calendar">
+      <header>
+        <h2>{title}</h2>
+        <button
+          type="button"
+          className="vgd-side-tool"
+          aria-label="Previous month"
+          data-testid="month-before"
+          onClick={() => {
+            turn(-1);
+          }}
+        >
+          <Icon name="left" size={11} />
+        </button>
+        <button
+          type="button"
+          aria-label="Next month"
+          data-testid="month-after"
+          onClick={() => {
+            turn(1);
+          }}
+        >
+          <Icon name="right" size={11} />
+        </button>
+      </header>
+      {failure ? <p className="vgd-side-reason">{failure}</p> : null}
+      <Month days={days} chosen={chosen} onChoose={setChosen} />
+      {day ? <DayRuns key={chosen} day={day} /> : null}
+    </section>
+  );
+}
+
+function Month(props: {
+  readonly days: readonly Day[];
+  readonly chosen: string;
+  readonly onChoose: (day: string) => void;
+}): JSX.Element {
+  const { days, chosen, onChoose } = props;
+  const roving = useRovingFocus(WEEK);
+  return (
+    <div className="vgd-month" role="group" aria-label="Days" {...roving}>
+      {days.slice(0, WEEK).map(({ date }) => (
+        <span key={date.getDay()} aria-hidden="true">
+          {date.toLocaleDateString([], { weekday: 'short' })}
+        </span>
+      ))}
+      {days.map(day => {
+        const key = day.date.toDateString();
+        return (
+          <button
+            key={key}
+            type="button"
+            aria-label={dayLabel(day)}
+            title={dayLabel(day)}
+            aria-pressed={key === chosen}
+            aria-current={key === new Date().toDateString() ? 'date' : undefined}
+            data-inside={day.inside}
+            data-testid={`day-${day.date.getMonth() + 1}-${day.date.getDate()}`}
+            onClick={() => {
+              onChoose(key);
+            }}
+          >
+            {day.date.getDate()}
+            <span>
+              {marksOf(day).map((state, index) => (
+                <i key={index} data-state={state} />
+              ))}
+            </span>
+          </button>
+        );
+      })}
+    </div>
+  );
+}
+
+/** States of the runs of a day, failures first, so that none is out of sight. */
+function marksOf({ counts }: Day): string[] {
+  const rank = (state: string): number => (state === 'failed' ? 0 : state === 'coming' ? 2 : 1);
+  return [...counts]
+    .toSorted(([one], [other]) => rank(one) - rank(other))
+    .flatMap(([state, count]) => Array<string>(Math.min(count, MOST_MARKS)).fill(state))
+    .slice(0, MOST_MARKS);
+}
+
+function dayLabel({ date, counts }: Day): string {
+  const day = date.toLocaleDateString([], { day: 'numeric', month: 'long' });
+  const said = [...counts].map(
+    ([state, count]) => `${count.toLocaleString()} ${state === 'coming' ? 'upcoming' : state}`
+  );
+  return `${day}: ${said.join(', ') || 'no runs'}`;
+}
+
+// What ran on a day and what is upcoming, by the clock.
+
+/** So many runs are told one by one, the last ones before now and the next ones. */
+const MOST_ROWS = 100;
+
+function DayRuns({ day }: { readonly day: Day }): JSX.Element {
+  const { jobs } = useJobs();
+  const { rows, failure } = useDay(day);
+  const nameOf = (id: string): string => jobs.find(job => job.id === id)?.name ?? 'removed';
+  const title = day.date.toLocaleDateString([], {
+    weekday: 'long',
+    day: 'numeric',
+    month: 'long'
+  });
+  const upcoming = day.counts.get('coming') ?? 0;
+  const past = [...day.counts.values()].reduce((sum, count) => sum + count, 0) - upcoming;
+  if (failure) return <p className="vgd-side-reason">{failure}</p>;
+  if (past + upcoming === 0) return <p className="vgd-side-empty">{title}: no runs.</p>;
+  if (!rows) return <></>;
+  const { runs, coming } = rows;
+  return (
+    <ol className="vgd-day" aria-label={title} data-testid="day-runs">
+      <More count={past - runs.length} what="earlier" />
+      {runs.map(run => (
+        <li key={run.id} data-state={run.state}>
+          <time>{timeText(run.scheduled * 1000)}</time>
+          <i className="vgd-side-dot" />
+          <span title={run.error || undefined}>{nameOf(run.job)}</span>
+          <ReportButton run={run} of={nameOf(run.job)} />
+          <small>{run.state === 'succeeded' ? spanText(durationOf(run)) : run.state}</small>
+        </li>
+      ))}
+      {coming.map(({ job, due }) => (
+        <li key={`${job} ${due}`} data-state="coming">
+          <time>{timeText(due * 1000)}</time>
+          <i className="vgd-side-dot" role="img" aria-label="upcoming" title="upcoming" />
+          <span title={nameOf(job)}>{nameOf(job)}</span>
+        </li>
+      ))}
+      <More count={upcoming - coming.length} what="upcoming" />
+    </ol>
+  );
+}
+
+/** Opens the page that a run has written. */
+function ReportButton({ run, of }: { readonly run: JobRun; readonly of: string }): JSX.Element {
+  const store = useJobsStore();
+  const page = run.files.find(path => path.endsWith('.report.html'));
+  const isGuest = useIsGuest(); // cannot open the files of another's space
+  if (!page || isGuest) return <></>;
+  return (
+    <button
+      type="button"
+      className="vgd-side-tool"
+      aria-label={`Open the report of ${of}`}
+      data-testid="day-report"
+      onClick={() => {
+        store.open(page);
+      }}
+    >
+      Report
+    </button>
+  );
+}
+
+/** How many runs of the day are not told one by one. */
+function More({ count, what }: { readonly count: number; readonly what: string }): JSX.Element {
+  return count > 0 ? (
+    <li className="vgd-day-more" data-testid={`more-${what}`}>
+      {count.toLocaleString()} more {what} runs
+    </li>
+  ) : (
+    <></>
+  );
+}
+
+interface Rows {
+  readonly runs: readonly JobRun[];
+  readonly coming: readonly Coming[];
+}
+
+function useDay({ date, counts }: Day): {
+  /** Null before the server has answered. */
+  readonly rows: Rows | null;
+  readonly failure: string;
+} {
+  const store = useJobsStore();
+  const [rows, setRows] = useState<Rows | null>(null);
+  const begin = date.getTime();
+  const look = useCallback(async () => {
+    const span = { from: begin, to: addDays(new Date(begin), 1).getTime() };
+    const query = { from: String(span.from / 1000), to: String(span.to / 1000) };
+    const [ran, due] = await Promise.all([
+      store.api.request('GET', ['runs'], undefined, query),
+      store.api.request('GET', ['runs', 'coming'], undefined, query)
+    ]);
+    return () => {
+      const next = parseComing(due).toSorted((one, other) => one.due - other.due);
+      setRows({
+        runs: parseRuns(ran).slice(0, MOST_ROWS).toReversed(),
+        coming: next.slice(0, MOST_ROWS)
+      });
+    };
+    // oxlint-disable-next-line react-hooks/exhaustive-deps -- a new number means other runs
+  }, [store, begin, JSON.stringify([...counts])]);
+  return { rows, failure: useRepeated(store, look, false) };
+}

@@ -1,0 +1,86 @@
+/** Two runs of a job beside each other: what they got and what came of them. */
+
+import { useState, type JSX } from 'react';
+import type { Job, JobRun } from '../model/jobs.js';
+import { momentOfDay } from '../../../model/moment.js';
+import { compareRuns } from '../model/comparison.js';
+import { useRuns } from './useRuns.js';
+
+export function Comparison({ job }: { readonly job: Job }): JSX.Element {
+  const { runs, failure } = useRuns(job);
+  const [chosen, setChosen] = useState<readonly [string, string]>(['', '']);
+  if (failure) return <p className="vgd-side-reason">{failure}</p>;
+  if (!runs) return <p className="vgd-side-empty">Loading…</p>;
+  const find = (id: string, otherwise: number): JobRun | undefined =>
+    runs.find(run => run.id === id) ?? runs[otherwise];
+  const [one, other] = [find(chosen[0], 1), find(chosen[1], 0)];
+  if (!one || !other) {
+    return <p className="vgd-side-empty">You can compare two runs; there are not enough yet.</p>;
+  }
+  return (
+    <table className="vgd-compared-runs" data-testid="comparison">
+      <thead>
+        <tr>
+          <td />
+          <th scope="col">
+            <Choice
+              label="First run"
+              runs={runs}
+              run={one}
+              onRun={id => {
+                setChosen([id, other.id]);
+              }}
+            />
+          </th>
+          <th scope="col">
+            <Choice
+              label="Second run"
+              runs={runs}
+              run={other}
+              onRun={id => {
+                setChosen([one.id, id]);
+              }}
+            />
+          </th>
+        </tr>
+      </thead>
+      <tbody>
+        {compareRuns(one, other).map(row => (
+          <tr key={`${row.kind} ${row.name}`} data-kind={row.kind} data-same={row.same}>
+            <th scope="row" title={row.kind === 'run' ? undefined : row.kind}>
+              {row.name}
+            </th>
+            <td>{row.one || '–'}</td>
+            <td>
+              {row.other || '–'} {row.change ? <small>{row.change}</small> : null}
+            </td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+function Choice(props: {
+  readonly label: string;
+  readonly runs: readonly JobRun[];
+  readonly run: JobRun;
+  readonly onRun: (id: string) => void;
+}): JSX.Element {
+  return (
+    <select
+      aria-label={props.label}
+      data-testid={props.label === 'First run' ? 'compare-one' : 'compare-other'}
+      value={props.run.id}
+      onChange={event => {
+        props.onRun(event.target.value);
+      }}
+    >
+      {props.runs.map(({ id, scheduled, state }, index) => (
+        <option key={id} value={id}>
+          {props.runs.length - index}: {momentOfDay(scheduled * 1000)}, {state}
+        </option>
+      ))}
+    </select>
+  );
+}

@@ -1,0 +1,114 @@
+/** A job: how its last run went, when the next one comes, its runs, and what can be done. */
+
+import type { JSX } from 'react';
+import { hasSchedule } from '../model/backfills.js';
+import type { Job } from '../model/jobs.js';
+import { comingText } from '../../../model/moment.js';
+import { Item } from '../../../lab/sidebar/Item.js';
+import { Pages } from '../../../lab/sidebar/Pages.js';
+import { Removing } from '../../../lab/sidebar/Removing.js';
+import { Refused } from '../../../lab/sidebar/Refused.js';
+import { useChange, type Change } from '../../../lab/sidebar/useChange.js';
+import { Backfill } from './Backfill.js';
+import { Bar } from './Bar.js';
+import { Comparison } from './Comparison.js';
+import { ReportLink } from './ReportLink.js';
+import { Results } from './Results.js';
+import { Runs } from './RunItem.js';
+import { useJobs, useJobsStore } from './store.js';
+import { useSharePage } from '../../../lab/spaces.js';
+
+export function JobItem({ job }: { readonly job: Job }): JSX.Element {
+  const { name, target, problem, when, paused, nextRun, lastRun, owner } = job;
+  const store = useJobsStore();
+  const change = useChange(store);
+  const { jobs, permissions } = useJobs();
+  const sharePage = useSharePage(store, 'job', job.id, permissions);
+  // a job that starts after another one tells its id
+  const said = jobs.reduce((text, other) => text.replace(other.id, other.name), when);
+  const about = [said, paused ? 'paused' : '', owner];
+  const backfillPage = ['backfill', 'Backfill', () => <Backfill job={job} />] as const;
+  return (
+    <Item
+      name={name}
+      state={problem ? 'missing' : (lastRun?.state ?? 'new')}
+      figure={!paused && nextRun > 0 ? comingText(nextRun * 1000) : ''}
+      about={about
+        .filter(Boolean)
+        .map(text => ` · ${text}`)
+        .join('')}
+      reason={problem || (lastRun?.state === 'failed' ? lastRun.error : '')}
+      below={lastRun?.progress ? <Bar progress={lastRun.progress} of={name} /> : null}
+      testId={`job-${name}`}
+    >
+      <p className="vgd-side-target" title={target}>
+        {target}
+      </p>
+      {lastRun ? <ReportLink job={job.id} /> : null}
+      <Actions job={job} change={change} />
+      <Refused refused={change.refused} />
+      <Pages
+        of={name}
+        pages={[
+          ['runs', 'Runs', () => <Runs job={job} />],
+          ['results', 'Results', () => <Results job={job} />],
+          ['compare', 'Compare', () => <Comparison job={job} />],
+          ...(hasSchedule(job.plan) ? [backfillPage] : []),
+          ...sharePage
+        ]}
+      />
+    </Item>
+  );
+}
+
+function Actions({ job, change }: { readonly job: Job; readonly change: Change }): JSX.Element {
+  const store = useJobsStore();
+  const { mayRun, mayChange } = useJobs();
+  const { id, name, paused, plan } = job;
+  const run = mayRun ? (
+    <>
+      <button
+        type="button"
+        disabled={change.busy}
+        data-testid="run-now"
+        onClick={() => {
+          change.ask('POST', ['jobs', id, 'runs'], {});
+        }}
+      >
+        Run now
+      </button>
+      <button
+        type="button"
+        disabled={change.busy}
+        data-testid="pause"
+        onClick={() => {
+          change.ask('POST', ['jobs', id, paused ? 'resume' : 'pause'], {});
+        }}
+      >
+        {paused ? 'Resume' : 'Pause'}
+      </button>
+    </>
+  ) : null;
+  if (!mayChange) return <div className="vgd-side-actions">{run}</div>;
+  return (
+    <Removing
+      name={name}
+      question="Stop its current run, and delete the job and its run history? Executed notebooks are kept."
+      busy={change.busy}
+      onRemove={() => {
+        change.ask('DELETE', ['jobs', id]);
+      }}
+    >
+      {run}
+      <button
+        type="button"
+        data-testid="change"
+        onClick={() => {
+          store.edit({ id, plan });
+        }}
+      >
+        Change …
+      </button>
+    </Removing>
+  );
+}

@@ -1,0 +1,140 @@
+/** The panel of jobs: the jobs and the calendar of their runs, or the form of one. */
+
+import { useEffect, useRef, useState, type JSX } from 'react';
+import { Icon } from '../../../canvas/icons.js';
+import { textOf } from '../../../model/entry.js';
+import { Answering, Section } from '../../../lab/sidebar/Section.js';
+import { Calendar } from './Calendar.js';
+import { JobForm } from './form/JobForm.js';
+import { JobsContext, useJobs, useJobsStore, type JobsStore } from './store.js';
+import type { Job } from '../model/jobs.js';
+import { JobItem } from './JobItem.js';
+
+export function JobsView({ store }: { readonly store: JobsStore }): JSX.Element {
+  return (
+    <JobsContext.Provider value={store}>
+      <Jobs />
+    </JobsContext.Provider>
+  );
+}
+
+function Jobs(): JSX.Element {
+  const store = useJobsStore();
+  const { known, lost, jobs, draft, mayChange } = useJobs();
+  const box = useRef<HTMLDivElement>(null);
+  const writing = draft !== null;
+  const wrote = useRef(false);
+  useEffect(() => {
+    // who leaves the form by the keyboard goes on in the list
+    if (wrote.current && !writing) box.current?.querySelector('button')?.focus();
+    wrote.current = writing;
+  }, [writing]);
+  return (
+    <div ref={box} className="vgd-side vgd-jobs" data-lost={lost !== ''} data-testid="jobs">
+      <Answering
+        known={known}
+        lost={lost}
+        problem={
+          known && draft && !mayChange
+            ? 'You are not allowed to schedule jobs. Ask the administrator of this server.'
+            : ''
+        }
+      />
+      {known && draft && mayChange ? (
+        <JobForm key={`${draft.id} ${textOf(draft.plan['target'])}`} draft={draft} />
+      ) : known ? (
+        <>
+          <Section
+            title="Jobs"
+            count={jobs.length}
+            empty={<NoJobs />}
+            tool={
+              mayChange ? (
+                <button
+                  type="button"
+                  className="vgd-side-tool"
+                  data-testid="new-job"
+                  onClick={() => {
+                    store.schedule('');
+                  }}
+                >
+                  <Icon name="plus" size={11} /> New job
+                </button>
+              ) : null
+            }
+          >
+            <JobList jobs={jobs} />
+          </Section>
+          {jobs.length > 0 ? <Calendar /> : null}
+        </>
+      ) : null}
+    </div>
+  );
+}
+
+function NoJobs(): JSX.Element {
+  const { mayChange } = useJobs();
+  return (
+    <p className="vgd-side-empty" data-testid="no-jobs">
+      {mayChange ? (
+        <>
+          Nothing is scheduled. Choose <b>Schedule …</b> in the context menu of a notebook or flow.
+          It then runs on schedule, and its results are shown here.
+        </>
+      ) : (
+        'Nothing is scheduled.'
+      )}
+    </p>
+  );
+}
+
+// The jobs, a part of them at a time: thousands of rows would hold the page up.
+
+/** Rows that are drawn at first, and with each press of the button; the calendar stands below. */
+const ROWS = 20;
+
+/** Such jobs stand first: further down nobody would notice them. */
+const hasFailed = ({ lastRun }: Job): boolean => lastRun?.state === 'failed';
+
+function JobList({ jobs }: { readonly jobs: readonly Job[] }): JSX.Element {
+  const [rows, setRows] = useState(ROWS);
+  const [text, setText] = useState('');
+  const words = text.toLowerCase();
+  const fitting = jobs
+    .filter(({ name, target }) => `${name} ${target}`.toLowerCase().includes(words))
+    .toSorted((one, other) => Number(hasFailed(other)) - Number(hasFailed(one)));
+  const rest = fitting.length - rows;
+  return (
+    <>
+      {jobs.length > ROWS ? (
+        <input
+          type="search"
+          className="vgd-job-search"
+          placeholder="Name or file"
+          aria-label="Find jobs by their name or file"
+          data-testid="find-job"
+          value={text}
+          onChange={event => {
+            setText(event.target.value);
+            setRows(ROWS);
+          }}
+        />
+      ) : null}
+      {fitting.slice(0, rows).map(job => (
+        <JobItem key={job.id} job={job} />
+      ))}
+      {rest > 0 ? (
+        <button
+          type="button"
+          className="vgd-more-jobs"
+          data-testid="more-jobs"
+          onClick={() => {
+            setRows(rows + ROWS);
+          }}
+        >
+          Show more ({rest} left)
+        </button>
+      ) : null}
+    </>
+  );
+}

@@ -1,0 +1,34 @@
+/** What came of the runs of a job, run after run, as charts. */
+
+import type { JSX } from 'react';
+import { Chart } from '../../../canvas/Chart.js';
+import type { Job } from '../model/jobs.js';
+import { picturesOf } from '../model/results.js';
+import { useRuns } from './useRuns.js';
+
+const HEIGHT = 96;
+const WIDTH = 260;
+
+export function Results({ job }: { readonly job: Job }): JSX.Element {
+  const { runs, failure } = useRuns(job);
+  if (failure) return <p className="vgd-side-reason">{failure}</p>;
+  const pictures = picturesOf(runs ?? []);
+  if (runs && pictures.length === 0) {
+    return (
+      <p className="vgd-side-empty">
+        No run has succeeded yet. Values that a notebook records with{' '}
+        <code>vgd_kernel.result(name, value)</code> are plotted here.
+      </p>
+    );
+  }
+  return (
+    <div data-testid="results">
+      {pictures.map(picture => (
+        <section key={picture.title} className="vgd-result" aria-label={picture.title}>
+          <h3>{picture.title}</h3>
+          <Chart picture={picture} width={WIDTH} height={HEIGHT} small />
+        </section>
+      ))}
+    </div>
+  );
+}

@@ -1,0 +1,224 @@
+/** A run: state, duration and progress; unfolded what it got, what came of it, and its log. */
+
+import { useCallback, useRef, useState, type JSX } from 'react';
+import { Icon } from '../../../canvas/icons.js';
+import { dueText } from '../model/backfills.js';
+import { isObject, numberOf, textOf, typedText, type JsonObject } from '../../../model/entry.js';
+import { durationOf, isOver, type Job, type JobRun } from '../model/jobs.js';
+import { momentText, spanText } from '../../../model/moment.js';
+import { Facts } from '../../../lab/sidebar/Facts.js';
+import { Refused } from '../../../lab/sidebar/Refused.js';
+import { useIsGuest } from '../../../lab/sidebar/store.js';
+import { useChange } from '../../../lab/sidebar/useChange.js';
+import { Bar } from './Bar.js';
+import { ReportLink } from './ReportLink.js';
+import { useJobs, useJobsStore } from './store.js';
+import { useRuns } from './useRuns.js';
+import { useFollowing } from '../../../lab/sidebar/useFollowing.js';
+import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
+
+interface RunProps {
+  readonly run: JobRun;
+  readonly job: Job;
+}
+
+export function RunItem({ run, job }: RunProps): JSX.Element {
+  const { state, attempt, scheduled, started, progress, error } = run;
+  const [open, setOpen] = useState(false);
+  const took = durationOf(run);
+  return (
+    <li data-state={state} data-testid="run">
+      <button
+        type="button"
+        className="vgd-run-head"
+        aria-expanded={open}
+        data-testid="run-open"
+        onClick={() => {
+          setOpen(!open);
+        }}
+      >
+        <Icon name={open ? 'down' : 'right'} size={11} />
+        <i className="vgd-side-dot" />
+        <b>{state}</b>
+        <span>
+          {run.backfill ? `for ${dueText(run.dueTime)}` : momentText((started || scheduled) * 1000)}
+          {attempt > 1 ? ` · try ${attempt}` : ''}
+        </span>
+        <span className="vgd-side-figure">{took > 0 ? spanText(took) : ''}</span>
+      </button>
+      {progress && !isOver(run) ? <Bar progress={progress} of="the run" /> : null}
+      {error && open ? (
+        <p className="vgd-side-reason" data-testid="run-error">
+          {error}
+        </p>
+      ) : null}
+      {open ? <Details run={run} job={job} /> : null}
+    </li>
+  );
+}
+
+function Details({ run, job }: RunProps): JSX.Element {
+  const store = useJobsStore();
+  const { output, files, cause, parameters, results } = run;
+  const [log, setLog] = useState(false);
+  // a guest gets the files on the page of the report
+  const paths = useIsGuest() ? [] : [output, ...files].filter(Boolean);
+  return (
+    <div className="vgd-run-details">
+      <Actions run={run} job={job} />
+      <Facts
+        facts={[['Cause', cause], ...(run.dueTime ? [['Due time', run.dueTime] as const] : [])]}
+      />
+      <Values title="Parameters" values={parameters} />
+      <Values title="Results" values={results} />
+      {run.state === 'succeeded' ? <ReportLink job={job.id} run={run.id} /> : null}
+      {paths.map(path => (
+        <button
+          key={path}
+          type="button"
+          className="vgd-run-file"
+          title={`Open ${path}`}
+          data-testid={path === output ? 'open-output' : 'open-file'}
+          onClick={() => {
+            store.open(path);
+          }}
+        >
+          <Icon name={path.endsWith('.ipynb') ? 'notebook' : 'file'} size={13} />
+          <span>{path.split('/').at(-1)}</span>
+        </button>
+      ))}
+      <button
+        type="button"
+        className="vgd-run-file"
+        aria-expanded={log}
+        data-testid="run-log-open"
+        onClick={() => {
+          setLog(!log);
+        }}
+      >
+        <Icon name={log ? 'down' : 'right'} size={13} />
+        <span>Log</span>
+      </button>
+      {log ? <RunLog run={run} /> : null}
+    </div>
+  );
+}
+
+function Actions({ run, job }: RunProps): JSX.Element | null {
+  const { mayRun } = useJobs();
+  const { busy, refused, ask } = useChange(useJobsStore());
+  if (!mayRun) return null;
+  const runs = ['jobs', job.id, 'runs'];
+  const button = (testId: string, text: string, path: string[], body: JsonObject): JSX.Element => (
+    <button
+      type="button"
+      disabled={busy}
+      data-testid={testId}
+      onClick={() => {
+        ask('POST', path, body);
+      }}
+    >
+      {text}
+    </button>
+  );
+  const { parameters, dueTime } = run;
+  return (
+    <>
+      <div className="vgd-side-actions">
+        {isOver(run)
+          ? button('run-again', 'Run again', runs, { parameters, due_time: dueTime })
+          : button('run-cancel', 'Cancel', [...runs, run.id, 'cancel'], {})}
+        {run.state === 'failed' && !job.target.endsWith('.ipynb') // a notebook has no steps
+          ? button('run-resume', 'Resume where it failed', runs, { parameters, resume: run.id })
+          : null}
+      </div>
+      <Refused refused={refused} />
+    </>
+  );
+}
+
+function Values(props: {
+  readonly title: string;
+  readonly values: JsonObject;
+}): JSX.Element | null {
+  const facts = Object.entries(props.values).map(
+    ([name, value]) => [name, typedText(value)] as const
+  );
+  if (facts.length === 0) return null;
+  return (
+    <>
+      <h3>{props.title}</h3>
+      <Facts facts={facts} />
+    </>
+  );
+}
+
+// The runs of a job, newest first.
+
+/** Runs that are shown at first, and those that come with one press. */
+const PAGE = 15;
+
+export function Runs({ job }: { readonly job: Job }): JSX.Element {
+  const { runs, failure } = useRuns(job);
+  const [most, setMost] = useState(PAGE);
+  if (failure) return <p className="vgd-side-reason">{failure}</p>;
+  if (runs?.length === 0) return <p className="vgd-side-empty">No runs yet.</p>;
+  return (
+    <>
+      <ol className="vgd-runs" aria-label={`Runs of ${job.name}, newest first`} data-testid="runs">
+        {runs?.slice(0, most).map(run => (
+          <RunItem key={run.id} run={run} job={job} />
+        ))}
+      </ol>
+      {runs && runs.length > most ? (
+        <button
+          type="button"
+          className="vgd-side-more"
+          onClick={() => {
+            setMost(most + PAGE);
+          }}
+        >
+          Older runs ({runs.length - most})
+        </button>
+      ) : null}
+    </>
+  );
+}
+
+// What a run printed.
+
+/** Characters that are shown, the last ones; the file in the run's folder has all. */
+const MOST = 100_000;
+
+function RunLog({ run }: { readonly run: JobRun }): JSX.Element {
+  const { id, job } = run;
+  const store = useJobsStore();
+  const [text, setText] = useState<string | null>(null);
+  const next = useRef(0);
+  const look = useCallback(async () => {
+    const query = { after: String(next.current) };
+    const path = ['jobs', job, 'runs', id, 'log'];
+    const found = await store.api.request('GET', path, undefined, query);
+    return () => {
+      if (!isObject(found)) return;
+      next.current = numberOf(found['next']);
+      setText(old => ((old ?? '') + textOf(found['text'])).slice(-MOST));
+    };
+  }, [store, job, id]);
+  const failure = useRepeated(store, look, !isOver(run));
+  const following = useFollowing<HTMLPreElement>(text);
+  if (failure) return <p className="vgd-side-reason">{failure}</p>;
+  if (text === '') return <p className="vgd-side-empty">No output.</p>;
+  return (
+    <pre
+      {...following}
+      className="vgd-side-log"
+      aria-label="Log of the run"
+      role="log"
+      tabIndex={0}
+      data-testid="run-log"
+    >
+      {text}
+    </pre>
+  );
+}

@@ -1,0 +1,245 @@
+/** The form of a job: what runs, with which parameters, when, and what happens when it fails. */
+
+import {
+  useEffect,
+  useMemo,
+  useRef,
+  useState,
+  type FormEvent,
+  type JSX,
+  type KeyboardEvent
+} from 'react';
+import { ChoiceRow, PairsRow } from '../../../../canvas/form/rows.js';
+import { Section } from '../../../../canvas/form/Section.js';
+import { textOf, type JsonObject } from '../../../../model/entry.js';
+import { reasonOf } from '../../../../model/reason.js';
+import { findingsOf } from '../../model/check.js';
+import { fieldAt, withField } from '../../model/plan.js';
+import { withTypedValues } from '../../model/typed.js';
+import { catchUpChoices, hasTrigger, withoutUnused } from '../../model/unused.js';
+import { groupsWith } from '../../../../model/spaces.js';
+import type { Findings } from '../../../../model/validate.js';
+import { ApiError } from '../../../../lab/api.js';
+import { useIsGuest } from '../../../../lab/sidebar/store.js';
+import { useHub, type Hub } from '../../../../lab/spaces.js';
+import { useJobsStore, type Draft } from '../store.js';
+import { NotifyFields } from './NotifyFields.js';
+import { ParameterFields, useParameters } from './ParameterFields.js';
+import { PlanContext, usePlan, type Writing } from './plan.js';
+import { Amount, Choice, Text } from './rows.js';
+import { newTrigger, TriggerFields } from './TriggerFields.js';
+import { useChecked } from './useChecked.js';
+
+export function JobForm({ draft }: { readonly draft: Draft }): JSX.Element {
+  const store = useJobsStore();
+  const isNew = draft.id === '';
+  const [plan, setPlan] = useState<JsonObject>(() => ({
+    trigger: newTrigger('cron'),
+    ...draft.plan
+  }));
+  const hub = useHub();
+  const isGuest = useIsGuest();
+  const groups =
+    hub && isNew && !store.api.space ? groupsWith(hub.getSnapshot(), 'jobs:change') : [];
+  const [space, setSpace] = useState('');
+  const [busy, setBusy] = useState(false);
+  const [refused, setRefused] = useState('');
+  const parameters = useParameters(textOf(plan['target']));
+  const typed = useMemo(
+    () => withoutUnused(withTypedValues(plan, draft.plan, parameters)),
+    [plan, draft, parameters]
+  );
+  const { checked, failure } = useChecked(typed);
+  const writing = useMemo<Writing>(() => {
+    // nobody is told that a file is missing before one could be named
+    const findings = new Map(plan['target'] === '' && !refused ? [] : checked?.findings);
+    return {
+      plan: { ...checked?.defaults, ...plan },
+      parameters,
+      warnings: checked?.warnings ?? [],
+      findings,
+      set: (path, value) => {
+        setPlan(before => withField({ ...checked?.defaults, ...before }, path, value));
+      }
+    };
+  }, [plan, parameters, checked, refused]);
+  const box = useRef<HTMLFormElement>(null);
+  useEffect(() => {
+    box.current?.querySelector('input')?.focus();
+  }, []);
+  const close = (): void => {
+    store.edit(null);
+  };
+  const save = async (): Promise<void> => {
+    setBusy(true);
+    try {
+      if (hub && space) await addInGroup(hub, space, typed);
+      else
+        await store.change(isNew ? 'POST' : 'PATCH', isNew ? ['jobs'] : ['jobs', draft.id], typed);
+      close();
+    } catch (error) {
+      const fields = error instanceof ApiError ? findingsOf(error.problems) : new Map();
+      setRefused(fields.size > 0 && !space ? 'Correct the marked fields.' : reasonOf(error));
+      setBusy(false);
+    }
+  };
+  return (
+    <PlanContext.Provider value={writing}>
+      <form
+        ref={box}
+        className="vgd-job-form"
+        aria-label={isNew ? 'New job' : 'Edit the job'}
+        data-testid="job-form"
+        noValidate
+        onSubmit={(event: FormEvent) => {
+          event.preventDefault();
+          void save();
+        }}
+        onKeyDown={(event: KeyboardEvent) => {
+          if (event.key === 'Escape') close();
+        }}
+      >
+        <h2>{isNew ? 'New job' : 'Edit the job'}</h2>
+        {isGuest ? null : (
+          <Text
+            path="target"
+            title="Notebook or flow"
+            description={
+              store.api.space
+                ? `Path of the file in ${store.api.space}.`
+                : 'Path of the file. “Schedule …” in the context menu of a file fills it in.'
+            }
+          />
+        )}
+        {groups.length > 0 ? (
+          <ChoiceRow
+            title="Space"
+            testId="job-space"
+            value={space}
+            choices={[['', 'your own'], ...groups.map(group => [group, group] as const)]}
+            description={
+              space
+                ? 'The file is copied there as it is saved. For data that it reads, choose “Copy to a Group …” in the file browser.'
+                : ''
+            }
+            onChange={setSpace}
+          />
+        ) : null}
+        <Text path="name" title="Name" description="Empty: the name of the file." />
+        <ParameterFields />
+        <TriggerFields when={checked?.when ?? ''} next={checked?.next ?? []} />
+        <Notifying />
+        <Failing />
+        <Limits />
+        <div className="vgd-job-foot">
+          {refused || failure ? (
+            <p className="vgd-finding" role="alert" data-testid="job-refused">
+              {refused || failure}
+            </p>
+          ) : null}
+          <button type="button" className="vgd-button" data-testid="job-cancel" onClick={close}>
+            Cancel
+          </button>
+          <button
+            type="submit"
+            className="vgd-button vgd-button-primary"
+            disabled={busy}
+            data-testid="job-save"
+          >
+            {isNew ? 'Schedule' : 'Save'}
+          </button>
+        </div>
+      </form>
+    </PlanContext.Provider>
+  );
+}
+
+/** Copies the file of a job to a group's space, adds the job there, and shows it. */
+async function addInGroup(hub: Hub, space: string, plan: JsonObject): Promise<void> {
+  const target = await hub.desk.bring(space, textOf(plan['target']));
+  await hub.home.inSpace(space).request('POST', ['jobs'], { ...plan, target });
+  hub.unfold(space);
+  hub.desk.showSpaces();
+}
+
+/** Fields of the parts that can be folded, by their beginnings. */
+const FAILING = ['retries'];
+const LIMITS = ['timeout_s', 'catch_up', 'at_once', 'when_busy', 'keep', 'placement', 'kernel'];
+
+function isWrong(findings: Findings, fields: readonly string[]): boolean {
+  return [...findings.keys()].some(path => fields.includes(path.split('.')[0] ?? ''));
+}
+
+function Notifying(): JSX.Element {
+  const { plan, findings } = usePlan();
+  const isUsed = fieldAt(plan, 'notify.0') !== undefined;
+  return (
+    <Section title="Notifications" open={isUsed} wrong={isWrong(findings, ['notify'])}>
+      <NotifyFields />
+    </Section>
+  );
+}
+
+function Failing(): JSX.Element {
+  const { plan, findings } = usePlan();
+  const tries = Number(fieldAt(plan, 'retries.times') ?? 0);
+  return (
+    <Section title="When it fails" open={tries > 0} wrong={isWrong(findings, FAILING)}>
+      <Amount path="retries.times" title="Retries" />
+      {tries > 0 ? (
+        <>
+          <Amount path="retries.delay_s" title="Seconds before the first retry" />
+          <Amount path="retries.factor" title="Multiply the wait after each retry by" />
+          <Amount path="retries.most_s" title="Maximum wait in seconds" />
+        </>
+      ) : null}
+    </Section>
+  );
+}
+
+function Limits(): JSX.Element {
+  const { plan, findings, set } = usePlan();
+  const catchUp = catchUpChoices(plan);
+  return (
+    <Section title="Limits and placement" open={false} wrong={isWrong(findings, LIMITS)}>
+      <Amount
+        path="timeout_s"
+        title="Time limit in seconds"
+        description="A run that takes longer is stopped, and has 10 seconds to clean up. Empty: no limit."
+        none={null}
+      />
+      {catchUp.length > 0 ? (
+        <Choice path="catch_up" title="Runs missed while no server was running" choices={catchUp} />
+      ) : null}
+      {textOf(plan['target']).endsWith('.ipynb') ? (
+        <Text
+          path="kernel"
+          title="Kernel"
+          description="Such as python3. Empty: the kernel of the notebook."
+        />
+      ) : null}
+      <Amount path="at_once" title="Maximum parallel runs" />
+      {hasTrigger(plan) ? (
+        <Choice
+          path="when_busy"
+          title="When it is due and that many are running"
+          choices={[
+            ['wait', 'the run waits'],
+            ['skip', 'the run is skipped']
+          ]}
+        />
+      ) : null}
+      <Amount path="keep.runs" title="Number of runs to keep" />
+      <PairsRow
+        title="Worker labels"
+        about="Such as site = plant-1. Empty: it runs on the server’s machine."
+        testId="job-labels"
+        value={fieldAt(plan, 'placement.labels')}
+        finding={findings.get('placement.labels')}
+        onChange={labels => {
+          set('placement', Object.keys(labels).length > 0 ? { labels } : null);
+        }}
+      />
+    </Section>
+  );
+}

@@ -1,0 +1,104 @@
+/** Who is told how the runs of a job end, and what a mail carries of the report. */
+
+import type { JSX } from 'react';
+import { Icon } from '../../../../canvas/icons.js';
+import { CheckRow, ChoiceRow } from '../../../../canvas/form/rows.js';
+import { textOf, type Json } from '../../../../model/entry.js';
+import { fieldAt } from '../../model/plan.js';
+import { useField, usePlan } from './plan.js';
+import { Text } from './rows.js';
+
+const OCCASIONS = [
+  ['["failure","recovery"]', 'when it fails, and when it succeeds again'],
+  ['["failure"]', 'when it fails'],
+  ['["recovery"]', 'when it succeeds again'],
+  ['["failure","success"]', 'when it fails, and each time it succeeds'],
+  ['["success"]', 'each time it succeeds']
+] as const;
+
+const ENCLOSURES = [
+  ['pdf', 'Attach the report as PDF'],
+  ['html', 'Attach the report as HTML'],
+  ['tables', 'Attach the tables that it wrote']
+] as const;
+
+function canAttach(to: Json | undefined, on: Json | undefined): boolean {
+  return textOf(to).startsWith('mailto:') && JSON.stringify(on) !== '["failure"]';
+}
+
+export function NotifyFields(): JSX.Element {
+  const { plan, set } = usePlan();
+  const notify = fieldAt(plan, 'notify');
+  const rows: readonly Json[] = Array.isArray(notify) ? notify : [];
+  return (
+    <div className="vgd-job-notify" role="group" aria-label="Notifications">
+      {rows.map((_, index) => (
+        <Row key={index} index={index} />
+      ))}
+      <button
+        type="button"
+        className="vgd-button vgd-add"
+        data-testid="notify-add"
+        onClick={() => {
+          set('notify', [...rows, { on: ['failure', 'recovery'], to: 'log' }]);
+        }}
+      >
+        <Icon name="plus" size={12} /> Add a notification
+      </button>
+    </div>
+  );
+}
+
+function Row({ index }: { readonly index: number }): JSX.Element {
+  const { plan, findings, set } = usePlan();
+  const path = `notify.${index}`;
+  const chosen = fieldAt(plan, `${path}.attach`);
+  const attached: readonly Json[] = Array.isArray(chosen) ? chosen : [];
+  // what is ticked stays in sight, so that it can be taken away
+  const offersAttachments =
+    attached.length > 0 || canAttach(fieldAt(plan, `${path}.to`), fieldAt(plan, `${path}.on`));
+  const finding = findings.get(`${path}.attach`);
+  return (
+    <fieldset aria-label={`Notification ${index + 1}`}>
+      <button
+        type="button"
+        className="vgd-tool"
+        aria-label={`Remove notification ${index + 1}`}
+        data-testid={`notify-remove-${index}`}
+        onClick={() => {
+          set(path, undefined);
+        }}
+      >
+        <Icon name="close" size={12} />
+      </button>
+      <Text
+        path={`${path}.to`}
+        title="Send to"
+        description="log, https://…, mailto:ops@plant.example, or flow:DEPLOYMENT/NODE"
+      />
+      <ChoiceRow
+        title="When"
+        {...useField(`${path}.on`)}
+        choices={OCCASIONS}
+        onChange={on => {
+          set(`${path}.on`, JSON.parse(on) as Json);
+        }}
+      />
+      {offersAttachments
+        ? ENCLOSURES.map(([kind, title]) => (
+            <CheckRow
+              key={kind}
+              title={title}
+              testId={`job-${path}.attach-${kind}`}
+              checked={attached.includes(kind)}
+              onChange={isOn => {
+                const others = attached.filter(each => each !== kind);
+                set(`${path}.attach`, isOn ? [...others, kind] : others);
+              }}
+            />
+          ))
+        : null}
+      {finding ? <p className="vgd-finding">{finding}</p> : null}
+    </fieldset>
+  );
+}

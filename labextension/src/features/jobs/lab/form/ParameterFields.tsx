@@ -1,0 +1,108 @@
+/** Values for the parameters of the notebook or flow; what stays as in the file is not kept. */
+
+import { useEffect, useState, type JSX } from 'react';
+import { CheckRow, PairsRow, TextRow } from '../../../../canvas/form/rows.js';
+import { textOf, typedText } from '../../../../model/entry.js';
+import { objectOf } from '../../model/jobs.js';
+import { parseParameters, type Parameter } from '../../model/check.js';
+import { fieldAt } from '../../model/plan.js';
+import { useJobsStore } from '../store.js';
+import { useField, usePlan } from './plan.js';
+
+const KINDS: Readonly<Record<string, string>> = {
+  int: 'a whole number',
+  float: 'a number',
+  list: 'a list as JSON',
+  dict: 'an object as JSON'
+};
+
+export function ParameterFields(): JSX.Element | null {
+  const { plan, parameters, warnings, set } = usePlan();
+  const isNotebook = textOf(plan['target']).endsWith('.ipynb');
+  if (parameters.length === 0 && !isNotebook) return null;
+  const names = new Set(parameters.map(({ name }) => name));
+  const values = Object.entries(objectOf(plan['parameters']));
+  const declared = values.filter(([name]) => names.has(name));
+  const further = values.filter(([name]) => !names.has(name));
+  return (
+    <fieldset className="vgd-job-part">
+      <legend>Parameters</legend>
+      {parameters.map(parameter => (
+        <Row key={parameter.name} parameter={parameter} />
+      ))}
+      {isNotebook ? (
+        <PairsRow
+          title={parameters.length > 0 ? 'Other values' : 'Values'}
+          about="For names that are not in the cell tagged “parameters”."
+          testId="job-further"
+          value={Object.fromEntries(further.map(([name, value]) => [name, typedText(value)]))}
+          finding={warnings.length > 0 ? warnings.join(' ') : undefined}
+          onChange={pairs => {
+            set('parameters', { ...Object.fromEntries(declared), ...pairs });
+          }}
+        />
+      ) : null}
+    </fieldset>
+  );
+}
+
+function Row({ parameter }: { readonly parameter: Parameter }): JSX.Element {
+  const { name, kind, initial, help } = parameter;
+  const { plan, set } = usePlan();
+  const path = `parameters.${name}`;
+  const field = useField(path);
+  const given = fieldAt(plan, path);
+  if (kind === 'bool') {
+    return (
+      <CheckRow
+        title={help ? `${name}: ${help}` : name}
+        testId={field.testId}
+        checked={(given ?? initial) === true}
+        onChange={checked => {
+          set(path, checked === initial ? undefined : checked);
+        }}
+      />
+    );
+  }
+  const usual = typedText(initial);
+  return (
+    <TextRow
+      title={name}
+      {...field}
+      value={given === undefined ? usual : field.value}
+      description={[
+        help || KINDS[kind],
+        given === undefined ? '' : `${usual || 'empty'} in the file`
+      ]
+        .filter(Boolean)
+        .join('; ')}
+      onChange={text => {
+        set(path, text === usual ? undefined : text);
+      }}
+    />
+  );
+}
+
+/** The parameters of a file; none while it is not there. */
+export function useParameters(target: string): readonly Parameter[] {
+  const { api } = useJobsStore();
+  const [parameters, setParameters] = useState<readonly Parameter[]>([]);
+  useEffect(() => {
+    let over = false;
+    const take = (found: readonly Parameter[]): void => {
+      if (!over) setParameters(found);
+    };
+    api.request('GET', ['jobs', 'form'], undefined, { target }).then(
+      found => {
+        take(parseParameters(found));
+      },
+      () => {
+        take([]); // what is wrong with the file stands at its field
+      }
+    );
+    return () => {
+      over = true;
+    };
+  }, [api, target]);
+  return parameters;
+}

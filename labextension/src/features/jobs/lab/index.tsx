@@ -1,0 +1,110 @@
+/** The JupyterLab plug-in of jobs: their panel in a side bar, and "Schedule …" for a file. */
+
+import {
+  ILayoutRestorer,
+  type JupyterFrontEnd,
+  type JupyterFrontEndPlugin
+} from '@jupyterlab/application';
+import { ICommandPalette } from '@jupyterlab/apputils';
+import { LabIcon } from '@jupyterlab/ui-components';
+import { SCHEDULING } from '../../../canvas/host.js';
+import { parsePermissions } from '../../../model/spaces.js';
+import { Api } from '../../../lab/api.js';
+import { CATEGORY } from '../../../lab/commands.js';
+import { addSidePanel, SidePanel } from '../../../lab/sidebar/SidePanel.js';
+import { HubContext, IHub, type Hub } from '../../../lab/spaces.js';
+import { chosenInBrowser, openInFront } from '../../../lab/chosenFile.js';
+import { JobsView } from './JobsView.js';
+import { JobsStore } from './store.js';
+import type { LabFeature } from '../../../lab/features.js';
+
+const SCHEDULE = 'vgd:schedule-file';
+
+// The icon of jobs: a sheet of a calendar with a clock.
+
+const SVG = `<svg xmlns="http://www.w3.org/2000/svg" width="16" height="16" viewBox="0 0 24 24">
+  <g class="jp-icon3" fill="#616161">
+    <path d="M7 2h2v2h6V2h2v2h2a2 2 0 0 1 2 2v4.3a7.5 7.5 0 0 0-2-.9V9H5v10h4.4c.2.7.5 1.4.9 2H5a2 2 0 0 1-2-2V6c0-1.1.9-2 2-2h2z"/>
+    <path d="M17 11a6 6 0 1 1 0 12 6 6 0 0 1 0-12zm-.9 2.5v4.1l3.2 1.900.8-1.300-2.400-1.400v-3.300z"/>
+  </g>
+</svg>`;
+
+const jobsIcon = new LabIcon({ name: 'visualgriddev:jobs', svgstr: SVG });
+
+const jobsPlugin: JupyterFrontEndPlugin<void> = {
+  id: '@visualgriddev/labextension:jobs',
+  description: 'Shows jobs in a side bar, and schedules notebooks and flows.',
+  autoStart: true,
+  optional: [ICommandPalette, ILayoutRestorer, IHub],
+  activate: (
+    app: JupyterFrontEnd,
+    palette: ICommandPalette | null,
+    restorer: ILayoutRestorer | null,
+    hub: Hub | null
+  ) => {
+    const store = new JobsStore(new Api(app.serviceManager.serverSettings), path => {
+      void app.commands.execute('docmanager:open', { path });
+    });
+    const panel = new SidePanel({
+      id: 'vgd-jobs',
+      icon: jobsIcon,
+      caption: 'VisualGridDev: jobs',
+      store,
+      view: () => (
+        <HubContext.Provider value={hub}>
+          <JobsView store={store} />
+        </HubContext.Provider>
+      )
+    });
+    const how = { command: 'vgd:show-jobs', label: 'Show Jobs', rank: 501 };
+    addSidePanel(app, panel, how, palette, restorer);
+
+    let maySchedule = true;
+    store.api.request('GET', ['me']).then(
+      me => {
+        maySchedule = parsePermissions(me).has('jobs:change');
+        app.commands.notifyCommandChanged(SCHEDULE);
+      },
+      () => undefined // the panel says what is wrong with the server
+    );
+    app.commands.addCommand(SCHEDULE, {
+      label: 'Schedule …',
+      caption: 'Run this notebook or flow on a schedule',
+      icon: jobsIcon,
+      describedBy: {
+        args: {
+          type: 'object',
+          properties: {
+            path: { type: 'string', description: 'The notebook or flow' },
+            inBrowser: { type: 'boolean', description: 'The one selected in the file browser' }
+          }
+        }
+      },
+      isEnabled: args => pathOf(app, args) !== '',
+      isVisible: () => {
+        const { known, permissions } = store.getSnapshot();
+        return known ? permissions.has('jobs:change') : maySchedule;
+      },
+      execute: args => {
+        store.schedule(pathOf(app, args));
+        app.shell.activateById(panel.id);
+      }
+    });
+    window.addEventListener(SCHEDULING, event => {
+      event.preventDefault(); // the canvas need not show a form of its own
+      const { path } = (event as CustomEvent<{ path: string }>).detail;
+      void app.commands.execute(SCHEDULE, { path });
+    });
+    palette?.addItem({ command: SCHEDULE, category: CATEGORY });
+    app.shell.currentChanged?.connect(() => {
+      app.commands.notifyCommandChanged(SCHEDULE);
+    });
+  }
+};
+
+function pathOf(app: JupyterFrontEnd, args: Readonly<Record<string, unknown>>): string {
+  if (typeof args['path'] === 'string') return args['path'];
+  return args['inBrowser'] === true ? chosenInBrowser(app) : openInFront(app);
+}
+
+export default { plugins: [jobsPlugin] } satisfies LabFeature;

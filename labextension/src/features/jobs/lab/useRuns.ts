@@ -1,0 +1,27 @@
+/** The runs of a job, newest first, looked up again while one goes on and when there is a new one. */
+
+import { useCallback, useState } from 'react';
+import { isOver, parseRuns, type Job, type JobRun } from '../model/jobs.js';
+import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
+import { useJobsStore } from './store.js';
+
+export interface Runs {
+  /** Null before the server has answered. */
+  readonly runs: readonly JobRun[] | null;
+  /** Why the last look failed; empty: it did not. */
+  readonly failure: string;
+}
+
+export function useRuns({ id, lastRun }: Job): Runs {
+  const store = useJobsStore();
+  const [runs, setRuns] = useState<readonly JobRun[] | null>(null);
+  const look = useCallback(async () => {
+    const found = parseRuns(await store.api.request('GET', ['jobs', id, 'runs']));
+    return () => {
+      setRuns(found);
+    };
+    // oxlint-disable-next-line react-hooks/exhaustive-deps -- a new run, or its end, is to be seen
+  }, [store, id, lastRun?.id, lastRun?.state]);
+  const goesOn = runs === null || !runs.every(isOver);
+  return { runs, failure: useRepeated(store, look, goesOn) };
+}

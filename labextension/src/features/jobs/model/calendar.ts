@@ -1,0 +1,52 @@
+/** A month of runs: its weeks, and how many ran or will run on each day. */
+
+import type { Counts } from './jobs.js';
+
+const WEEK = 7;
+
+export interface Day {
+  /** Midnight in the person's time zone. */
+  readonly date: Date;
+  /** It belongs to the month itself, not to the end or begin of a neighbour. */
+  readonly inside: boolean;
+  readonly counts: Counts;
+}
+
+/** The first day shown and the one after the last: whole weeks from Monday on. */
+export function spanOf(month: Date): readonly [Date, Date] {
+  const first = new Date(month.getFullYear(), month.getMonth(), 1);
+  const last = new Date(month.getFullYear(), month.getMonth() + 1, 0);
+  return [addDays(first, -weekday(first)), addDays(last, WEEK - weekday(last))];
+}
+
+/** The moments at which the days of a month begin, and the end of the last one. */
+export function boundsOf(month: Date): readonly Date[] {
+  const [first, end] = spanOf(month);
+  const bounds = [first];
+  for (let date = first; date < end;) {
+    date = addDays(date, 1);
+    bounds.push(date);
+  }
+  return bounds;
+}
+
+/** The days of a month with their runs; none are known while `counts` is empty. */
+export function daysOf(month: Date, counts: readonly Counts[]): readonly Day[] {
+  return boundsOf(month)
+    .slice(0, -1)
+    .map((date, index) => ({
+      date,
+      inside: date.getMonth() === month.getMonth(),
+      counts: counts[index] ?? new Map<string, number>()
+    }));
+}
+
+/** Calendar days, whatever the clocks do in the night. */
+export function addDays(date: Date, count: number): Date {
+  return new Date(date.getFullYear(), date.getMonth(), date.getDate() + count);
+}
+
+/** 0 on Monday. */
+function weekday(date: Date): number {
+  return (date.getDay() + WEEK - 1) % WEEK;
+}

@@ -1,0 +1,58 @@
+/** What differs between two runs of a job: what they got, what came of them, how long they took. */
+
+import { sameJson, typedText, type JsonObject } from '../../../model/entry.js';
+import { durationOf, type JobRun } from './jobs.js';
+import { spanText } from '../../../model/moment.js';
+
+export interface Row {
+  readonly kind: 'run' | 'parameter' | 'result';
+  readonly name: string;
+  /** Empty: it had none. */
+  readonly one: string;
+  readonly other: string;
+  readonly same: boolean;
+  /** How much the second one is above the first, where both are numbers: `+12%`. */
+  readonly change: string;
+}
+
+export function compareRuns(one: JobRun, other: JobRun): Row[] {
+  return [
+    row('run', 'state', one.state, other.state),
+    took(one, other),
+    ...rows('parameter', one.parameters, other.parameters),
+    ...rows('result', one.results, other.results)
+  ];
+}
+
+function took(one: JobRun, other: JobRun): Row {
+  const [first, second] = [durationOf(one), durationOf(other)];
+  const text = (seconds: number): string => (seconds > 0 ? spanText(seconds) : '');
+  return {
+    ...row('run', 'duration', text(first), text(second)),
+    change: first > 0 && second > 0 ? changeText(first, second) : ''
+  };
+}
+
+function rows(kind: Row['kind'], one: JsonObject, other: JsonObject): Row[] {
+  const names = [...new Set([...Object.keys(one), ...Object.keys(other)])];
+  return names.map(name => row(kind, name, one[name], other[name]));
+}
+
+function row(kind: Row['kind'], name: string, one: unknown, other: unknown): Row {
+  const numbers = typeof one === 'number' && typeof other === 'number';
+  return {
+    kind,
+    name,
+    one: typedText(one),
+    other: typedText(other),
+    same: sameJson(one, other),
+    change: numbers ? changeText(one, other) : ''
+  };
+}
+
+function changeText(one: number, other: number): string {
+  if (one === 0 || one === other) return '';
+  const percent = ((other - one) / Math.abs(one)) * 100;
+  const digits = Math.abs(percent) < 10 ? 1 : 0;
+  return `${percent > 0 ? '+' : '−'}${Math.abs(percent).toFixed(digits)}%`;
+}

@@ -1,0 +1,46 @@
+/** Results over the runs of a job, as pictures that the canvas can draw. */
+
+import { isObject } from '../../../model/entry.js';
+import { parseFigure, type Picture } from '../../../model/figure.js';
+import { durationOf, type JobRun } from './jobs.js';
+
+/** A picture for each result that is a number, then for the duration, then the newest figures. */
+export function picturesOf(runs: readonly JobRun[]): Picture[] {
+  const done = runs.filter(({ state }) => state === 'succeeded').toReversed();
+  const names = new Set(done.flatMap(run => Object.keys(run.results)));
+  const numbers = [...names].flatMap(name =>
+    overTime(name, done, run => {
+      const value = run.results[name];
+      return typeof value === 'number' ? value : Number.NaN;
+    })
+  );
+  return [
+    ...numbers,
+    ...overTime('duration in seconds', done, run => durationOf(run) || Number.NaN),
+    ...figures(done.at(-1))
+  ];
+}
+
+function overTime(
+  title: string,
+  runs: readonly JobRun[],
+  valueOf: (run: JobRun) => number
+): Picture[] {
+  const points = runs
+    .map(run => ({ at: new Date(run.started * 1000).toISOString(), value: valueOf(run) }))
+    .filter(({ value }) => Number.isFinite(value));
+  if (points.length === 0) return [];
+  const x = points.map(({ at }) => at);
+  const y = points.map(({ value }) => value);
+  const series = (['line', 'points'] as const).map(mark => ({ name: '', mark, x, y }));
+  return [{ title, xTitle: '', yTitle: '', series, left: [] }];
+}
+
+/** Results that are Plotly figures. */
+function figures(run: JobRun | undefined): Picture[] {
+  return Object.entries(run?.results ?? {}).flatMap(([name, value]) => {
+    if (!isObject(value) || !Array.isArray(value['data']) || !isObject(value['layout'])) return [];
+    const picture = parseFigure(value);
+    return [{ ...picture, title: picture.title || name }];
+  });
+}

@@ -1,0 +1,248 @@
+import { act, fireEvent, render, screen } from '@testing-library/react';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { ApiError } from '../../../../../labextension/src/lab/api.js';
+import { JobsView } from '../../../../../labextension/src/features/jobs/lab/JobsView.js';
+import { JobsStore } from '../../../../../labextension/src/features/jobs/lab/store.js';
+import { EVERY_MS } from '../../../../../labextension/src/lab/sidebar/repeated.js';
+
+const RUN = {
+  id: 'r1',
+  job: 'j1',
+  state: 'failed',
+  attempt: 2,
+  cause: 'schedule',
+  scheduled: 100,
+  started: 100,
+  finished: 103,
+  parameters: { region: 'west' },
+  output: 'runs/daily/daily.ipynb',
+  files: [],
+  results: {},
+  error: 'cell 3: no data',
+  progress: null
+};
+const JOB = {
+  id: 'j1',
+  name: 'daily',
+  owner: 'ada',
+  created: 1,
+  paused: false,
+  target: 'daily.ipynb',
+  parameters: { region: 'west' },
+  trigger: { kind: 'cron', cron: '0 6 * * *', timezone: 'UTC' },
+  when: 'at 06:00 every day, UTC',
+  next_run: 4e9,
+  last_run: RUN
+};
+
+type Answers = Record<string, unknown>;
+
+const ANSWERS: Answers = {
+  'GET me': { permissions: ['jobs:read', 'jobs:run', 'jobs:change'] },
+  'GET jobs': { jobs: [JOB] },
+  'GET jobs/j1/runs': { runs: [RUN] },
+  'GET jobs/form': {
+    parameters: [{ name: 'rows', default: 20, kind: 'int', help: 'rows a page' }]
+  },
+  'POST jobs/check': { problems: [], when: 'at 08:00 every day, UTC', next: [4e9], defaults: {} },
+  'GET runs': { runs: [RUN] },
+  'GET runs/days': { days: [] },
+  'GET runs/coming': { coming: [] }
+};
+
+let answers: Answers;
+const request = vi.fn((method: string, path: readonly string[]) => {
+  const answer = answers[`${method} ${path.join('/')}`];
+  return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer);
+});
+const open = vi.fn();
+
+const pass = (ms: number): Promise<void> =>
+  act(async () => {
+    await vi.advanceTimersByTimeAsync(ms);
+  });
+const press = async (id: string): Promise<void> => {
+  fireEvent.click(screen.getByTestId(id));
+  await pass(0);
+};
+const changes = (): unknown[] =>
+  request.mock.calls
+    .filter(([method, path]) => method !== 'GET' && !path.includes('check'))
+    .map(([method, path, body]: unknown[]) => [method, path, body]);
+
+async function show(given: Answers = {}): Promise<JobsStore> {
+  answers = { ...ANSWERS, ...given };
+  const store = new JobsStore({ request, address: path => path }, open);
+  render(<JobsView store={store} />);
+  await act(async () => {
+    store.show(true);
+    await vi.advanceTimersByTimeAsync(0);
+  });
+  return store;
+}
+
+beforeEach(() => {
+  vi.useFakeTimers();
+  request.mockClear();
+});
+afterEach(() => {
+  vi.useRealTimers();
+});
+
+describe('the panel of jobs', () => {
+  it('tells when a job runs, how it went, and does what is asked', async () => {
+    await show();
+    const job = screen.getByTestId('job-daily');
+    expect(job.textContent).toContain('failed · at 06:00 every day, UTC · ada');
+    expect(job.textContent).toContain('cell 3: no data');
+    await press('job-daily-open');
+    await press('run-now');
+    await press('pause');
+    await press('run-open');
+    expect(screen.queryByTestId('run-resume')).toBeNull(); // a notebook has no steps
+    await press('run-again');
+    await press('open-output');
+    await press('remove');
+    await press('remove-yes');
+    expect(open).toHaveBeenCalledWith('runs/daily/daily.ipynb');
+    expect(changes()).toEqual([
+      ['POST', ['jobs', 'j1', 'runs'], {}],
+      ['POST', ['jobs', 'j1', 'pause'], {}],
+      ['POST', ['jobs', 'j1', 'runs'], { parameters: { region: 'west' }, due_time: '' }],
+      ['DELETE', ['jobs', 'j1'], undefined]
+    ]);
+  });
+
+  it('draws a part of many jobs, and finds the others by their name', async () => {
+    const jobs = Array.from({ length: 250 }, (_, n) => ({ ...JOB, id: `j${n}`, name: `job${n}` }));
+    await show({ 'GET jobs': { jobs } });
+    expect(screen.queryByTestId('job-job19')).not.toBeNull();
+    expect(screen.queryByTestId('job-job20')).toBeNull();
+    await press('more-jobs');
+    expect(screen.getByTestId('more-jobs').textContent).toBe('Show more (210 left)');
+    fireEvent.change(screen.getByTestId('find-job'), { target: { value: 'JOB249' } });
+    expect(screen.queryByTestId('job-job249')).not.toBeNull();
+    expect(screen.queryByTestId('more-jobs')).toBeNull();
+  });
+
+  it('draws jobs that have failed first', async () => {
+    const good = { ...JOB, last_run: { ...RUN, state: 'succeeded' } };
+    const jobs = Array.from({ length: 50 }, (_, n) => ({ ...good, id: `j${n}`, name: `job${n}` }));
+    const failed = { ...JOB, id: 'f', name: 'broken', last_run: { ...RUN, state: 'failed' } };
+    await show({ 'GET jobs': { jobs: [...jobs, failed] } });
+    expect(screen.queryByTestId('job-broken')).not.toBeNull();
+  });
+
+  it('tells the number of runs of each day, however many there are', async () => {
+    const coming = Array.from({ length: 240 }, (_, index) => ({ job: 'j1', due: 4e9 + index }));
+    const days = Array.from({ length: 42 }, () => ({ failed: 1, succeeded: 8000, coming: 1440 }));
+    await show({ 'GET runs/coming': { coming }, 'GET runs/days': { days } });
+    const today = screen.getByTestId(`day-${new Date().getMonth() + 1}-${new Date().getDate()}`);
+    expect(today.title).toContain('1 failed, 8,000 succeeded, 1,440 upcoming');
+    expect(screen.getByTestId('more-earlier').textContent).toBe('8,000 more earlier runs');
+    expect(screen.getByTestId('more-upcoming').textContent).toBe('1,340 more upcoming runs');
+  });
+
+  it('goes on where a flow failed', async () => {
+    await show({ 'GET jobs': { jobs: [{ ...JOB, target: 'daily.flow.json' }] } });
+    await press('job-daily-open');
+    await press('run-open');
+    await press('run-resume');
+    const body = { parameters: { region: 'west' }, resume: 'r1' };
+    expect(changes()).toEqual([['POST', ['jobs', 'j1', 'runs'], body]]);
+  });
+
+  it('asks for the runs again only while one goes on', async () => {
+    await show();
+    await press('job-daily-open');
+    const asked = (): number =>
+      request.mock.calls.filter(([, path]) => path.join('/') === 'jobs/j1/runs').length;
+    await pass(EVERY_MS);
+    const before = asked();
+    await pass(5 * EVERY_MS);
+    expect(asked()).toBe(before);
+    const going = { ...RUN, id: 'r2', state: 'running', progress: { done: 1, of: 4, text: 'fit' } };
+    answers['GET jobs'] = { jobs: [{ ...JOB, last_run: going }] };
+    answers['GET jobs/j1/runs'] = { runs: [going, RUN] };
+    await pass(3 * EVERY_MS);
+    expect(asked()).toBeGreaterThan(before + 1);
+    expect(screen.getAllByTestId('progress')[0]?.textContent).toBe('1 of 4 · fit');
+  });
+
+  it('offers nothing to who may only look', async () => {
+    const store = await show({ 'GET me': { permissions: ['jobs:read'] } });
+    act(() => {
+      store.schedule('report.ipynb');
+    });
+    expect(screen.getByTestId('jobs').textContent).toContain(
+      'You are not allowed to schedule jobs.'
+    );
+    expect(screen.queryByTestId('job-form')).toBeNull();
+    await press('job-daily-open');
+    await press('run-open');
+    for (const id of ['new-job', 'run-now', 'pause', 'change', 'remove', 'run-again']) {
+      expect(screen.queryByTestId(id)).toBeNull();
+    }
+  });
+});
+
+describe('the form of a job', () => {
+  it('keeps what differs from the file, and shows when it runs', async () => {
+    const store = await show();
+    act(() => {
+      store.schedule('report.ipynb');
+    });
+    await pass(300);
+    expect(screen.getByTestId('job-next').textContent).toContain('at 08:00 every day, UTC');
+    expect(document.activeElement).toBe(screen.getByTestId('job-target'));
+    const rows = screen.getByTestId<HTMLInputElement>('job-parameters.rows');
+    expect(rows.value).toBe('20');
+    fireEvent.change(rows, { target: { value: '40' } });
+    fireEvent.change(screen.getByTestId('job-trigger.kind'), { target: { value: 'interval' } });
+    await press('job-save');
+    expect(changes()).toEqual([
+      [
+        'POST',
+        ['jobs'],
+        {
+          target: 'report.ipynb',
+          trigger: { kind: 'interval', every_s: 3600, timezone: expect.any(String) as string },
+          parameters: { rows: '40' }
+        }
+      ]
+    ]);
+    expect(screen.queryByTestId('job-form')).toBeNull();
+    expect(document.activeElement).toBe(screen.getByTestId('new-job'));
+  });
+
+  it('takes values that the notebook does not declare, with the spellings of papermill', async () => {
+    const warnings = ['report.ipynb declares no parameter'];
+    const check = { problems: [], warnings, when: '', next: [], defaults: {} };
+    const store = await show({ 'GET jobs/form': { parameters: [] }, 'POST jobs/check': check });
+    act(() => {
+      const parameters = { mail: 'yes', code: '7' };
+      store.edit({ id: 'j1', plan: { target: 'report.ipynb', parameters } });
+    });
+    await pass(300);
+    expect(screen.getByTestId('job-form').textContent).toContain(warnings[0]);
+    fireEvent.change(screen.getByDisplayValue('yes'), { target: { value: 'False' } });
+    await press('job-save');
+    const [, , body] = changes()[0] as [string, string[], { parameters: unknown }];
+    expect(body.parameters).toEqual({ mail: false, code: '7' }); // a text that stood there stays one
+  });
+
+  it('says at the field what the server does not take', async () => {
+    const problems = [{ field: 'retries.times', text: 'expected at most 1000' }];
+    const store = await show({
+      'POST jobs': new ApiError('expected at most 1000', 400, problems),
+      'POST jobs/check': { problems, when: '', next: [], defaults: { retries: { times: 0 } } }
+    });
+    act(() => {
+      store.schedule('report.ipynb');
+    });
+    await pass(300);
+    await press('job-save');
+    expect(screen.getByTestId('job-refused').textContent).toBe('Correct the marked fields.');
+    expect(screen.getByTestId('job-form').textContent).toContain('expected at most 1000');
+  });
+});
