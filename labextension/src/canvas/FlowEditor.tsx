@@ -21,7 +21,6 @@ import { Chooser } from './Chooser.js';
 import { isEnabled, labelOf, type Scope } from './commands/command.js';
 import { commandOf } from './commands/index.js';
 import { EditorContext, useSnapshot } from './context.js';
-import { DeployDialog } from './dialog/DeployDialog.js';
 import { ExportDialog } from './dialog/ExportDialog.js';
 import { ImportDialog } from './dialog/ImportDialog.js';
 import { FlowTabs } from './FlowTabs.js';
@@ -44,9 +43,7 @@ import { Still } from './stable.js';
 import { Stage } from './Stage.js';
 import { SubflowBar } from './subflow/SubflowBar.js';
 import { useFullPalette } from './subflow/usePalette.js';
-import { RolloutBar } from './RolloutBar.js';
 import { Toolbar } from './Toolbar.js';
-import { UrlBar } from './UrlList.js';
 import { ViewTools } from './ViewTools.js';
 import { clipboardHandlers } from './useClipboard.js';
 import { useUi, type UiState } from './ui.js';
@@ -173,8 +170,7 @@ function Inner(props: FlowEditorProps): JSX.Element {
       >
         <Still when={settled}>
           <Toolbar />
-          <RolloutBar />
-          <UrlBar />
+
           {renderSlot(SLOTS.bars, {})}
         </Still>
         <div className="vgd-body">
@@ -212,9 +208,6 @@ function Inner(props: FlowEditorProps): JSX.Element {
         {view.dialog?.kind === 'export' ? <ExportDialog /> : null}
         {view.dialog?.kind === 'cell' ? <CellDialog source={view.dialog.source} /> : null}
         {view.dialog?.kind === 'feature' ? view.dialog.render(dark) : null}
-        {view.dialog?.kind === 'deploy' && host.placing ? (
-          <DeployDialog placing={host.placing} />
-        ) : null}
       </div>
     </EditorContext.Provider>
   );

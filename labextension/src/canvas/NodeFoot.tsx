@@ -8,7 +8,6 @@ import { PICTURE } from '../model/pictures.js';
 import { useEditor, useLive } from './context.js';
 import { Icon } from './icons.js';
 import { NodeFigures } from './overlay/NodeFigures.js';
-import { NodePlace } from './overlay/NodePlace.js';
 import { useFootRoom } from './stage/footRoom.js';
 import { usePictures } from './stage/pictures.js';
 import { PANELS } from './panels/index.js';
@@ -25,7 +24,7 @@ export function NodeFoot({ id }: { id: string }): JSX.Element {
     <div className="vgd-foot nodrag">
       {status ? <Status id={id} status={status} /> : null}
       <NodeFigures id={id} />
-      <NodePlace id={id} />
+
       {renderSlot(SLOTS.nodeFooters, { id })}
       {display ? <Preview id={id} display={display} /> : null}
     </div>

@@ -11,7 +11,7 @@ import { commandOf } from './commands/index.js';
 import { panelButtons } from './panels/index.js';
 
 /** The first set of buttons, to which features add. */
-export const RUN_BUTTONS = ['palette', 'run', 'deploy', 'deploy-to', 'stop', 'record'].map(id => ({
+export const RUN_BUTTONS = ['palette', 'run', 'stop', 'record'].map(id => ({
   id
 }));
 

@@ -56,7 +56,6 @@ export type Chooser =
 export type OpenDialog =
   | { readonly kind: 'import'; readonly text: string }
   | { readonly kind: 'export' }
-  | { readonly kind: 'deploy' }
   | { readonly kind: 'feature'; readonly render: (dark: boolean) => ReactNode }
   | { readonly kind: 'cell'; readonly source: CellSource };
 

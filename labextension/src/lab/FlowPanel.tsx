@@ -8,7 +8,6 @@ import type { JSX } from 'react';
 import { PALETTE_CHANGED } from '../canvas/host.js';
 import { calmSchedule } from '../canvas/schedule.js';
 import { FlowEditor, type CommandRunner } from '../canvas/FlowEditor.js';
-import { deploymentOf } from '../model/deploymentName.js';
 import { parseEntries } from '../model/parse.js';
 import { Live } from '../model/live.js';
 import { SharedPresence } from '../model/presence.js';
@@ -51,7 +50,6 @@ export class FlowPanel extends ReactWidget {
   private readonly history: ServerHistory;
   private readonly presence: SharedPresence;
   private path: string;
-  private deployments: readonly Readonly<Record<string, unknown>>[] = [];
   private readonly live = new Live(calmSchedule());
   /** The commands of the editor, while it is drawn. */
   commands: CommandRunner | null = null;
@@ -71,7 +69,7 @@ export class FlowPanel extends ReactWidget {
     this.history = new ServerHistory(
       options.api,
       () => context.path,
-      () => deploymentOf(context.localPath, this.deployments)
+      () => this.host.deployment.name
     );
     this.path = context.path;
     this.host = new DocumentHost({
@@ -81,10 +79,6 @@ export class FlowPanel extends ReactWidget {
       api: options.api,
       live: this.live,
       title: PathExt.basename(context.path),
-      name: () => deploymentOf(context.localPath, this.deployments),
-      onList: deployments => {
-        this.deployments = deployments;
-      },
       flow: () => parseEntries(context.model.toString()),
       openAsText: () => {
         options.openAsText();

@@ -11,13 +11,18 @@ import type { Json, JsonObject } from '../model/entry.js';
 import { parseFrame } from '../model/frames.js';
 import type { Presence } from '../model/presence.js';
 import type { History } from '../model/revisions/history.js';
-import { DeploymentHost, type DeploymentOptions } from './deployment.js';
 import type { EditWatch } from './editWatch.js';
 import { KernelRun } from './kernelRun.js';
 import { reasonOf } from '../model/reason.js';
-import { isKernelQuestion, serverQuestion } from './features.js';
+import {
+  createDeployer,
+  isKernelQuestion,
+  serverQuestion,
+  type Deployer,
+  type DeployerOptions
+} from './features.js';
 
-export interface DocumentOptions extends Omit<DeploymentOptions, 'isHidden' | 'isEdited'> {
+export interface DocumentOptions extends Omit<DeployerOptions, 'isHidden' | 'isEdited'> {
   readonly sessions: Session.IManager;
   readonly edits: EditWatch;
   readonly history: History;
@@ -44,14 +49,14 @@ export class DocumentHost implements Host {
   readonly history: History;
   readonly presence: Presence;
   readonly placing: Placing;
-  private readonly deployment: DeploymentHost;
+  readonly deployment: Deployer;
   private readonly kernel: KernelRun;
   private running = false;
 
   constructor(private readonly options: DocumentOptions) {
     this.history = options.history;
     this.presence = options.presence;
-    this.deployment = new DeploymentHost({
+    this.deployment = createDeployer({
       ...options,
       source: () => options.path(),
       isHidden: () => this.running,

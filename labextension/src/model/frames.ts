@@ -2,8 +2,6 @@
 
 import { parseDebugger, type DebuggerState } from './debugger.js';
 import { isObject, textOf } from './entry.js';
-import { rolloutOf, type Rollout } from './rollout.js';
-import { urlsOf, type Urls } from './urls.js';
 
 export interface NodeStatus {
   readonly fill: string;
@@ -100,7 +98,7 @@ export interface LiveFrame {
   readonly replay: boolean;
 }
 
-export interface StateFrame extends Urls {
+export interface StateFrame {
   readonly kind: 'state';
   readonly running: boolean;
   /** It is to run, but nothing of it can; the message says why. */
@@ -109,10 +107,8 @@ export interface StateFrame extends Urls {
   readonly degraded?: boolean;
   /** The flow was edited since it was started. */
   readonly edited?: boolean;
-  /** Of a deployment, while one is in progress. */
-  readonly rollout?: Rollout | null;
-  /** How its last rollout ended. */
-  readonly verdict?: string;
+  /** The state as it was received, for the fields that features read. */
+  readonly raw?: Readonly<Record<string, unknown>>;
   readonly where: 'kernel' | 'deployment';
   readonly problems: readonly ProblemNote[];
   readonly message: string;
@@ -166,8 +162,7 @@ export function parseFrame(data: unknown): Frame | null {
         problems: parseProblems(data['problems']),
         message: textOf(data['message']),
         edited: data['edited'] === true,
-        ...rolloutOf(data),
-        ...urlsOf(data)
+        raw: data
       };
     case 'notice':
       return {

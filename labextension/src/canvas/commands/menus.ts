@@ -45,7 +45,7 @@ export const FOLDED: Partial<Record<MenuPlace, Folding[]>> = {
   pane: [
     {
       ...{ id: 'for-tab', label: 'Tab', icon: 'file' },
-      ids: ['edit-tab', 'lock', 'deploy-to', 'export-flow']
+      ids: ['edit-tab', 'lock', 'export-flow']
     },
     { id: 'for-view', label: 'View', icon: 'fit', groups: ['View'] },
     {

@@ -1,6 +1,5 @@
-/** Commands that run the flow, here or on the cluster. */
+/** Commands that run and stop the flow. */
 
-import { deployChecked } from '../deploying.js';
 import { afterForms } from '../form/openForms.js';
 import type { EditorCommand } from './command.js';
 
@@ -20,30 +19,6 @@ export const RUN: readonly EditorCommand[] = [
       afterForms(scope, () => {
         scope.host.run();
       });
-    }
-  },
-  {
-    id: 'deploy',
-    label: 'Deploy this flow: the platform keeps it running',
-    group: 'Run',
-    icon: 'deploy',
-    button: { text: 'Deploy', tone: 'accent', priority: Infinity, appliesEditsTo: 'deployment' },
-    offered: ({ host }) => host.capabilities.deploy,
-    run: scope => {
-      deployChecked(scope, () => {
-        scope.host.deploy();
-      });
-    }
-  },
-  {
-    id: 'deploy-to',
-    label: 'Deploy with rollout and placement …',
-    group: 'Flow',
-    icon: 'flask',
-    menus: ['pane', 'tab'],
-    offered: ({ host }) => host.capabilities.deploy && host.placing !== undefined,
-    run: ({ ui }) => {
-      ui.set({ dialog: { kind: 'deploy' } });
     }
   },
   {

@@ -1,6 +1,6 @@
 /** The parts (tabs) of the form of an entry: which there are depends on what the entry is. */
 
-import { isObject, tabOf, textOf, type Entry } from '../../../model/entry.js';
+import { isObject, textOf, type Entry } from '../../../model/entry.js';
 import type { FlowSnapshot } from '../../../model/flow.js';
 import type { Palette } from '../../../model/palette.js';
 import { formFields, type Field } from '../../../model/schema.js';
@@ -10,7 +10,6 @@ import { Description } from './Description.js';
 import { Environment } from './Environment.js';
 import { groupPart } from './Group.js';
 import { instancePart } from './Instance.js';
-import { placementPart } from './Placement.js';
 import { propertiesPart } from './Properties.js';
 import { rawPart } from './Raw.js';
 import { SubflowInputs } from './SubflowInputs.js';
@@ -47,9 +46,9 @@ export function partsOf(entry: Entry, palette: Palette, snapshot: FlowSnapshot):
   const added = SLOTS.formParts.filter(part => part.appliesTo(entry, snapshot));
   switch (entry.type) {
     case 'tab':
-      return [tabPart, environment, description, placementPart, ...added];
+      return [tabPart, environment, description, ...added];
     case 'group':
-      return [groupPart, environment, ...placing(entry, snapshot), ...added];
+      return [groupPart, environment, ...added];
     case 'subflow':
       return [subflowPart, inputs, description, appearance];
   }
@@ -59,7 +58,6 @@ export function partsOf(entry: Entry, palette: Palette, snapshot: FlowSnapshot):
       subflow ? instancePart(subflow) : rawPart('Its subflow is not in this flow.'),
       description,
       appearance,
-      ...placing(entry, snapshot),
       ...added
     ];
   }
@@ -68,12 +66,7 @@ export function partsOf(entry: Entry, palette: Palette, snapshot: FlowSnapshot):
   const schema = readSchema(type.schema);
   if (!schema.fields) return [rawPart(schema.broken)];
   const parts = [propertiesPart(schema.fields, type), description];
-  return type.config ? parts : [...parts, appearance, ...placing(entry, snapshot), ...added];
-}
-
-/** Instances of subflows run as a whole: what stands inside has no place of its own. */
-function placing(entry: Entry, snapshot: FlowSnapshot): FormPart[] {
-  return snapshot.byId.get(tabOf(entry))?.type === 'subflow' ? [] : [placementPart];
+  return type.config ? parts : [...parts, appearance, ...added];
 }
 
 const cache = new WeakMap<object, { fields: Field[] | null; broken: string }>();

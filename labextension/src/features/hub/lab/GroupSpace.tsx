@@ -2,9 +2,8 @@
 
 import { useCallback, useState, type JSX } from 'react';
 import { Icon } from '../../../canvas/icons.js';
-import { DeploymentItem } from '../../../lab/cluster/DeploymentItem.js';
-import { ClusterContext } from '../../../lab/cluster/store.js';
-import { JobsView } from '../../jobs/lab/JobsView.js';
+import { ClusterContext, DeploymentItem } from '../../deployments/lab/api.js';
+import { JobsView } from '../../jobs/lab/api.js';
 import { Pages } from '../../../lab/sidebar/Pages.js';
 import { Answering } from '../../../lab/sidebar/Section.js';
 import { useSide } from '../../../lab/sidebar/store.js';

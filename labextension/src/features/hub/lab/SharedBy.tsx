@@ -3,11 +3,8 @@
 import type { JSX } from 'react';
 import { Icon } from '../../../canvas/icons.js';
 import type { Share } from '../../../model/spaces.js';
-import { DeploymentItem } from '../../../lab/cluster/DeploymentItem.js';
-import { ClusterContext } from '../../../lab/cluster/store.js';
-import { JobForm } from '../../jobs/lab/form/JobForm.js';
-import { JobItem } from '../../jobs/lab/JobItem.js';
-import { JobsContext } from '../../jobs/lab/store.js';
+import { ClusterContext, DeploymentItem } from '../../deployments/lab/api.js';
+import { JobForm, JobItem, JobsContext } from '../../jobs/lab/api.js';
 import { GuestContext, useSide } from '../../../lab/sidebar/store.js';
 import type { Hub } from '../../../lab/spaces.js';
 import { useDeploymentsOf, useJobsOf } from './stores.js';

@@ -1,8 +1,8 @@
 /** The stores of another space's jobs and deployments; they ask while their rows can be seen. */
 
 import { useEffect, useMemo } from 'react';
-import { ClusterStore } from '../../../lab/cluster/store.js';
-import { JobsStore } from '../../jobs/lab/store.js';
+import { ClusterStore } from '../../deployments/lab/api.js';
+import { JobsStore } from '../../jobs/lab/api.js';
 import { useSide, type SideStore } from '../../../lab/sidebar/store.js';
 import type { Hub } from '../../../lab/spaces.js';
 

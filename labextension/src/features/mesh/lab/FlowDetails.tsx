@@ -2,10 +2,13 @@
 
 import { useCallback, useEffect, useMemo, useState, type JSX } from 'react';
 import { isObject, objectsOf, textOf } from '../../../model/entry.js';
-import { DeploymentItem } from '../../../lab/cluster/DeploymentItem.js';
-import { LogLines } from '../../../lab/cluster/LogLines.js';
-import { ClusterContext, ClusterStore } from '../../../lab/cluster/store.js';
-import { deploymentOf } from '../../../model/deploymentName.js';
+import {
+  ClusterContext,
+  ClusterStore,
+  DeploymentItem,
+  deploymentOf,
+  LogLines
+} from '../../deployments/lab/api.js';
 import { useSide } from '../../../lab/sidebar/store.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
 import { useRepeated } from '../../../lab/sidebar/useRepeated.js';

@@ -1,7 +1,7 @@
 import { act, fireEvent, render, screen } from '@testing-library/react';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Api } from '../../../../../labextension/src/lab/api.js';
-import { DeploymentHost } from '../../../../../labextension/src/lab/deployment.js';
+import { DeploymentHost } from '../../../../../labextension/src/features/deployments/lab/deployment.js';
 import { JobsView } from '../../../../../labextension/src/features/jobs/lab/JobsView.js';
 import { JobsStore } from '../../../../../labextension/src/features/jobs/lab/store.js';
 import { Copying } from '../../../../../labextension/src/features/hub/lab/copying.js';

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'react';
 import { ChoiceRow, TextRow } from '../../../../canvas/form/rows.js';
-import { amountOf } from '../../../../model/placement.js';
+import { amountOf } from '../../../deployments/lab/api.js';
 import { useField, usePlan } from './plan.js';
 
 interface FieldProps {

@@ -1,0 +1,24 @@
+/** The workers that run a node, when its flow runs on several; each partition has a colour. */
+
+import type { JSX } from 'react';
+import { useEditor, useLive } from '../../../canvas/context.js';
+import { GROUP_COLORS } from '../../../canvas/group/look.js';
+
+/** The first one is grey: it says nothing. */
+const COLORS = GROUP_COLORS.slice(1);
+
+export function NodePlace({ id }: { readonly id: string }): JSX.Element | null {
+  const { live } = useEditor();
+  const place = useLive(live, store => store.place(id), `node:${id}`);
+  if (!place) return null;
+  const { partitions, workers, color } = place;
+  const [first = 'no worker', ...others] = workers;
+  const title = `Part “${partitions.join('”, “')}”, on ${workers.join(', ') || first}`;
+  return (
+    <span className="vgd-node-place" title={title} data-testid={`place-${id}`}>
+      <i style={{ background: COLORS[color % COLORS.length]?.color }} />
+      {first}
+      {others.length > 0 ? ` +${others.length}` : ''}
+    </span>
+  );
+}

@@ -1,0 +1,77 @@
+/** Where a tab, group or node runs when the flow is deployed: `vgd.placement`. */
+
+import { useMemo, type JSX } from 'react';
+import { isPlaced, isTab, labelOf, tabOf, textOf, type Entry } from '../../../model/entry.js';
+import { isGroup } from '../../../model/groups.js';
+import { checkPlacement, placementIn, replaced, withPlacement } from '../model/placement.js';
+import { useEditor, useSnapshot } from '../../../canvas/context.js';
+import { useForm, type PartProps } from '../../../canvas/form/form.js';
+import { PlacementFields } from './PlacementFields.js';
+import { ChoiceRow } from '../../../canvas/form/rows.js';
+import type { Slots } from '../../../canvas/slots.js';
+
+function Placement({ values, onChange }: PartProps): JSX.Element {
+  const placement = placementIn(values['vgd']);
+  const others = useOthers();
+  const set = (next: typeof placement): void => {
+    onChange({ vgd: withPlacement(values['vgd'], next) });
+  };
+  return (
+    <>
+      <p className="vgd-description vgd-form-intro">
+        Used when the flow is deployed. Empty fields are inherited from the group, the tab or the
+        deployment.
+      </p>
+      <PlacementFields value={placement} onChange={set}>
+        {(['near', 'apart'] as const).map(field => {
+          const chosen = textOf(placement[field]);
+          const gone = chosen !== '' && !others.some(([id]) => id === chosen);
+          return (
+            <ChoiceRow
+              key={field}
+              title={field === 'near' ? 'On the same worker as' : 'Not on the same worker as'}
+              testId={`placement-${field}`}
+              value={chosen}
+              choices={[
+                ['', 'nothing'],
+                ...others,
+                ...(gone ? [[chosen, `${chosen} (gone)`] as const] : [])
+              ]}
+              finding={gone ? 'It is no longer in the flow; this setting is ignored.' : undefined}
+              onChange={id => {
+                set(replaced(placement, { [field]: id }));
+              }}
+            />
+          );
+        })}
+      </PlacementFields>
+    </>
+  );
+}
+
+/** The other tabs, groups and nodes, as a person calls them. */
+function useOthers(): readonly (readonly [string, string])[] {
+  const { store, palette } = useEditor();
+  const { entry } = useForm();
+  const { entries } = useSnapshot(store);
+  return useMemo(() => {
+    const named = (kind: string, found: readonly Entry[]): (readonly [string, string])[] =>
+      found
+        .filter(({ id }) => id !== entry.id)
+        .map(each => [each.id, `${kind} ${labelOf(each, palette.get(each.type)?.label)}`]);
+    return [
+      ...named('tab', entries.filter(isTab)),
+      ...named('group', entries.filter(isGroup)),
+      ...named('node', entries.filter(isPlaced))
+    ];
+  }, [entries, entry.id, palette]);
+}
+
+export const placementPart: Slots['formParts'][number] = {
+  id: 'placement',
+  title: 'Placement',
+  Body: Placement,
+  // Instances of subflows run as a whole: what stands inside has no place of its own.
+  appliesTo: (entry, { byId }) => byId.get(tabOf(entry))?.type !== 'subflow',
+  check: values => checkPlacement(placementIn(values['vgd']))
+};

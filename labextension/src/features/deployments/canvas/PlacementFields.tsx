@@ -1,0 +1,103 @@
+/** The fields of a placement: of a deployment, a tab, a group or a node. */
+
+import { useEffect, useState, type JSX, type ReactNode } from 'react';
+import { textOf, typedText, type JsonObject } from '../../../model/entry.js';
+import { WHEN_ALONE, amountOf, checkPlacement, replaced } from '../model/placement.js';
+import { useEditor } from '../../../canvas/context.js';
+import { ChoiceRow, PairsRow, TextRow } from '../../../canvas/form/rows.js';
+
+interface FieldsProps {
+  readonly value: JsonObject;
+  readonly onChange: (value: JsonObject) => void;
+  /** Fields that only parts of a flow have; between resources and copies. */
+  readonly children?: ReactNode;
+}
+
+export function PlacementFields({ value, onChange, children }: FieldsProps): JSX.Element {
+  const labels = useLabels();
+  const findings = checkPlacement(value);
+  const rules = Object.entries(WHEN_ALONE);
+  const rule = textOf(value['when_alone']);
+  const set = (change: JsonObject): void => {
+    onChange(replaced(value, change));
+  };
+  return (
+    <>
+      <PairsRow
+        title="Labels"
+        about="The worker must have all of these, such as site = plant-1."
+        testId="placement-labels"
+        value={value['labels']}
+        known={labels}
+        finding={findings.get('labels')}
+        onChange={next => {
+          set({ labels: next });
+        }}
+      />
+      <PairsRow
+        title="Resources"
+        about="What it uses on its worker while it runs, such as GPU = 1."
+        testId="placement-resources"
+        value={value['resources']}
+        finding={findings.get('resources')}
+        onChange={next => {
+          const amounts = Object.entries(next).map(([key, text]) => [
+            key,
+            amountOf(typedText(text))
+          ]);
+          set({ resources: Object.fromEntries(amounts) as JsonObject });
+        }}
+      />
+      {children}
+      <TextRow
+        title="Copies"
+        testId="placement-replicas"
+        type="number"
+        value={typedText(value['replicas'])}
+        description="Each copy gets a share of the messages. Empty: inherited, otherwise one."
+        finding={findings.get('replicas')}
+        onChange={text => {
+          set({ replicas: amountOf(text) });
+        }}
+      />
+      <TextRow
+        title="Message key"
+        testId="placement-partition_key"
+        value={textOf(value['partition_key'])}
+        description="Messages with the same value of this property, such as topic, go to the same copy. Empty: the copies take turns."
+        onChange={text => {
+          set({ partition_key: text });
+        }}
+      />
+      <ChoiceRow
+        title="When alone"
+        testId="placement-when_alone"
+        value={rules.find(([, words]) => words === rule)?.[0] ?? rule}
+        choices={[['', 'automatic'], ...rules]}
+        description="What it does when no server can be reached. Automatic: inherited, otherwise “run here, always” if only one machine has its labels."
+        onChange={text => {
+          set({ when_alone: text });
+        }}
+      />
+    </>
+  );
+}
+
+/** The labels of the workers that are there; none where the host knows no workers. */
+function useLabels(): readonly (readonly [string, string])[] {
+  const { placing } = useEditor().host;
+  const [labels, setLabels] = useState<readonly (readonly [string, string])[]>([]);
+  useEffect(() => {
+    let over = false;
+    placing?.labels().then(
+      found => {
+        if (!over) setLabels(found);
+      },
+      () => undefined // they can be typed as well
+    );
+    return () => {
+      over = true;
+    };
+  }, [placing]);
+  return labels;
+}

@@ -1,0 +1,45 @@
+/** A rollout of the deployment that the canvas shows: how far it is, and then how it ended. */
+
+import { useState, type JSX } from 'react';
+import { useEditor, useLive } from '../../../canvas/context.js';
+import { rolloutOf } from '../model/rollout.js';
+
+export function RolloutBar(): JSX.Element | null {
+  const { live, host } = useEditor();
+  const { rollout, verdict } = rolloutOf(useLive(live, store => store.state(), 'state').raw ?? {});
+  /** A rollout was seen here, and nobody has closed its verdict. */
+  const [followed, setFollowed] = useState(false);
+  if (rollout && !followed) setFollowed(true);
+  if (!rollout && !(followed && verdict)) return null;
+  const button = (title: string, act: () => void): JSX.Element => (
+    <button
+      type="button"
+      className="vgd-button"
+      data-testid={`rollout-${title.toLowerCase()}`}
+      onClick={act}
+    >
+      {title}
+    </button>
+  );
+  return (
+    <div className="vgd-rollout" data-testid="rollout">
+      {rollout ? <progress aria-label="Rollout" value={rollout.progress} /> : null}
+      <span role={rollout ? undefined : 'status'}>
+        {rollout ? rollout.text : verdict}
+        {rollout ? (
+          <small>{[...rollout.checks, rollout.note].filter(Boolean).join(' · ')}</small>
+        ) : null}
+      </span>
+      {rollout
+        ? host.capabilities.deploy && (
+            <>
+              {button('Finish', () => host.placing?.endRollout?.('finish'))}
+              {button('Abort', () => host.placing?.endRollout?.('abort'))}
+            </>
+          )
+        : button('Close', () => {
+            setFollowed(false);
+          })}
+    </div>
+  );
+}

@@ -1,0 +1,57 @@
+/** The fields that say how a new revision takes over. */
+
+import type { JSX } from 'react';
+import {
+  checkRollout,
+  splits,
+  STRATEGIES,
+  type RolloutDraft,
+  type Strategy
+} from '../model/rollout.js';
+import { ChoiceRow, TextRow } from '../../../canvas/form/rows.js';
+
+export function RolloutFields(props: {
+  readonly value: RolloutDraft;
+  readonly onChange: (value: RolloutDraft) => void;
+}): JSX.Element {
+  const { value, onChange } = props;
+  const [, about, minutes] = STRATEGIES[value.strategy];
+  return (
+    <>
+      <ChoiceRow
+        title="Rollout"
+        testId="rollout-strategy"
+        value={value.strategy}
+        choices={Object.entries(STRATEGIES).map(([id, [title]]) => [id, title])}
+        description={about}
+        onChange={strategy => {
+          onChange({ ...value, strategy: strategy as Strategy });
+        }}
+      />
+      {minutes ? (
+        <TextRow
+          title="Minutes"
+          testId="rollout-minutes"
+          type="number"
+          value={value.minutes}
+          description={`How long errors and the flow’s fitness nodes judge it. Empty: ${minutes}.`}
+          finding={checkRollout(value)}
+          onChange={text => {
+            onChange({ ...value, minutes: text });
+          }}
+        />
+      ) : null}
+      {splits(value.strategy) ? (
+        <TextRow
+          title="Split by"
+          testId="rollout-key"
+          value={value.key}
+          description="Messages with the same value of this property, such as topic, go to one revision, in order. Empty: the message key below."
+          onChange={key => {
+            onChange({ ...value, key });
+          }}
+        />
+      ) : null}
+    </>
+  );
+}

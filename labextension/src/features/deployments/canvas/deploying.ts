@@ -1,0 +1,35 @@
+/**
+ * Deploys a flow with what open forms hold; one with types that are not installed only when a person
+ * leaves them out.
+ */
+
+import { tabOf } from '../../../model/entry.js';
+import { missingTypes } from '../../../model/packages.js';
+import type { Scope } from '../../../canvas/commands/command.js';
+import { afterForms } from '../../../canvas/form/openForms.js';
+
+type Parts = Pick<Scope, 'live' | 'palette' | 'store'>;
+
+export function deployChecked(parts: Parts, deploy: () => void): void {
+  afterForms(parts, () => {
+    deployKnown(parts, deploy);
+  });
+}
+
+function deployKnown({ live, palette, store }: Parts, deploy: () => void): void {
+  const { entries, byId } = store.getSnapshot();
+  const wanted = entries.filter(
+    entry => entry['d'] !== true && byId.get(tabOf(entry))?.['disabled'] !== true
+  );
+  const missing = [...missingTypes(wanted, palette)];
+  if (missing.length === 0) {
+    deploy();
+    return;
+  }
+  const names = missing.map(([type, name]) => `“${type}”${name ? ` (of ${name})` : ''}`);
+  live.say(
+    'warn',
+    `Not deployed: ${names.join(', ')} ${names.length === 1 ? 'is' : 'are'} not installed here.`,
+    { label: 'Deploy the rest', run: deploy }
+  );
+}

@@ -1,0 +1,126 @@
+/** A deployment: how it is, what it consists of, its log, its revisions, and what can be done. */
+
+import type { JSX } from 'react';
+import { rateText } from '../../../canvas/overlay/figures.js';
+import { UrlList } from '../canvas/UrlList.js';
+import { isRunning, rateOf, type Deployment } from '../model/cluster.js';
+import { Item } from '../../../lab/sidebar/Item.js';
+import { Pages } from '../../../lab/sidebar/Pages.js';
+import { Removing } from '../../../lab/sidebar/Removing.js';
+import { useHub, useSharePage } from '../../../lab/spaces.js';
+import { LogLines } from './LogLines.js';
+import { Parts } from './Parts.js';
+import { Promoting } from './Promoting.js';
+import { Revisions } from './Revisions.js';
+import { RolloutProgress } from './RolloutProgress.js';
+import { useCluster, useClusterStore, type PageProps } from './store.js';
+import { Refused } from '../../../lab/sidebar/Refused.js';
+import { useChange } from '../../../lab/sidebar/useChange.js';
+
+export function DeploymentItem({ deployment }: { readonly deployment: Deployment }): JSX.Element {
+  const { permissions, standings } = useCluster();
+  const { name, state, reason, revision, worker, owner, problems } = deployment;
+  const store = useClusterStore();
+  const change = useChange(store);
+  const sharePage = useSharePage(store, 'deployment', name, permissions);
+  const { rollout, ailment } = standings.get(name) ?? {};
+  const about = [worker ? `on ${worker}` : '', `revision ${revision}`, owner];
+  return (
+    <Item
+      name={name}
+      state={state}
+      figure={isRunning(state) ? rateText(rateOf(deployment)) : ''}
+      about={about
+        .filter(Boolean)
+        .map(text => ` · ${text}`)
+        .join('')}
+      reason={reason || (ailment ? `Unhealthy: ${ailment}.` : '')}
+      below={
+        rollout ? (
+          <RolloutProgress deployment={deployment} change={change} rollout={rollout} />
+        ) : null
+      }
+      testId={`deployment-${name}`}
+    >
+      {problems.map(text => (
+        <p key={text} className="vgd-side-reason">
+          {text}
+        </p>
+      ))}
+      <UrlList of={deployment} />
+      <Actions deployment={deployment} change={change} />
+      <Refused refused={change.refused} />
+      <Pages
+        of={name}
+        pages={[
+          ['parts', 'Parts', () => <Parts deployment={deployment} change={change} />],
+          ['log', 'Log', () => <LogLines deployment={deployment} change={change} />],
+          ['revisions', 'Revisions', () => <Revisions deployment={deployment} change={change} />],
+          ...(permissions.has('deployments:promote')
+            ? [
+                [
+                  'promote',
+                  'Stage',
+                  () => <Promoting deployment={deployment} change={change} />
+                ] as const
+              ]
+            : []),
+          ...sharePage
+        ]}
+      />
+    </Item>
+  );
+}
+
+function Actions({ deployment, change }: PageProps): JSX.Element | null {
+  const { name, wanted } = deployment;
+  const { mayChange, permissions } = useCluster();
+  const { space } = useClusterStore().api;
+  const hub = useHub();
+  const path = ['deployments', name];
+  const watch =
+    hub && space ? (
+      <button
+        type="button"
+        data-testid="watch"
+        onClick={() => {
+          hub.desk.showCanvas({ space, kind: 'deployment', name, permissions });
+        }}
+      >
+        Watch live
+      </button>
+    ) : null;
+  const run = permissions.has('deployments:run') ? (
+    <button
+      type="button"
+      disabled={change.busy}
+      data-testid={wanted ? 'stop' : 'start'}
+      onClick={() => {
+        change.ask('POST', [...path, wanted ? 'stop' : 'start']);
+      }}
+    >
+      {wanted ? 'Stop' : 'Start'}
+    </button>
+  ) : null;
+  if (!mayChange) {
+    return (watch ?? run) ? (
+      <div className="vgd-side-actions">
+        {watch}
+        {run}
+      </div>
+    ) : null;
+  }
+  return (
+    <Removing
+      name={name}
+      question="Stop it and delete its revisions and log?"
+      busy={change.busy}
+      onRemove={() => {
+        change.ask('DELETE', path);
+      }}
+    >
+      {watch}
+      {run}
+    </Removing>
+  );
+}

@@ -1,0 +1,65 @@
+/** The log of a deployment: what its nodes and the platform say, the newest at the end. */
+
+import { useCallback, useRef, useState, type JSX } from 'react';
+import { isObject, numberOf, objectsOf, textOf } from '../../../model/entry.js';
+import { useFollowing } from '../../../lab/sidebar/useFollowing.js';
+import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
+import { useClusterStore, type PageProps } from './store.js';
+
+/** Lines that are shown; the server keeps more. */
+const MOST_LINES = 300;
+
+interface Line {
+  readonly seq: number;
+  readonly level: string;
+  readonly text: string;
+  readonly time: number;
+}
+
+export function LogLines({ deployment: { name } }: PageProps): JSX.Element {
+  const store = useClusterStore();
+  const [lines, setLines] = useState<readonly Line[]>([]);
+  const next = useRef(0);
+  const look = useCallback(async () => {
+    const query = { after: String(next.current), wait_s: '0' };
+    const found = await store.api.request('GET', ['deployments', name, 'logs'], undefined, query);
+    return () => {
+      const fresh = objectsOf(isObject(found) ? found['logs'] : null).map(parseLine);
+      next.current = isObject(found) ? numberOf(found['next']) : 0;
+      if (fresh.length > 0) setLines(old => [...old, ...fresh].slice(-MOST_LINES));
+    };
+  }, [store, name]);
+  const failure = useRepeated(store, look);
+  const following = useFollowing<HTMLOListElement>(lines);
+  return (
+    <>
+      {failure ? <p className="vgd-side-reason">{failure}</p> : null}
+      <ol
+        {...following}
+        className="vgd-side-log"
+        aria-label={`Log of ${name}`}
+        tabIndex={0}
+        data-testid="log"
+      >
+        {lines.map(({ seq, level, text, time }) => (
+          <li key={seq} data-level={level}>
+            <time dateTime={new Date(time * 1000).toISOString()}>
+              {new Date(time * 1000).toLocaleTimeString([], { hour12: false })}
+            </time>{' '}
+            {level === 'info' ? '' : `${level}: `}
+            {text}
+          </li>
+        ))}
+      </ol>
+    </>
+  );
+}
+
+function parseLine(item: Readonly<Record<string, unknown>>): Line {
+  return {
+    seq: numberOf(item['seq']),
+    level: textOf(item['level']),
+    text: textOf(item['text']),
+    time: numberOf(item['time'])
+  };
+}

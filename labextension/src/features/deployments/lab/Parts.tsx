@@ -1,0 +1,114 @@
+/** The partitions of a deployment with their copies: where each runs, how it is, how much it does. */
+
+import type { JSX } from 'react';
+import { Icon } from '../../../canvas/icons.js';
+import { rateText } from '../../../canvas/overlay/figures.js';
+import { isRunning, partitionsOf, type Copy } from '../model/cluster.js';
+import { WHEN_ALONE } from '../model/placement.js';
+import { useCluster, type PageProps } from './store.js';
+
+export function Parts({ deployment, change }: PageProps): JSX.Element {
+  const { mayChange } = useCluster();
+  const partitions = [...partitionsOf(deployment)];
+  if (partitions.length === 0) {
+    return <p className="vgd-side-empty">Not placed on a worker yet.</p>;
+  }
+  return (
+    <ul className="vgd-side-parts" data-testid="parts">
+      {partitions.map(([name, copies]) => (
+        <li key={name} data-testid={`partition-${name}`}>
+          <div className="vgd-side-part">
+            <b title={name}>{name}</b>
+            {mayChange ? (
+              <Scale
+                partition={name}
+                count={copies.length}
+                disabled={change.busy}
+                onCount={replicas => {
+                  const path = ['deployments', deployment.name, 'scale'];
+                  change.ask('POST', path, { partition: name, replicas });
+                }}
+              />
+            ) : (
+              <span>{copyCount(copies.length)}</span>
+            )}
+          </div>
+          <ul>
+            {copies.map(copy => (
+              <CopyRow
+                key={copy.replica}
+                copy={copy}
+                // what is told of the whole is not repeated
+                reason={deployment.reason.includes(copy.reason) ? '' : copy.reason}
+              />
+            ))}
+          </ul>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function CopyRow(props: { readonly copy: Copy; readonly reason: string }): JSX.Element {
+  const { state, worker, rate, queued, whenAlone } = props.copy;
+  const rule = WHEN_ALONE[whenAlone];
+  return (
+    <li className="vgd-side-copy" data-state={state}>
+      <i className="vgd-side-dot" />
+      <span>
+        {state}
+        {worker ? ` on ${worker}` : ''}
+      </span>
+      {isRunning(state) ? (
+        <span className="vgd-side-figure">
+          {queued > 0 ? `${queued} waiting · ` : ''}
+          {rateText(rate)}
+        </span>
+      ) : null}
+      {rule ? <p data-testid="when-alone">When alone: {rule}</p> : null}
+      {props.reason ? <p>{props.reason}</p> : null}
+    </li>
+  );
+}
+
+function Scale(props: {
+  readonly partition: string;
+  readonly count: number;
+  readonly disabled: boolean;
+  readonly onCount: (count: number) => void;
+}): JSX.Element {
+  const { partition, count, disabled, onCount } = props;
+  return (
+    <span className="vgd-side-scale" role="group" aria-label={`Copies of ${partition}`}>
+      <button
+        type="button"
+        aria-label={`Remove a copy of ${partition}`}
+        title="Remove a copy"
+        disabled={disabled || count < 2}
+        data-testid={`less-${partition}`}
+        onClick={() => {
+          onCount(count - 1);
+        }}
+      >
+        <Icon name="minus" size={10} />
+      </button>
+      <output>{copyCount(count)}</output>
+      <button
+        type="button"
+        aria-label={`Add a copy of ${partition}`}
+        title="Add a copy"
+        disabled={disabled}
+        data-testid={`more-${partition}`}
+        onClick={() => {
+          onCount(count + 1);
+        }}
+      >
+        <Icon name="plus" size={10} />
+      </button>
+    </span>
+  );
+}
+
+function copyCount(count: number): string {
+  return count === 1 ? '1 copy' : `${count} copies`;
+}

@@ -1,0 +1,123 @@
+/** Promotes a deployment to a stage, after showing what differs there. */
+
+import { useEffect, useState, type JSX } from 'react';
+import { parsePromotion, type Promotion } from '../model/outcomes.js';
+import { reasonOf } from '../../../model/reason.js';
+import { STRATEGIES } from '../model/rollout.js';
+import { useCluster, useClusterStore, type PageProps } from './store.js';
+
+/** After the last key that was typed, before the server is asked again. */
+const TYPING_MS = 300;
+
+export function Promoting({ deployment, change }: PageProps): JSX.Element {
+  const { name, revision } = deployment;
+  const { api } = useClusterStore();
+  const { deployments, standings } = useCluster();
+  const [to, setTo] = useState('production');
+  const [environment, setEnvironment] = useState<Readonly<Record<string, string>>>({});
+  const [rollout, setRollout] = useState('at-once');
+  const [shown, setShown] = useState<{ to: string; promotion: Promotion } | null>(null);
+  const [failure, setFailure] = useState('');
+  const promotion = shown?.to === to && !failure ? shown.promotion : null;
+  const staged = deployments.find(it => it.name === promotion?.target)?.revision;
+  const rolling = [name, promotion?.target ?? ''].some(it => standings.get(it)?.rollout);
+  useEffect(() => {
+    let over = false;
+    const timer = setTimeout(() => {
+      api.request('POST', ['deployments', name, 'promotion', 'preview'], { to, environment }).then(
+        answer => {
+          if (over) return;
+          setShown({ to, promotion: parsePromotion(answer) });
+          setFailure('');
+        },
+        (error: unknown) => {
+          if (!over) setFailure(reasonOf(error));
+        }
+      );
+    }, TYPING_MS);
+    return () => {
+      over = true;
+      clearTimeout(timer);
+    };
+  }, [api, name, revision, staged, rolling, to, environment]);
+  return (
+    <div className="vgd-side-promotion" data-testid="promotion">
+      <label>
+        Stage
+        <input
+          value={to}
+          spellCheck={false}
+          data-testid="promote-to"
+          onChange={event => {
+            setTo(event.target.value);
+            setEnvironment({});
+          }}
+        />
+      </label>
+      {promotion?.values.map(([key, standing]) => (
+        <label key={key}>
+          {key}
+          <input
+            value={environment[key] ?? ''}
+            placeholder={standing === 'missing' ? 'not set there' : 'unchanged'}
+            spellCheck={false}
+            onChange={event => {
+              const typed = Object.entries({ ...environment, [key]: event.target.value });
+              setEnvironment(Object.fromEntries(typed.filter(([, text]) => text)));
+            }}
+          />
+        </label>
+      ))}
+      <label>
+        Rollout
+        <select
+          value={rollout}
+          onChange={event => {
+            setRollout(event.target.value);
+          }}
+        >
+          {Object.entries(STRATEGIES).map(([id, [title]]) => (
+            <option key={id} value={id}>
+              {title}
+            </option>
+          ))}
+        </select>
+      </label>
+      {promotion ? <Differences promotion={promotion} /> : null}
+      {[failure, ...(promotion?.obstacles ?? [])].filter(Boolean).map(text => (
+        <p key={text} className="vgd-side-reason">
+          {text}
+        </p>
+      ))}
+      <div className="vgd-side-actions">
+        <button
+          type="button"
+          disabled={change.busy || !promotion || promotion.obstacles.length > 0}
+          data-testid="promote"
+          onClick={() => {
+            const body = { to, environment, rollout, revision: promotion?.revision };
+            change.ask('POST', ['deployments', name, 'promotion'], body);
+          }}
+        >
+          Promote revision {promotion?.revision ?? revision}
+        </button>
+      </div>
+    </div>
+  );
+}
+
+function Differences({ promotion }: { readonly promotion: Promotion }): JSX.Element {
+  const { target, targetRevision, changes, secrets, placement } = promotion;
+  return (
+    <>
+      <p>
+        <b>{target}</b> {targetRevision === null ? 'is new' : `has revision ${targetRevision}`} and
+        runs {placement ? `with ${placement}` : 'on any worker'}.
+        {secrets.length > 0 ? ` Secrets: ${secrets.join('; ')}.` : ''}
+      </p>
+      <pre tabIndex={0} role="group" aria-label="What changes" data-testid="promotion-changes">
+        {changes.join('\n') || 'The flow is the same in both.'}
+      </pre>
+    </>
+  );
+}

@@ -1,0 +1,41 @@
+/** The rollout of a deployment below its row: how far it is, and the buttons that end it. */
+
+import type { JSX } from 'react';
+import type { Rollout } from '../model/rollout.js';
+import { useCluster, type PageProps } from './store.js';
+
+export function RolloutProgress(props: PageProps & { readonly rollout: Rollout }): JSX.Element {
+  const { deployment, change, rollout } = props;
+  const { mayChange } = useCluster();
+  const ends = [
+    ['finish', 'Finish', 'Keep the new revision now'],
+    ['abort', 'Abort', 'Go back to the revision before']
+  ] as const;
+  return (
+    <div className="vgd-side-rollout" data-testid="rollout">
+      <progress aria-label={`Rollout of ${deployment.name}`} value={rollout.progress} />
+      <p>{rollout.text}</p>
+      {[...rollout.checks, rollout.note].filter(Boolean).map(text => (
+        <p key={text}>{text}</p>
+      ))}
+      {mayChange ? (
+        <div className="vgd-side-actions">
+          {ends.map(([verb, title, about]) => (
+            <button
+              key={verb}
+              type="button"
+              title={about}
+              disabled={change.busy}
+              data-testid={`rollout-${verb}`}
+              onClick={() => {
+                change.ask('POST', ['deployments', deployment.name, 'rollout', verb]);
+              }}
+            >
+              {title}
+            </button>
+          ))}
+        </div>
+      ) : null}
+    </div>
+  );
+}

@@ -1,0 +1,8 @@
+/** What other features may import. */
+
+export { DeploymentItem } from './DeploymentItem.js';
+export { LogLines } from './LogLines.js';
+export { DeploymentHost } from './deployment.js';
+export { ClusterContext, ClusterStore } from './store.js';
+export { deploymentName, deploymentOf } from '../model/deploymentName.js';
+export { amountOf } from '../model/placement.js';

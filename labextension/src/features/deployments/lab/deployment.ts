@@ -1,0 +1,360 @@
+/** The deployment of a flow document: deploys it, stops it, shows it live. */
+
+import type { Extras } from '../../../canvas/extras.js';
+import type { Capabilities, Placing } from '../../../canvas/host.js';
+import { Asking } from '../../../canvas/asking.js';
+import { rememberedIds, rememberIds } from '../../../canvas/remembered.js';
+import { parseDeployment, parseWorkers, partitionsOf, type Deployment } from '../model/cluster.js';
+import { isObject, type Json, type JsonObject } from '../../../model/entry.js';
+import { placesOf } from '../model/places.js';
+import { reasonOf } from '../../../model/reason.js';
+import { groupsWith, parseBelonging, parsePermissions } from '../../../model/spaces.js';
+import { parseFrame, parseProblems, type StateFrame } from '../../../model/frames.js';
+import { ApiError, type Api } from '../../../lab/api.js';
+import { Stream } from './stream.js';
+import { serverQuestion, type Deployer, type DeployerOptions } from '../../../lab/features.js';
+import { deploymentOf } from '../model/deploymentName.js';
+
+export interface DeploymentOptions extends DeployerOptions {
+  /** Name of the deployment, from the file's name. */
+  name(): string;
+  /** The flow lies in another space, where the person has these permissions. */
+  readonly visit?: { readonly space: string; readonly permissions: ReadonlySet<string> };
+  readonly readOnly?: string;
+  /** Hears which revision is deployed, and whether it has just been deployed from here. */
+  onRevision?(revision: number, isOwn: boolean): void;
+  /** Hears the deployments of the person's own space, before `name` is asked. */
+  onList?(deployments: readonly Readonly<Record<string, unknown>>[]): void;
+}
+
+/** Questions that the server answers, whether the flow is deployed or not. */
+const EDITOR = 'editor.';
+const CHOICES = 'editor.choices';
+
+const NOTHING: Capabilities = { run: false, stop: false, press: false, deploy: false };
+
+/** The host of a flow file in the user's own space, which finds its deployment by the file's path. */
+export function fileDeployer(options: DeployerOptions): Deployer {
+  let deployments: readonly Readonly<Record<string, unknown>>[] = [];
+  return new DeploymentHost({
+    ...options,
+    name: () => deploymentOf(options.source?.() ?? '', deployments),
+    onList: found => {
+      deployments = found;
+    }
+  });
+}
+
+export class DeploymentHost implements Deployer {
+  readonly keepKeys = false;
+  capabilities: Capabilities = NOTHING;
+  private stream: Stream | null = null;
+  private readonly asking = new Asking(frame => this.stream?.send(frame) ?? false);
+  private streamed = '';
+  readonly readOnly?: string;
+  /** Where the deployment is; empty: in the person's own space. */
+  private space: string;
+  private mayLook = false;
+  /** The server has said what the person may do. */
+  isConnected = false;
+  readonly placing: Placing = {
+    placement: () => this.deployed?.placement ?? {},
+    spaces: async () => {
+      if (this.options.visit) return { space: this.space, groups: [] };
+      return { space: this.space, groups: await this.groups() };
+    },
+    deploy: (placement, rollout, space = this.space) => {
+      if (space !== this.space) this.disconnect();
+      this.space = space;
+      this.put({ placement, rollout });
+    },
+    endRollout: verb => {
+      void this.carryOut(async () => {
+        const { name } = this.options;
+        await this.showChange(this.api.request('POST', ['deployments', name(), 'rollout', verb]));
+      });
+    },
+    labels: async () => {
+      const { workers } = parseWorkers(await this.api.request('GET', ['workers']));
+      return workers.flatMap(worker => worker.labels);
+    }
+  };
+  private deployed: Deployment | null = null;
+  /** Looks at the deployment that were begun, and the latest of them that was answered. */
+  private readonly looks = { begun: 0, answered: 0 };
+  private homes: { readonly of: string; readonly nodes: unknown } = { of: '', nodes: {} };
+
+  constructor(private readonly options: DeploymentOptions) {
+    this.space = options.visit?.space ?? '';
+    if (options.readOnly !== undefined) this.readOnly = options.readOnly;
+  }
+
+  private get api(): Api {
+    return this.options.api.inSpace(this.space);
+  }
+
+  /** Under which this browser remembers the group that the flow was last deployed to. */
+  private get groupKey(): string {
+    return `group:${this.options.api.address(`deployments/${this.options.name()}`)}`;
+  }
+
+  private async groups(): Promise<string[]> {
+    const belonging = parseBelonging(await this.options.api.request('GET', ['spaces']));
+    return groupsWith(belonging, 'deployments:change');
+  }
+
+  /** Goes back to the group of the last deployment, if the person may still deploy there. */
+  private async recallGroup(): Promise<void> {
+    const [group] = this.options.visit ? [] : rememberedIds(this.groupKey);
+    if (group !== undefined && (await this.groups()).includes(group)) this.space = group;
+  }
+
+  get name(): string {
+    return this.options.name();
+  }
+
+  get title(): string {
+    return this.options.title;
+  }
+
+  /** Looks whether the flow is deployed; called once the server extension has answered. */
+  async connect(): Promise<void> {
+    const { api, visit } = this.options;
+    await this.carryOut(async () => {
+      const permissions = visit?.permissions ?? parsePermissions(await api.request('GET', ['me']));
+      await this.recallGroup();
+      const mayRun = permissions.has('deployments:run');
+      this.capabilities = {
+        run: false,
+        stop: mayRun,
+        press: mayRun,
+        inspect: mayRun,
+        deploy: permissions.has('deployments:change'),
+        schedule: permissions.has('jobs:change')
+      };
+      this.mayLook = permissions.has('deployments:read');
+      this.isConnected = true;
+    });
+    this.options.onChange();
+    await this.refresh();
+  }
+
+  /** Deploys the flow where it was placed before. */
+  deploy(): void {
+    this.put({ placement: this.deployed?.placement ?? {} });
+  }
+
+  private put(fields: JsonObject): void {
+    void this.carryOut(async () => {
+      const { name, flow, visit } = this.options;
+      const { space, groupKey } = this;
+      // a group's space does not have the files of one's own
+      const source = visit || !space ? this.options.source?.() : undefined;
+      const body = { flow: flow(), ...(source ? { source } : {}), ...fields };
+      await this.showChange(this.api.request('PUT', ['deployments', name()], body), true);
+      if (!visit) rememberIds(groupKey, space ? [space] : []);
+    });
+  }
+
+  stop(): void {
+    void this.carryOut(async () => {
+      const { name } = this.options;
+      await this.showChange(this.api.request('POST', ['deployments', name(), 'stop']));
+    });
+  }
+
+  press(node: string): void {
+    this.command({ command: 'press', node });
+  }
+
+  send(node: string, msg: JsonObject): void {
+    this.command({ command: 'send', node, msg });
+  }
+
+  runPart(): void {
+    this.options.live.say('info', 'A deployment always runs as a whole.');
+  }
+
+  async ask(question: string, args: JsonObject = {}): Promise<Json> {
+    const askServer = serverQuestion(question);
+    if (askServer) return await askServer(this.options.api, question, args);
+    if (question === 'hosting.name') return this.options.name();
+    if (!question.startsWith(EDITOR)) return await this.asking.ask(question, args);
+    // these need no run: the server answers them itself
+    const { api, visit } = this.options;
+    const source = question === CHOICES && !visit ? this.options.source?.() : undefined;
+    const body = source ? { ...args, source } : args;
+    const answer = await api.request('POST', ['editor', question.slice(EDITOR.length)], body);
+    return isObject(answer) ? (answer['value'] as Json) : null;
+  }
+
+  async extras(): Promise<Extras> {
+    return (await import('../../../extras/index.js')).default;
+  }
+
+  private command(command: JsonObject): void {
+    if (this.stream?.send({ kind: 'command', ...command })) return;
+    this.options.live.say('error', 'The deployment is not connected; deploy the flow first.');
+  }
+
+  run(): void {
+    this.options.live.say('info', 'Press Deploy to start the deployment.');
+  }
+
+  /** The file has another name now; it keeps a deployment that names it as its source. */
+  renamed(): void {
+    this.disconnect();
+    void this.refresh();
+  }
+
+  disconnect(): void {
+    this.deployed = null;
+    this.stream?.close();
+    this.stream = null;
+    this.streamed = '';
+    this.options.live.setBanner('');
+  }
+
+  /** Shows the deployment as it is. */
+  async refresh(): Promise<void> {
+    if (!this.mayLook) return;
+    const { name, live } = this.options;
+    const look = (this.looks.begun += 1);
+    try {
+      const all = await this.api.request('GET', ['deployments']);
+      if (look < this.looks.answered) return; // it was overtaken
+      this.looks.answered = look;
+      const list: unknown = isObject(all) ? all['deployments'] : null;
+      const found = Array.isArray(list) ? list.filter(isObject) : [];
+      if (!this.space) this.options.onList?.(found);
+      const own = found.find(deployment => deployment['name'] === name());
+      if (own) this.show(own);
+      else if (!this.options.isHidden()) live.take(stateFrame(false, 'Not deployed', []));
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      live.say('error', error.message);
+    }
+  }
+
+  /** Shows the answer to a change; a look that was taken meanwhile may be older or newer. */
+  private async showChange(answer: Promise<unknown>, isOwn = false): Promise<void> {
+    const { answered } = this.looks;
+    this.show(await answer, isOwn);
+    if (this.looks.begun > answered) await this.refresh();
+  }
+
+  private async carryOut(action: () => Promise<void>): Promise<void> {
+    const { live } = this.options;
+    try {
+      live.dismiss();
+      await action();
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      const problems = parseProblems(error.problems);
+      if (problems.length > 0) live.take({ ...live.state(), problems });
+      live.say('error', error.message);
+    }
+  }
+
+  private show(deployment: unknown, isOwn = false): void {
+    if (!isObject(deployment)) return;
+    const found = parseDeployment(deployment);
+    const problems = parseProblems(deployment['problems']);
+    this.options.onRevision?.(found.revision, isOwn);
+    if (!this.options.isHidden()) {
+      const waits = found.wanted && (found.state === 'waiting' || found.state === 'failed');
+      const state = stateFrame(found.wanted, describe(found, this.space), problems);
+      const edited = this.options.isEdited();
+      const degraded = found.state === 'degraded';
+      this.options.live.take({
+        ...state,
+        waits,
+        degraded,
+        edited,
+        raw: deployment
+      });
+    }
+    this.open(found.name);
+    this.deployed = found;
+    this.showPlaces(found).catch((error: unknown) => {
+      this.options.live.say('error', reasonOf(error));
+    });
+  }
+
+  /** Shows at the nodes which worker runs them, when there are several. */
+  private async showPlaces(deployment: Deployment): Promise<void> {
+    const { live, isHidden } = this.options;
+    const { name, revision, wanted } = deployment;
+    if (!wanted || partitionsOf(deployment).size < 2) return;
+    const of = `${name} ${revision} ${partitionsOf(deployment).size}`;
+    if (this.homes.of !== of) {
+      const found = await this.api.request('GET', ['deployments', name, 'nodes']);
+      this.homes = { of, nodes: isObject(found) ? found['nodes'] : {} };
+    }
+    if (this.deployed === deployment && !isHidden()) {
+      live.setPlaces(placesOf(deployment, this.homes.nodes));
+    }
+  }
+
+  /** Ends the watching when the share was withdrawn, or the deployment removed. */
+  private async checkShare(): Promise<void> {
+    try {
+      await this.api.request('GET', ['deployments', this.options.name()]);
+    } catch (error) {
+      if (!(error instanceof ApiError) || ![403, 404].includes(error.status)) return;
+      this.disconnect();
+      this.capabilities = NOTHING;
+      this.options.live.take(stateFrame(false, '', []));
+      this.options.live.setBanner('This deployment was removed, or is no longer shared with you.');
+      this.options.onChange();
+    }
+  }
+
+  private open(name: string): void {
+    if (this.streamed === name) return;
+    this.disconnect();
+    this.streamed = name;
+    const { live } = this.options;
+    this.stream = new Stream(this.api, name, {
+      onFrame: data => {
+        if (this.asking.take(data)) return;
+        const frame = parseFrame(data);
+        if (frame?.kind === 'state') void this.refresh();
+        else if (frame && !this.options.isHidden()) live.take(frame);
+      },
+      onOpen: () => {
+        live.setBanner('');
+      },
+      onBreak: waitMs => {
+        this.asking.lose();
+        if (this.options.visit) void this.checkShare();
+        const seconds = Math.round(waitMs / 1000) || 'less than 1';
+        live.setBanner(
+          'The connection to the deployment was lost; it keeps running on the server. ' +
+            `Trying again in ${seconds} s. Editing and saving still work.`
+        );
+      }
+    });
+  }
+}
+
+function stateFrame(
+  running: boolean,
+  message: string,
+  problems: StateFrame['problems']
+): StateFrame {
+  return { kind: 'state', running, where: 'deployment', problems, message };
+}
+
+/** "Running · revision 3 · on worker-1", or why it does not run. */
+function describe({ state, revision, worker, reason }: Deployment, space: string): string {
+  return [
+    state.charAt(0).toUpperCase() + state.slice(1),
+    `revision ${revision}`,
+    space.startsWith('@') ? `in ${space}` : '',
+    worker ? `on ${worker}` : '',
+    reason
+  ]
+    .filter(Boolean)
+    .join(' · ');
+}

@@ -1,0 +1,161 @@
+import { act, fireEvent, render, screen } from '@testing-library/react';
+import { describe, expect, it, vi } from 'vitest';
+import {
+  FlowEditor,
+  type CommandRunner
+} from '../../../../../labextension/src/canvas/FlowEditor.js';
+import type { Placing } from '../../../../../labextension/src/canvas/host.js';
+import { parseDeployments } from '../../../../../labextension/src/features/deployments/model/cluster.js';
+import { FlowDoc } from '../../../../../labextension/src/model/flow.js';
+import { IDLE, Live } from '../../../../../labextension/src/model/live.js';
+import { placesOf } from '../../../../../labextension/src/features/deployments/model/places.js';
+import { fakeHost } from '../../../fakeHost.js';
+import { ENTRIES, PALETTE } from '../../../samples.js';
+
+const doc = new FlowDoc();
+let live: Live;
+let runner: CommandRunner | null = null;
+const deploy = vi.fn();
+const placing: Placing = {
+  placement: () => ({ labels: { site: 'office' } }),
+  deploy,
+  labels: () => Promise.resolve([['site', 'plant-1'] as const, ['site', 'office'] as const])
+};
+
+async function show(): Promise<void> {
+  doc.load(JSON.stringify(ENTRIES));
+  live = new Live(callback => {
+    callback();
+  });
+  const capabilities = { run: false, stop: false, press: false, deploy: true };
+  const host = fakeHost({ placing, capabilities });
+  const onCommands = (commands: CommandRunner | null): void => {
+    runner = commands;
+  };
+  render(<FlowEditor {...{ store: doc, live, palette: PALETTE, host, dark: false, onCommands }} />);
+  await act(() => Promise.resolve());
+}
+
+async function openForm(node: string): Promise<void> {
+  fireEvent.doubleClick(screen.getByTestId(`node-${node}`));
+  fireEvent.click(screen.getByTestId('form-part-placement'));
+  await act(() => Promise.resolve());
+}
+
+const type = (id: string, value: string): void => {
+  fireEvent.change(screen.getByTestId(id), { target: { value } });
+};
+const press = (id: string): void => {
+  fireEvent.click(screen.getByTestId(id));
+};
+const vgdOf = (id: string): unknown => doc.getSnapshot().byId.get(id)?.['vgd'];
+
+describe('the placement of a node', () => {
+  it('is written as the server reads it, and only what is said', async () => {
+    await show();
+    await openForm('b');
+    press('placement-labels-add');
+    expect(screen.getByTestId<HTMLInputElement>('placement-labels-0-0').value).toBe('site');
+    type('placement-labels-0-1', 'plant-1');
+    press('placement-resources-add');
+    type('placement-resources-0-0', 'GPU');
+    type('placement-resources-0-1', '0.5');
+    type('placement-apart', 'a');
+    type('placement-replicas', '3');
+    type('placement-partition_key', 'topic');
+    type('placement-when_alone', screen.getByText<HTMLOptionElement>('run here, always').value);
+    press('form-done');
+    const placement = {
+      labels: { site: 'plant-1' },
+      resources: { GPU: 0.5 },
+      apart: 'a',
+      replicas: 3,
+      partition_key: 'topic',
+      when_alone: 'here'
+    };
+    expect(vgdOf('b')).toEqual({ placement });
+
+    await openForm('b');
+    for (const field of ['apart', 'replicas', 'partition_key', 'when_alone']) {
+      type(`placement-${field}`, '');
+    }
+    fireEvent.click(screen.getByLabelText('Remove row 1 of Labels'));
+    fireEvent.click(screen.getByLabelText('Remove row 1 of Resources'));
+    press('form-done');
+    expect(vgdOf('b')).toBeUndefined();
+  });
+
+  it('says at the field what is wrong, and is not written then', async () => {
+    await show();
+    await openForm('b');
+    type('placement-replicas', '0');
+    expect(screen.getByText('Expected a whole number from 1 to 1000.')).toBeTruthy();
+    press('placement-resources-add');
+    type('placement-resources-0-1', 'many');
+    expect(screen.getByText(/“many”; expected a number/)).toBeTruthy();
+    expect(screen.getByTestId<HTMLButtonElement>('form-done').disabled).toBe(true);
+  });
+});
+
+describe('the placement of the whole flow', () => {
+  it('begins with that of the deployment and is deployed', async () => {
+    await show();
+    act(() => runner?.run('deploy-to'));
+    await act(() => Promise.resolve());
+    type('placement-labels-0-1', 'plant-1');
+    type('rollout-strategy', 'canary');
+    type('rollout-minutes', '-1');
+    expect(screen.getByTestId<HTMLButtonElement>('deploy-now').disabled).toBe(true);
+    type('rollout-minutes', '0.5');
+    type('rollout-key', 'topic');
+    press('deploy-now');
+    expect(deploy).toHaveBeenCalledWith(
+      { labels: { site: 'plant-1' } },
+      { strategy: 'canary', duration_s: 30, key: 'topic' }
+    );
+    expect(screen.queryByTestId('deploy-dialog')).toBeNull();
+  });
+});
+
+describe('a deployment', () => {
+  it('that waits shows neither green nor the rates of before', async () => {
+    await show();
+    const metrics = { rate: 4, p50Us: 1, p99Us: 1, share: 0, sendRates: [4] };
+    const nothing = { nodes: {}, events: [], dropped: 0, replay: false };
+    act(() => {
+      live.take({ ...IDLE, running: true, where: 'deployment', message: 'Running' });
+      live.take({ kind: 'live', ...nothing, metrics: { a: metrics } });
+    });
+    expect(screen.getByTestId('figures-a')).toBeTruthy();
+    act(() => {
+      live.take({ ...IDLE, running: true, waits: true, where: 'deployment', message: 'Waiting' });
+      live.take({ kind: 'live', ...nothing, metrics: { a: metrics } });
+    });
+    expect(screen.queryByTestId('figures-a')).toBeNull();
+    expect(screen.getByTestId('run-state').dataset['running']).toBe('waiting');
+  });
+});
+
+describe('a deployment in parts', () => {
+  it('shows at each node the workers that run it, until it stops', async () => {
+    await show();
+    const partitions = [
+      { name: 'main', replica: 0, worker: 'local-1' },
+      { name: 'b', replica: 0, worker: 'local-1' },
+      { name: 'b', replica: 1, worker: 'edge-1' }
+    ];
+    const [deployment] = parseDeployments({ deployments: [{ name: 'plant', partitions }] });
+    if (!deployment) throw new Error('it is there');
+    act(() => {
+      live.take({ ...IDLE, running: true, where: 'deployment' });
+      live.setPlaces(placesOf(deployment, { a: ['main'], b: ['b'] }));
+    });
+    expect(screen.getByTestId('place-a').textContent).toBe('local-1');
+    expect(screen.getByTestId('place-b').textContent).toBe('local-1 +1');
+    expect(screen.getByTestId('place-b').title).toBe('Part “b”, on local-1, edge-1');
+    act(() => {
+      live.take({ ...IDLE, where: 'deployment' });
+    });
+    expect(screen.queryByTestId('place-a')).toBeNull();
+  });
+});
