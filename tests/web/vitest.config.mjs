@@ -3,7 +3,7 @@ import { defineConfig } from 'vitest/config';
 /** The model works without a page, which takes longer to make than these tests. */
 const model = {
   name: 'model',
-  include: ['{,features/*/}model/**/*.test.ts'],
+  include: ['{,features/*/}model/**/*.test.{ts,mjs}'],
   environment: 'node',
   isolate: false // one process for many files
 };
