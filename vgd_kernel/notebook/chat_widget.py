@@ -20,7 +20,7 @@ _ASSETS = {"widget.js": "chat.js", "widget.css": "chat.css"}
 
 
 class ChatWidget(anywidget.AnyWidget):  # type: ignore[misc]  # the base class comes without types
-    """Shows a `vgd_kernel.notebook.chat.Chat`; its twin is `labextension/src/features/ai/widget/chat.tsx`."""
+    """Shows a `vgd_kernel.notebook.chat.Chat`; its twin is `features/ai/widget/chat.tsx`."""
 
     _esm = _built("loader.js")
 

@@ -15,7 +15,7 @@ const FAVOURITES = 'favourites';
 const RECENT = 'recently used';
 
 export function PalettePanel(): JSX.Element {
-  const { palette, actions, host, ui } = useEditor();
+  const { palette, actions } = useEditor();
   const [search, setSearch] = useState('');
   const [closed, setClosed] = useState(() => rememberedIds(CLOSED));
   const { favourites, recent } = usePreferences();

@@ -1,14 +1,13 @@
 /**
  * The heavy parts of the editor, which a host loads when they are first used: code editors, layout.
  *
- * The canvas knows only these types; features add members of their own.
- * `extras/index.ts` is the other side; the notebook gets it from
- * the kernel over the comm, the JupyterLab document as a chunk of its own.
+ * The canvas knows only these types; features add members of their own. `extras/index.ts` is the
+ * other side; the notebook gets it from the kernel over the comm, the JupyterLab document as a chunk
+ * of its own.
  */
 
 import type { Completions } from '../model/completion.js';
 import type { Arrange } from '../model/layout.js';
-import type { DatabaseOptions } from '../features/sql/canvas/extras.js';
 
 export interface Extras {
   /** Puts a code editor into an element, at its end. */

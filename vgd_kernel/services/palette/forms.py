@@ -1,6 +1,6 @@
 """The files of a node's original form: Node-RED's editor, and the pages of the node's package.
 
-The form runs in a frame that has no origin and no network (``labextension/src/canvas/original``).
+The form runs in a frame that has no origin and no network (``canvas/OriginalForm.tsx``).
 All that it loads is asked for by question, so it works wherever a canvas does.
 """
 

@@ -27,7 +27,7 @@ interface NodeFormProps {
 
 export function NodeForm(props: NodeFormProps): ReactNode {
   const { entry, fresh, hidden, onClose, openForm } = props;
-  const { palette, actions, live, host, store, ui } = useEditor();
+  const { palette, actions, live, host, store } = useEditor();
   const [before] = useState(() => editsLeft({ store, host }, entry));
   const [changes, setChanges] = useState(before.changes);
   const [secrets, setSecrets] = useState(before.secrets);

@@ -44,7 +44,7 @@ export function useForm(): FormScope {
 /** What a feature knows about the fields of a form, by their path. */
 export interface FieldHints {
   /** Shown at its field, but it does not prevent saving. */
-  readonly problem: { readonly field: string; readonly text: string } | null;
+  readonly problem: { readonly field?: string; readonly text: string } | null;
   /** The value that an automatic choice has resolved to. */
   readonly guesses: Readonly<Record<string, string>>;
 }

@@ -208,7 +208,7 @@ function RemotePicture({ source }: { source: ValueSource | undefined }): JSX.Ele
 
 // A Jupyter MIME bundle in the richest form that is safe and needs no other code.
 
-/** A page that a report node has written; JupyterLab opens it (`lab/report`). */
+/** A page that a report node has written; JupyterLab opens it (`features/tables/lab`). */
 const REPORT_MIME = 'application/vnd.vgd.report+json';
 
 interface BundleProps {
