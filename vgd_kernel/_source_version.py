@@ -35,7 +35,7 @@ _GENERATED = (
     "labextension/src/generated",
     "vgd_kernel/labextension",
     "vgd_kernel/notebook/static",
-    "vgd_kernel/services/sandbox/bundles",
+    "vgd_kernel/services/javascript/bundles",
 )
 
 

@@ -1,0 +1,171 @@
+"""The audit log as a file: one JSON object per line, only ever appended to.
+
+All servers of a state folder write into one file and take turns by a lock. A thread of its own
+writes, in order, so that requests do not wait for the disk; a process that ends writes the rest.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import json
+import logging
+import os
+import re
+import time
+from collections.abc import Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any, BinaryIO
+
+from vgd_kernel.features.audit.chain import Entry, link
+from vgd_kernel.features.audit.changes import Question, answer
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.durable import sync_folder
+from vgd_kernel.services.private_files import locked
+
+FILE = "audit.jsonl"
+
+TAIL_BYTES = 16_384
+"""What is read at first to find the last entry; most are much shorter."""
+
+_NUMBER = re.compile(rb'{"seq": (\d+)')
+_FIELDS = frozenset(
+    {"seq", "time", "who", "address", "space", "what", "result", "previous", "hash"}
+)
+
+logger = logging.getLogger(__name__)
+
+
+class AuditLog:
+    """The audit log of a state folder."""
+
+    def __init__(self, folder: Path) -> None:
+        """Take a state folder; the file is made by the first entry."""
+        self._file = folder / FILE
+        self._lock = folder / "audit.lock"
+        self._writer = ThreadPoolExecutor(max_workers=1, thread_name_prefix="audit")
+
+    def note(
+        self,
+        what: str,
+        result: int,
+        *,
+        who: str,
+        address: str = "",
+        space: str = "",
+        permission: str = "",
+        change: Mapping[str, Any] | None = None,
+    ) -> None:
+        """Append an entry soon; what goes wrong is logged, with the entry.
+
+        Args:
+            what: Was done or asked for: method and path of a request.
+            result: HTTP status that tells what came of it.
+            who: Did it; empty when nobody knows.
+            address: From where.
+            space: Of a hub, in which.
+            permission: That it needs.
+            change: What ``what`` does not say: the thing's ``kind``, ``name`` and ``id``, the
+                ``action``, and the fields that differ ``before`` and ``after``; any of these.
+        """
+        fields = {
+            "time": time.time(),
+            "who": who,
+            "address": address,
+            "space": space,
+            "permission": permission,
+            "what": what,
+            "result": result,
+            **({"change": change} if change else {}),
+        }
+        self._writer.submit(self._append, fields)
+
+    async def entries(self, after: int = 0, limit: int = 1000) -> list[Entry]:
+        """Return entries with higher numbers, oldest first; all that was noted before is there.
+
+        Raises:
+            PlatformError: The file cannot be read.
+        """
+        reading = self._writer.submit(self._read, after, limit)
+        return await asyncio.wrap_future(reading)
+
+    async def changes(self, question: Question) -> dict[str, Any]:
+        """Return the `answer` to a question; all that was noted before is there.
+
+        Raises:
+            PlatformError: The file cannot be read.
+        """
+        await asyncio.wrap_future(self._writer.submit(lambda: None))
+        return await asyncio.to_thread(answer, read_entries(self._file), question)
+
+    def _append(self, fields: Mapping[str, Any]) -> None:
+        try:
+            with locked(self._lock):
+                is_new = not self._file.exists()
+                descriptor = os.open(self._file, os.O_RDWR | os.O_APPEND | os.O_CREAT, 0o600)
+                with os.fdopen(descriptor, "a+b") as file:
+                    line = json.dumps(link(fields, _last(file))) + "\n"
+                    file.write(line.encode())
+                    file.flush()
+                    os.fsync(file.fileno())
+                if is_new:
+                    sync_folder(self._file.parent)
+        except (OSError, ValueError, KeyError, TypeError) as error:
+            logger.error("the audit log %s takes no entry (%s): %s", self._file, error, fields)
+
+    def _read(self, after: int, limit: int) -> list[Entry]:
+        later = (entry for entry in read_entries(self._file, after) if entry["seq"] > after)
+        return list(itertools.islice(later, limit))
+
+
+def read_entries(file: Path, after: int = 0) -> Iterator[Entry]:
+    """Yield the entries of a log or an export; most of those up to a number are passed over.
+
+    Raises:
+        PlatformError: It cannot be read, or a line is no entry.
+    """
+    try:
+        with file.open("rb") as lines:
+            for line in lines:
+                number = _NUMBER.match(line)
+                if line.strip() and not (number and int(number[1]) <= after):
+                    try:
+                        entry = json.loads(line)
+                    except ValueError:
+                        if number and not line.endswith(b"\n"):  # it is being written
+                            return
+                        raise
+                    if missing := _FIELDS - entry.keys():
+                        raise ValueError(f"an entry has no {', '.join(sorted(missing))}")
+                    yield entry
+    except FileNotFoundError:
+        return
+    except (OSError, ValueError, AttributeError) as error:
+        raise PlatformError(
+            f"the audit log {file} cannot be read: {error}; expected a JSON object per "
+            "line. Move the file away, and look who changed it."
+        ) from None
+
+
+def _last(file: BinaryIO) -> Entry | None:
+    """Return the last entry, None in an empty file.
+
+    What a process left that died while it wrote has no end of line, and is taken away.
+    """
+    size, taken = file.seek(0, os.SEEK_END), TAIL_BYTES
+    while True:
+        start = max(0, size - taken)
+        file.seek(start)
+        whole, _, torn = file.read(size - start).rpartition(b"\n")
+        before, _, last = whole.rpartition(b"\n")
+        if before or start == 0:
+            break
+        taken *= 2
+    if torn:
+        file.truncate(size - len(torn))
+    found: Entry | None = json.loads(last) if last else None
+    return found
+
+
+__all__ = ("FILE", "AuditLog", "read_entries")
