@@ -7,19 +7,20 @@ const model = {
   environment: 'node',
   isolate: false // one process for many files
 };
+/** These leave something behind: drafts of a closed page, or an installed feature. */
+const ISOLATED = ['canvas/{drafts,features}.test.tsx'];
 const page = {
   name: 'page',
   include: ['{,features/*/}{canvas,extras,lab,widget}/**/*.test.{ts,tsx}'],
   environment: 'jsdom',
   setupFiles: ['./setup.ts'],
-  exclude: ['canvas/drafts.test.tsx'],
+  exclude: ISOLATED,
   isolate: false // one page for the files of a process: to make one takes longer than most files
 };
-/** What a page keeps when it is closed must be its own. */
 const alone = {
   ...page,
   name: 'alone',
-  include: ['canvas/drafts.test.tsx'],
+  include: ISOLATED,
   exclude: [],
   isolate: true
 };

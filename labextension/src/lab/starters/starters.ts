@@ -12,8 +12,8 @@ export interface Starter {
   readonly title: string;
   readonly summary: string;
   readonly icon: string;
-  /** Opens with the flow. */
-  readonly panel: Panel | '';
+  /** Opens with the flow; empty: none does. */
+  readonly panel: Panel;
   /** What it needs beside libraries. */
   readonly needs: string;
   /** The command that installs what it lacks here. */

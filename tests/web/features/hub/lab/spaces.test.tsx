@@ -5,9 +5,10 @@ import { DeploymentHost } from '../../../../../labextension/src/features/deploym
 import { JobsView } from '../../../../../labextension/src/features/jobs/lab/JobsView.js';
 import { JobsStore } from '../../../../../labextension/src/features/jobs/lab/store.js';
 import { Copying } from '../../../../../labextension/src/features/hub/lab/copying.js';
-import { Hub, HubContext } from '../../../../../labextension/src/lab/spaces.js';
+import { Hub, HubContext, type Shareable } from '../../../../../labextension/src/lab/spaces.js';
 import { SpacesView } from '../../../../../labextension/src/features/hub/lab/SpacesView.js';
 import { Live } from '../../../../../labextension/src/model/live.js';
+import { ShareForm } from '../../../../../labextension/src/features/hub/lab/ShareForm.js';
 
 const OPERATOR = ['jobs:read', 'jobs:run', 'jobs:change', 'spaces:read', 'spaces:share'];
 const JOB = { id: 'j1', name: 'weekly', target: 'weekly.ipynb', trigger: { kind: 'none' } };
@@ -37,7 +38,7 @@ const ANSWERS: Record<string, unknown> = {
 let changes: unknown[];
 const desk = {
   showCanvas: vi.fn(),
-  shareForm: vi.fn(),
+  shareForm: (thing: Shareable) => <ShareForm {...thing} />,
   showSpaces: vi.fn(),
   openFile: vi.fn(),
   bring: (_: string, path: string) => Promise.resolve(`ben/${path}`)
