@@ -170,7 +170,7 @@ class RateLimiter:
 
     def wait_s(self, client: str, now_s: float) -> float:
         """Return how long a client has to wait before its next request; 0 if it need not."""
-        slots = self._free_at.get(client, ())
+        slots = self._free_at.get(client) or deque()
         return max(0.0, slots[0] - now_s) if len(slots) == self._per_minute else 0.0
 
     def count(self, client: str, now_s: float) -> None:
