@@ -4,19 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import lru_cache
+from types import CellType
 from typing import Any
 
 from vgd_kernel.engine.compile import NodePlan
 from vgd_kernel.engine.ports import Inbox, Port, Target
 from vgd_kernel.engine.sampling import Samples
 from vgd_kernel.engine.scheduler import Scheduler
-from vgd_kernel.engine.signing import SignedInbox
-from vgd_kernel.model.message import Message
+from vgd_kernel.model.message import SENDER, Message
 
 Tap = Callable[[Message], None]
 
 Nodes = Mapping[str, "RunningNode"]
 """Running nodes by id."""
+
+LISTENERS = frozenset({"catch", "complete", "link in", "status"})
+"""No wire leads to these nodes, yet their messages come from inside the flow."""
 
 
 @lru_cache(maxsize=1024)  # pydantic takes microseconds to miss an attribute
@@ -144,4 +147,35 @@ class RunningNode:
         return f'node "{self.name or self.id}" ({self.type})'
 
 
-__all__ = ("Nodes", "RunningNode", "Tap")
+# Wires that tell who sent a message, for nodes whose wires mean different things: a join.
+#
+# A node type asks for it by ``knows_senders: ClassVar[bool] = True``. Other wires pay nothing.
+
+
+class SignedInbox(Inbox):
+    """The end of one wire: hands messages to a node's inbox with the sender's id in them."""
+
+    __slots__ = ("_inbox", "_sender")
+
+    def __init__(self, inbox: Inbox, sender: str) -> None:
+        """Take the node's inbox, and the id of the node at the other end of the wire."""
+        self._inbox = inbox
+        self._sender = sender
+
+    @property
+    def cell(self) -> CellType:  # type: ignore[override]  # it is only read
+        """A cell that no port shares, so that none takes the short cut past `deliver`."""
+        return CellType()
+
+    @property
+    def deliver(self) -> Callable[[Any], None]:
+        """What queues one message for the node."""
+        return lambda msg: self._inbox.deliver({**msg, SENDER: self._sender})
+
+    @property
+    def target(self) -> Target:
+        """What hands one message to the node at once."""
+        return lambda msg: self._inbox.target({**msg, SENDER: self._sender})
+
+
+__all__ = ("LISTENERS", "Nodes", "RunningNode", "Tap")

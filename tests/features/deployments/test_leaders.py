@@ -3,7 +3,7 @@
 import asyncio
 
 import pytest
-from processes import until
+from waiting import until
 
 from vgd_kernel.features.deployments.worker import leaders
 from vgd_kernel.features.deployments.worker.leaders import Leaders

@@ -22,7 +22,8 @@ from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.security.identity import CERTIFICATE, KEY, Identity
 from vgd_kernel.services.shared_files import wait_until_shared
-from vgd_kernel.services.store import Database, StateInUseError, Store, UnwritableError
+from vgd_kernel.services.store import StateInUseError, Store
+from vgd_kernel.system.sqlite import Database, UnwritableError
 
 pytestmark = [
     pytest.mark.asyncio,

@@ -1,40 +1,25 @@
-"""What a client asks in order to work with others: shares, reports, the files of a group."""
+"""The calls of a `Client` about a JupyterHub: spaces, shares, group files, usage and limits."""
 
 from __future__ import annotations
 
 import base64
 import os
 import posixpath
-from abc import abstractmethod
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-import httpx
-
 from vgd_kernel.features.hub.sharing import Kind, Level
-from vgd_kernel.features.hub.spaces.entry import GROUP
 from vgd_kernel.features.jobs.client import JobCalls
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.client_kept import Json
+from vgd_kernel.services.base_client import Json, url_path
 from vgd_kernel.services.finding import local_servers, servers_with
 from vgd_kernel.services.rights.group_files import check_size
 
-PRINTING_S = 120.0
-"""Further time for a report, which may have to be printed first."""
 
-
-class SharingCalls(JobCalls):
-    """A part of `vgd_kernel.services.client.Client`."""
-
-    @abstractmethod
-    def _send(
-        self, method: str, path: str, *, wait_s: float = 0.0, **request: Any
-    ) -> httpx.Response:
-        """Send a request and return the answer as it is."""
-
-    # -- shares --------------------------------------------------------------------------------
+class HubCalls(JobCalls):
+    """Adds these calls to `vgd_kernel.services.client.Client`."""
 
     def spaces(self) -> list[Json]:
         """Return the spaces of the hub that the user belongs in: ``{name, permissions}``."""
@@ -63,7 +48,7 @@ class SharingCalls(JobCalls):
 
     def unshare(self, id: str) -> None:
         """Withdraw the share with an id."""
-        self._call("DELETE", f"shares/{quote(id, safe='')}")
+        self._call("DELETE", url_path("shares", id))
 
     def withdraw(self, kinds: Iterable[Kind], name: str, to: str = "") -> list[Json]:
         """Withdraw the shares of a thing from one receiver, or from all; return them.
@@ -85,19 +70,6 @@ class SharingCalls(JobCalls):
         for share in meant:
             self.unshare(share["id"])
         return meant
-
-    # -- reports -------------------------------------------------------------------------------
-
-    def report(self, job: str, run: str = "", format: str = "html", *, file: str = "") -> bytes:
-        """Return a job's newest report or a run's, as ``html`` or ``pdf``; or a file of it."""
-        query = {"run": run, "format": format, "file": file}
-        return self._send("GET", _report(job), params=query, wait_s=PRINTING_S).content
-
-    def report_url(self, job: str, run: str = "") -> str:
-        """Return the address at which people open a job's newest report, or that of a run."""
-        return str(self._call("GET", _report(job), params={"run": run, "format": "link"})["url"])
-
-    # -- files of a group ----------------------------------------------------------------------
 
     def files(self, folder: str = "") -> list[Json]:
         """Return the first 1,000 entries of a folder: ``{path, is_folder, size, modified}``."""
@@ -144,31 +116,21 @@ class SharingCalls(JobCalls):
             self.put_file(paths[file], content)
         return paths[target]
 
+    def usage(self, during: str = "30 days") -> Json:
+        """Return ``{first, last, rows, days}``: what is used now, and was during some time."""
+        return self._call("GET", "usage", params={"during": during})
 
-def job_target(
-    client: SharingCalls, target: Path | str, space: str, files: Iterable[Path | str] = ()
-) -> str:
-    """Return what a job names as its target.
+    def limits(self) -> Json:
+        """Return ``{limits, of_hub}``: what is set here and by the hub, each by name."""
+        return self._call("GET", "limits")
 
-    Args:
-        client: Of where the job is added.
-        target: A file of this machine, which is copied if the space is a group's; in a space,
-            also the path of a file that is there.
-        space: Name of the space that it talks to; empty for the user's own.
-        files: See `SharingCalls.bring`.
+    def set_limits(self, name: str, limits: Mapping[str, Any]) -> Json:
+        """Set ``workers``, ``memory``, ``cpu``, ``jobs_at_once`` or ``disk``; None lifts one."""
+        return self._call("PUT", url_path("limits", name), json=dict(limits))
 
-    Raises:
-        FlowError: As `bring`, or there are files and nothing is copied.
-    """
-    file, files = Path(target), tuple(files)
-    if space.startswith(GROUP) and file.is_file():
-        return client.bring(file, files)
-    if files:
-        raise FlowError(
-            f"further files go along when a file of yours is copied to a group's space, and "
-            f"{target} is not; expected a file that is here, and a space such as @plant."
-        )
-    return file.as_posix() if space else str(file.resolve())
+    def remove_limits(self, name: str) -> None:
+        """Lift all limits of a name."""
+        self._call("DELETE", url_path("limits", name))
 
 
 def read_file(file: Path) -> bytes:
@@ -203,14 +165,10 @@ def _beside(path: str, target: Path, file: Path) -> str:
     return place
 
 
-def _report(job: str) -> str:
-    return f"jobs/{quote(job, safe='')}/report"
-
-
 def _file(path: str) -> str:
     if {".", ".."} & set(path.split("/")):  # HTTP would shorten it to another route
         raise FlowError(f"the path {path!r} has . or .. in it; expected one as in data/sales.csv.")
     return f"files/{quote(path)}"
 
 
-__all__ = ("SharingCalls", "job_target", "read_file")
+__all__ = ("HubCalls", "read_file")

@@ -23,8 +23,8 @@ from vgd_kernel.features.mesh.listener import adopt
 from vgd_kernel.features.mesh.roster import Member, Roster
 from vgd_kernel.features.mesh.settings import split_address
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.security.reasons import tls_reason
+from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity

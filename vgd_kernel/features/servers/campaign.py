@@ -20,7 +20,7 @@ from vgd_kernel.features.servers.seat import Address, Seat
 from vgd_kernel.features.servers.sharing import SHARED
 from vgd_kernel.features.servers.term import Term
 from vgd_kernel.services.finding import ServerPlace
-from vgd_kernel.services.store.database import UnwritableError
+from vgd_kernel.system.sqlite import UnwritableError
 
 BEAT, GROUP, SERVERS = "beat", "group", "server"
 

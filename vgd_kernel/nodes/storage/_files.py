@@ -5,20 +5,23 @@ from __future__ import annotations
 import base64
 import binascii
 import codecs
+import json
 import re
 from collections.abc import Callable
+from functools import cache
+from importlib.resources import files
 from typing import Any
 
 from vgd_kernel.model import UNDEFINED, Context, Message
 from vgd_kernel.model.errors import FlowError, ThrownError
 from vgd_kernel.model.fields import check_input, field
 from vgd_kernel.model.folders import Access, file_locator
-from vgd_kernel.model.javascript_text import code_units, from_base64
-from vgd_kernel.model.javascript_values import to_text
-from vgd_kernel.model.system_errors import described
+from vgd_kernel.model.form import hint
+from vgd_kernel.model.js.system_errors import described
+from vgd_kernel.model.js.text import code_units, from_base64
+from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.typed import compile_input
 from vgd_kernel.model.well_formed import well_formed
-from vgd_kernel.nodes.storage._character_sets import character_set
 
 FILENAME_TYPES = ("str", "msg", "jsonata", "env")
 
@@ -27,18 +30,41 @@ _CODECS = {
     "binary": "latin-1", "windows31j": "cp932", "euccn": "gb2312", "ksc5601": "cp949",
 }  # fmt: skip
 
+ENCODING_HINT = hint(
+    description="",
+    widget="choice",
+    open=True,
+    labels={
+        "none": "default (UTF-8)",
+        "setbymsg": "set by msg.encoding",
+        "utf8": "UTF-8",
+        "utf16le": "UTF-16 LE",
+        "latin1": "Latin 1",
+        "ascii": "ASCII",
+        "windows-1252": "Windows 1252",
+        "shift_jis": "Shift JIS",
+        "gb18030": "GB 18030",
+        "base64": "Base64",
+        "hex": "Hex",
+    },
+)
+
 
 class FileError(FlowError):
     """A file cannot be read or written.
 
     Attributes:
         code: Name of the system's error, such as ``ENOENT``; may be empty.
+        description: The system's error in the words of Node.js.
+        prefix: What the node wanted to do; may be empty.
     """
 
-    def __init__(self, text: str, code: str) -> None:
-        """Keep the text and the name of the system's error."""
-        super().__init__(text)
+    def __init__(self, description: str, code: str, prefix: str = "") -> None:
+        """Keep the parts; the text is the one that flows of Node-RED see."""
+        super().__init__(f"{prefix}Error: {description}")
         self.code = code
+        self.description = description
+        self.prefix = prefix
 
 
 def file_error(error: OSError, doing: str, path: str, *, prefix: str = "") -> FileError:
@@ -52,7 +78,7 @@ def file_error(error: OSError, doing: str, path: str, *, prefix: str = "") -> Fi
     """
     code, words = described(error)
     named = f" '{path}'" if path else ""
-    return FileError(f"{prefix}Error: {code}: {words}, {doing}{named}", "" if prefix else code)
+    return FileError(f"{code}: {words}, {doing}{named}", "" if prefix else code, prefix)
 
 
 _ONE_BYTE = re.compile(r"ascii|charmap|iso8859|cp(?:125|4|8)\d+$|koi8")
@@ -188,7 +214,41 @@ class Decoder:
         return text
 
 
+# Character sets of one byte per character that Node-RED's files have and Python lacks.
+#
+# Some have Python's names and other characters, such as those of the Macintosh before the euro.
+
+
+def character_set(name: str) -> codecs.CodecInfo | None:
+    """Return a character set by its name in small letters and digits; None: Python's will do."""
+    characters = _character_sets().get(name)
+    if characters is None:
+        return None
+    table = characters if len(characters) == 256 else "".join(map(chr, range(128))) + characters
+    known = codecs.charmap_build(table)
+
+    class Decoder(codecs.IncrementalDecoder):
+        def decode(self, input: Any, final: bool = False) -> str:
+            return codecs.charmap_decode(input, self.errors, table)[0]
+
+    return codecs.CodecInfo(
+        lambda text, errors="strict": codecs.charmap_encode(text, errors, known),
+        lambda data, errors="strict": codecs.charmap_decode(data, errors, table),
+        incrementaldecoder=Decoder,
+        name=f"charmap-{name}",
+    )
+
+
+@cache
+def _character_sets() -> dict[str, str]:
+    """Return the characters of each set, from byte 128 on where the first half is ASCII."""
+    text = files(__package__).joinpath("character_sets.json").read_text(encoding="utf-8")
+    sets: dict[str, str] = json.loads(text)
+    return sets
+
+
 __all__ = (
+    "ENCODING_HINT",
     "FILENAME_TYPES",
     "Decoder",
     "FileError",

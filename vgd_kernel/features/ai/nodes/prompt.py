@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from typing import Any, Self
 
-from vgd_kernel.features.ai.nodes._model_forms import COLOR
-from vgd_kernel.features.ai.nodes._model_nodes import is_whole
+from vgd_kernel.features.ai.nodes._model_nodes import COLOR, is_whole
 from vgd_kernel.features.ai.nodes._turns import as_text, is_untrusted
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive, code_field
 from vgd_kernel.model.errors import ExpressionError, FlowError, explained
 from vgd_kernel.model.fields import checked, field
-from vgd_kernel.model.mustache import compile_template
+from vgd_kernel.model.js.mustache import compile_template
 
 
 class Prompt(Node):

@@ -13,7 +13,7 @@ from vgd_kernel.features.jobs.exporting.workflow import ExportError
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.expand import environment_pairs
-from vgd_kernel.model.javascript_values import to_text
+from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.typed import constant_input, parse_json
 
 CONSTANT_TYPES = ("str", "num", "bool", "json")

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.features.jobs.store.runs import insert_run
-from vgd_kernel.services.store.database import Database
+from vgd_kernel.system.sqlite import Database
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from vgd_kernel.features.monitoring.alerting.templates import render
-from vgd_kernel.features.monitoring.promql.parser import parse, parse_duration
+from vgd_kernel.features.monitoring.promql.parser import parse, strict_duration
 from vgd_kernel.features.monitoring.promql.syntax import Expression, PromqlError, kind_of
 from vgd_kernel.model.errors import FlowError
 
@@ -108,8 +108,8 @@ def _rule(entry: Any, group: Mapping[str, Any], file: str) -> Rule:
         is_recording="record" in entry,
         text=entry["expr"],
         expression=expression,
-        for_s=parse_duration(_text(entry, "for") or "0"),
-        keep_firing_s=parse_duration(_text(entry, "keep_firing_for") or "0"),
+        for_s=strict_duration(_text(entry, "for") or "0"),
+        keep_firing_s=strict_duration(_text(entry, "keep_firing_for") or "0"),
         labels=_templates(group, "labels") | _templates(entry, "labels"),
         annotations=_templates(entry, "annotations"),
         file=file,
