@@ -2,34 +2,22 @@
 
 import {
   applyNodeChanges,
-  type Edge,
   type EdgeChange,
-  type Node,
-  type NodeChange
+  type NodeChange,
+  type NodePositionChange
 } from '@xyflow/react';
 import { useCallback, useEffect, useMemo, useRef, useState } from 'react';
-import type { Point } from '../model/commands.js';
-import { sameJson, type Entry } from '../model/entry.js';
+import type { Point } from '../model/geometry.js';
+import { sameJson, type Entry, type WireEnds } from '../model/entry.js';
 import type { FlowSnapshot, FlowStore } from '../model/flow.js';
 import { place } from '../model/moving.js';
-import type { NodeType, Palette } from '../model/palette.js';
+import type { Palette } from '../model/palette.js';
 import { isPort } from '../model/ports.js';
-import type { WireEnds } from '../model/wiring.js';
-import { nodeOf, shownEntries, sizing, wiresBetween } from './drawn.js';
+import { nodeOf, shownEntries, sizing, wiresBetween, type CanvasNode, type Wire } from './drawn.js';
 import { useGliding } from './gliding.js';
 import { Guides } from './guides/guides.js';
-import { withMemberMoves } from './group/moves.js';
 import { releaseNode } from './keptFocus.js';
-
-export interface NodeData extends Record<string, unknown> {
-  readonly entry: Entry;
-  readonly type: NodeType | undefined;
-  readonly inputs: number;
-  readonly outputs: number;
-}
-
-export type CanvasNode = Node<NodeData, 'flow' | 'frame' | 'junction' | 'note' | 'port'>;
-export type Wire = Edge<{ ends: WireEnds }, 'wire'>;
+import { withMembers } from '../model/groups.js';
 
 export interface Graph {
   readonly nodes: CanvasNode[];
@@ -44,10 +32,6 @@ export interface Graph {
   readonly glide: () => void;
   /** What a dragged node stands in line with. */
   readonly guides: Guides;
-}
-
-export function wireId({ source, port, target }: WireEnds): string {
-  return `${source}/${port}/${target}`;
 }
 
 export function portOf(handle: string | null | undefined): number {
@@ -188,4 +172,31 @@ function isSame(one: Entry, other: Entry): boolean {
 function withMarks(wires: Wire[], marked: ReadonlySet<string>): Wire[] {
   if (marked.size === 0) return wires;
   return wires.map(wire => (marked.has(wire.id) ? { ...wire, selected: true } : wire));
+}
+
+// A group that is dragged takes along what stands in it.
+
+/** The changes of React Flow, with a move for each node in a group that moves. */
+function withMemberMoves(
+  changes: NodeChange<CanvasNode>[],
+  nodes: readonly CanvasNode[]
+): NodeChange<CanvasNode>[] {
+  const moves = changes.filter(change => change.type === 'position');
+  if (moves.length === 0 || !nodes.some(node => node.type === 'frame')) return changes;
+  const byId = new Map(nodes.map(node => [node.id, node]));
+  const moving = new Set(moves.map(move => move.id));
+  const more: NodePositionChange[] = [];
+  for (const move of moves) {
+    const group = byId.get(move.id);
+    if (group?.type !== 'frame' || !move.position) continue;
+    const [x, y] = [move.position.x - group.position.x, move.position.y - group.position.y];
+    for (const id of withMembers([move.id], id => byId.get(id)?.data.entry)) {
+      const member = byId.get(id);
+      if (!member || moving.has(id)) continue;
+      moving.add(id);
+      const position = { x: member.position.x + x, y: member.position.y + y };
+      more.push({ ...move, id, position, positionAbsolute: position });
+    }
+  }
+  return [...changes, ...more];
 }

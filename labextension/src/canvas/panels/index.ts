@@ -1,12 +1,9 @@
 /** The panels of the side bar: each is a title, a button and a body (`bodies.ts`). */
 
-import type { EditorCommand } from '../commands/command.js';
 import type { Panel } from '../ui.js';
 
-export type PanelId = Exclude<Panel, 'form'>;
-
 export interface PanelSpec {
-  readonly id: PanelId;
+  readonly id: Panel;
   readonly title: string;
   /** What the button and the command are called. */
   readonly label: string;
@@ -14,9 +11,11 @@ export interface PanelSpec {
   /** Panels of a family stand side by side as tabs; the first has the button. */
   readonly family?: 'watch' | 'lists';
   readonly keys?: readonly string[];
+  /** Makes the status below nodes of these types a link to the panel. */
+  readonly statusLink?: { readonly types: RegExp; readonly title: string };
 }
 
-export const PANELS: readonly PanelSpec[] = [
+export const PANELS: PanelSpec[] = [
   { id: 'help', title: 'Help', label: 'Help', icon: 'info' },
   {
     id: 'debug',
@@ -53,14 +52,6 @@ export const PANELS: readonly PanelSpec[] = [
     icon: 'database',
     family: 'watch'
   },
-  {
-    id: 'questions',
-    title: 'Questions',
-    label: 'Open questions and threads',
-    icon: 'person',
-    family: 'watch'
-  },
-  { id: 'calls', title: 'Calls', label: 'Calls and dead letters', icon: 'plug', family: 'watch' },
   { id: 'trace', title: 'Trace', label: 'The way of a message', icon: 'path', family: 'watch' },
   {
     id: 'tests',
@@ -69,7 +60,6 @@ export const PANELS: readonly PanelSpec[] = [
     icon: 'check',
     family: 'watch'
   },
-  { id: 'chat', title: 'Chat', label: 'Chat with the flow', icon: 'chat' },
   { id: 'output', title: 'Pictures', label: 'Pictures', icon: 'chart' },
   {
     id: 'history',
@@ -91,27 +81,14 @@ export const PANELS: readonly PanelSpec[] = [
 ];
 
 /** Panels that have a button in the toolbar: of a family the first. */
-export const BUTTONS: readonly PanelSpec[] = PANELS.filter(
-  (panel, index) =>
-    !panel.family || PANELS.findIndex(({ family }) => family === panel.family) === index
-);
+export function panelButtons(): PanelSpec[] {
+  return PANELS.filter(
+    (panel, index) =>
+      !panel.family || PANELS.findIndex(({ family }) => family === panel.family) === index
+  );
+}
 
 /** Whether a panel lists what is in the flow: a form that is opened from it leads back to it. */
 export function isList(panel: Panel): boolean {
   return PANELS.some(({ id, family }) => id === panel && family === 'lists');
-}
-
-/** One switch per panel. */
-export function panelCommands(): EditorCommand[] {
-  return PANELS.map(({ id, label, icon, keys }) => ({
-    ...(keys ? { keys } : {}),
-    id,
-    label,
-    group: 'View',
-    icon,
-    toggled: ({ ui }) => ui.panel === id,
-    run: ({ ui }) => {
-      ui.set({ panel: ui.panel === id ? null : id });
-    }
-  }));
 }
