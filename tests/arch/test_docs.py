@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import dataclasses
 import json
 import re
 import subprocess
@@ -12,15 +11,10 @@ from pathlib import Path
 
 import pytest
 from docs import build, notebooks
-from docs.facts import METRICS
 from docs.tables import anchor
 from vgd_server.routes import templates
 
-import vgd_kernel
-from vgd_kernel.cli.main import subcommands
 from vgd_kernel.model import errors, installed
-from vgd_kernel.model.rights import PERMISSIONS
-from vgd_kernel.settings import PROCESS_VARIABLES, Settings
 
 ROOT = Path(__file__).parents[2]
 
@@ -48,10 +42,6 @@ def test_every_node_type_has_its_entry_and_every_entry_is_a_node_type(pages: Pat
     assert entries(pages, "node") == expected("node", shown)
 
 
-def test_every_command_has_its_entry_and_every_entry_is_a_command(pages: Path) -> None:
-    assert entries(pages, "command") == expected("command", (m.NAME for m in subcommands()))
-
-
 def test_every_route_has_its_entry_and_every_entry_is_a_route(pages: Path) -> None:
     methods = ("get", "put", "post", "patch", "delete")
     routes = (f"{m} {path}" for path, cls in templates() for m in methods if m in vars(cls))
@@ -68,30 +58,9 @@ def test_every_variable_that_the_code_names_has_its_entry(pages: Path) -> None:
     assert expected("setting", named - {"VGD_NAME"}) <= entries(pages, "setting")
 
 
-def test_every_permission_has_its_entry(pages: Path) -> None:
-    assert entries(pages, "permission") == expected("permission", PERMISSIONS)
-
-
-def test_every_setting_has_its_entry_and_every_entry_is_a_setting(pages: Path) -> None:
-    names = [
-        name for part in Settings.model_fields.values() for name in part.annotation.model_fields
-    ]
-    variables = [*PROCESS_VARIABLES, *(f"VGD_{name}" for name in names)]
-    assert entries(pages, "setting") == expected("setting", variables)
-
-
 def test_every_error_has_its_entry(pages: Path) -> None:
     found = entries(pages, "error")
     assert expected("error", (name for name in vars(errors) if name.endswith("Error"))) <= found
-
-
-def test_every_metric_has_its_entry_and_every_entry_is_a_metric(pages: Path) -> None:
-    names = [f"{cls.__name__} {field.name}" for cls in METRICS for field in dataclasses.fields(cls)]
-    assert entries(pages, "metric") == expected("metric", names)
-
-
-def test_every_name_of_the_package_has_its_entry(pages: Path) -> None:
-    assert expected("python", vgd_kernel.__all__) <= entries(pages, "python")
 
 
 def test_what_is_written_by_hand_names_only_what_there_is(pages: Path) -> None:

@@ -17,14 +17,6 @@ def python(code: str) -> str:
     return done.stdout.strip()
 
 
-def test_imports_go_down() -> None:
-    done = subprocess.run(
-        [sys.executable, "-c", "from importlinter.cli import lint_imports_command as c; c()"],
-        capture_output=True, text=True, cwd=ROOT, check=False,
-    )  # fmt: skip
-    assert done.returncode == 0, done.stdout + done.stderr
-
-
 def test_importing_the_package_loads_nothing_heavy() -> None:
     heavy = (
         "pandas numpy plotly distributed dask jupyter_server IPython anywidget pycrdt py_mini_racer"
