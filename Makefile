@@ -16,7 +16,7 @@ unexport PYTHONDONTWRITEBYTECODE
 SOURCES := $(shell find labextension -name lib -prune -o -type f -print 2>/dev/null)
 
 help: ## list the targets
-	@grep -hE '^[a-z]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z]+):.*## (.*)/\1\t\2/' | expand -t 8
+	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/\1\t\2/' | expand -t 11
 
 lab: $(STAMPS)/install ## set everything up and open JupyterLab on the first notebook (PORT=8888 ARGS="--no-browser")
 	@$(BIN)/python tests/tools/free_port.py $(PORT)
@@ -30,6 +30,9 @@ demo: $(STAMPS)/install ## do the main job without a browser: the first notebook
 
 test: $(STAMPS)/install tools ## run all checks and tests, browser tests included (ARGS="tests/model -x")
 	@$(BIN)/python tests/tools/run_tests.py $(ARGS)
+
+test-long: $(STAMPS)/install tools ## run the rigs that are too heavy for every commit (ARGS="-k operator")
+	@$(BIN)/python tests/tools/run_tests.py -m long $(ARGS)
 
 .PHONY : tools
 tools:
@@ -68,7 +71,7 @@ clean: ## remove what was built and installed
 	rm -rf .venv node_modules tests/bench/nodered/node_modules dist labextension/lib vgd_kernel/labextension vgd_kernel/notebook/static vgd_kernel/services/javascript/bundles tests/artifacts
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +
 
-.PHONY: help lab demo test check bench docs build fix lock clean
+.PHONY: help lab demo test test-long check bench docs build fix lock clean
 
 # JupyterLab refuses to run as root unless told; containers and CI are root.
 ROOT_FLAG := $(shell [ "$$(id -u)" = 0 ] && echo --allow-root)

@@ -1,5 +1,5 @@
 # Every change is tested and built. A tag vVERSION also publishes what was built;
-# CONTRIBUTING.md says what the repository needs for that.
+# CONTRIBUTING.md says what the repository needs for that. Every night the long tests run as well.
 name: CI
 
 on:
@@ -7,11 +7,13 @@ on:
     branches: [main]
     tags: ["v*"]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
 
 permissions: {}
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 defaults:
@@ -54,6 +56,30 @@ jobs:
       - uses: actions/upload-pages-artifact@v4
         with:
           path: dist/site
+
+  test-long:
+    name: Long tests
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    permissions:
+      contents: read
+    container:
+      image: python:3.11-bookworm
+      options: --init --privileged --shm-size 2g
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+          fetch-depth: 0
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: make test-long
 
   package:
     name: Wheel, sdist and chart

@@ -72,6 +72,6 @@ def test_make_has_at_most_12_targets_each_with_a_help_line() -> None:
     phony = re.search(r"^\.PHONY: (.*)$", text, re.M)
     assert phony is not None
     targets = phony[1].split()
-    helped = re.findall(r"^([a-z]+):.*?## .+$", text, re.M)
+    helped = re.findall(r"^([a-z-]+):.*?## .+$", text, re.M)
     assert len(targets) <= 12
     assert sorted(helped) == sorted(targets)

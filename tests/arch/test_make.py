@@ -11,6 +11,7 @@ from pathlib import Path
 
 import psutil
 import pytest
+import run_tests
 
 ROOT = Path(__file__).parents[2]
 
@@ -40,7 +41,7 @@ def test_a_port_that_is_none_is_a_clear_message(port: str) -> None:
 
 def test_plain_make_lists_the_targets() -> None:
     done = subprocess.run(["make"], cwd=ROOT, capture_output=True, text=True, check=True)
-    for target in ("lab", "test", "demo", "check", "bench", "build", "fix", "clean"):
+    for target in ("lab", "test", "test-long", "demo", "check", "bench", "build", "fix", "clean"):
         assert f"\n{target} " in f"\n{done.stdout}"
 
 
@@ -79,3 +80,25 @@ def test_the_runner_of_the_tests_ends_with_all_that_it_started(
     runner.communicate(timeout=60)
     assert runner.returncode == 128 + signal.SIGTERM
     assert psutil.wait_procs(family, timeout=30)[1] == []
+
+
+def test_every_test_file_is_in_exactly_one_part(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(ROOT)
+    patterns = (":(glob)tests/**/test_*.py", ":(glob)tests/**/*_test.py")  # those of pytest
+    tracked = subprocess.check_output(["git", "ls-files", *patterns], text=True).splitlines()
+    files = [file for part in run_tests.parts().values() for file in part]
+    assert len(files) == len(set(files))
+    assert set(files) >= set(filter(Path.exists, map(Path, tracked)))
+
+
+@pytest.mark.parametrize(("code", "verdict"), [(0, "passed"), (1, "FAILED")])
+def test_a_failed_part_fails_the_run_and_a_slow_run_only_gets_a_warning(
+    code: int, verdict: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr(run_tests, "BUDGET_S", 0)
+    commands = {"first": ["echo", "its output"], "second": ["sh", "-c", f"exit {code}"]}
+    assert run_tests.run_all(commands) == code
+    *before, total, warning = capsys.readouterr().out.splitlines()
+    assert "its output" in before
+    assert total.startswith(f"{verdict}  wall ")
+    assert warning.startswith("WARNING: the run took longer")
