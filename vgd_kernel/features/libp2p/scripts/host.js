@@ -5,7 +5,7 @@
 'use strict';
 const path = require('node:path');
 const { pathToFileURL } = require('node:url');
-const border = require('../../nodejs/scripts/border');
+const border = require('../../../services/nodejs/scripts/border');
 const { dhtVerbs } = require('./dht');
 const { watchFacts } = require('./facts');
 const { startPeer } = require('./peer');

@@ -2,7 +2,7 @@
 'use strict';
 const { randomUUID } = require('node:crypto');
 const { once } = require('node:events');
-const border = require('../../nodejs/scripts/border');
+const border = require('../../../services/nodejs/scripts/border');
 const { frame, messages } = require('./framing');
 
 /** How long a flow may still reply after the other side has said all. */
