@@ -92,3 +92,21 @@ export function sameJson(one: unknown, other: unknown): boolean {
     keys.every(key => Object.hasOwn(other, key) && sameJson(one[key], other[key]))
   );
 }
+
+export interface WireEnds {
+  readonly source: string;
+  readonly port: number;
+  readonly target: string;
+}
+
+export function fieldsOf(data: unknown): Readonly<Record<string, unknown>> {
+  return isObject(data) ? data : {};
+}
+
+export function numberOrNull(value: unknown): number | null {
+  return typeof value === 'number' ? value : null;
+}
+
+export function textsOf(value: unknown): string[] {
+  return Array.isArray(value) ? value.map(textOf) : [];
+}

@@ -1,22 +1,17 @@
 /** The form of one entry: edits a draft; Done writes what changed as one step of undo. */
 
-import { useEffect, useMemo, useRef, useState, type JSX } from 'react';
+import { useEffect, useMemo, useRef, useState, type JSX, type ReactNode } from 'react';
 import { sameJson, type Entry, type Json } from '../../model/entry.js';
 import { secretsPlace, secretsSet, withSecrets } from '../../model/secrets.js';
 import { nodeLabel } from '../../model/labels.js';
 import { causesOf } from '../../model/problems.js';
-import type { Findings } from '../../model/validate.js';
 import { useEditor, useLive } from '../context.js';
 import { editsLeft, useKeptEdits } from './drafts.js';
-import { FormContext, type FormScope } from './form.js';
+import { FormContext, type Draft, type FormScope } from './form.js';
 import { useOpenForm } from './openForms.js';
 import { partsOf } from './parts/index.js';
-import { PreviewPane } from './tables/PreviewPane.js';
-import { PreviewContext, usePreview } from './tables/usePreview.js';
-import { NO_PREVIEW } from '../../model/tables.js';
 import { reasonOf } from '../../model/reason.js';
-
-export type Draft = Readonly<Record<string, Json | undefined>>;
+import { renderSlot, SLOTS } from '../slots.js';
 
 interface NodeFormProps {
   readonly entry: Entry;
@@ -30,9 +25,9 @@ interface NodeFormProps {
   readonly openForm: FormScope['openForm'];
 }
 
-export function NodeForm(props: NodeFormProps): JSX.Element | null {
+export function NodeForm(props: NodeFormProps): ReactNode {
   const { entry, fresh, hidden, onClose, openForm } = props;
-  const { palette, actions, live, host, store, ui } = useEditor();
+  const { palette, actions, live, host, store } = useEditor();
   const [before] = useState(() => editsLeft({ store, host }, entry));
   const [changes, setChanges] = useState(before.changes);
   const [secrets, setSecrets] = useState(before.secrets);
@@ -40,7 +35,6 @@ export function NodeForm(props: NodeFormProps): JSX.Element | null {
   const [part, setPart] = useState('properties');
   const [refused, setRefused] = useState('');
   const values: Draft = { ...entry, ...changes };
-  const previewing = usePreview(entry, values);
   const parts = partsOf(entry, palette, store.getSnapshot());
   const findings = parts.flatMap(item => [...item.check(values)]);
   const known = useLive(live, view => view.problemsOf(entry.id));
@@ -127,9 +121,18 @@ export function NodeForm(props: NodeFormProps): JSX.Element | null {
     if (!fresh && !isTouched && secrets.size === 0) return '';
     return props.onTop ? done() : finish(); // below nothing else it stays open, to go on with
   });
-  if (hidden) return null; // its draft is kept
+  const provide = (inner: ReactNode): ReactNode =>
+    SLOTS.formProviders.reduce(
+      (children, Provider) => (
+        <Provider entry={entry} values={values}>
+          {children}
+        </Provider>
+      ),
+      inner
+    );
+  if (hidden) return provide(null); // its draft is kept
   const shown = parts.find(item => item.id === part) ?? parts[0];
-  return (
+  return provide(
     <form
       ref={form}
       className="vgd-form"
@@ -175,36 +178,26 @@ export function NodeForm(props: NodeFormProps): JSX.Element | null {
         <FormContext.Provider value={scope}>
           {shown ? (
             <fieldset className="vgd-form-fields" disabled={host.readOnly !== undefined}>
-              {shown.id === 'properties' && palette.get(entry.type)?.package ? (
-                <button
-                  type="button"
-                  className="vgd-button vgd-original-button"
-                  data-testid="form-original"
-                  onClick={() => {
-                    const node = { ...entry, ...kept(Object.entries(changes)) };
-                    ui.set({ dialog: { kind: 'original', node, onSaved: leave } });
-                  }}
-                >
-                  Original form …
-                </button>
-              ) : null}
-              <PreviewContext.Provider value={previewing?.preview ?? NO_PREVIEW}>
-                <shown.Body
-                  key={shown.id}
-                  values={values}
-                  findings={shown.check(values)}
-                  onChange={change => {
-                    setChanges(old => ({ ...old, ...change }));
-                  }}
-                />
-              </PreviewContext.Provider>
+              {shown.id === 'properties'
+                ? renderSlot(SLOTS.formActions, {
+                    node: { ...entry, ...kept(Object.entries(changes)) },
+                    onSaved: leave
+                  })
+                : null}
+
+              <shown.Body
+                key={shown.id}
+                values={values}
+                findings={shown.check(values)}
+                onChange={change => {
+                  setChanges(old => ({ ...old, ...change }));
+                }}
+              />
             </fieldset>
           ) : null}
         </FormContext.Provider>
       </div>
-      {previewing && shown?.id === 'properties' ? (
-        <PreviewPane {...previewing} node={entry.id} />
-      ) : null}
+      {shown?.id === 'properties' ? renderSlot(SLOTS.formFooters, { node: entry.id }) : null}
       {host.readOnly === undefined ? (
         <Foot
           count={findings.length}
@@ -219,13 +212,6 @@ export function NodeForm(props: NodeFormProps): JSX.Element | null {
       ) : null}
     </form>
   );
-}
-
-/** What one part of a form needs. */
-export interface PartProps {
-  readonly values: Draft;
-  readonly findings: Findings;
-  readonly onChange: (change: Draft) => void;
 }
 
 function Foot(props: {

@@ -1,7 +1,25 @@
 /** What the parts of one form share: the entry, its draft, and forms that open on top of it. */
 
-import { createContext, useContext } from 'react';
-import type { Entry } from '../../model/entry.js';
+import { createContext, useContext, type ComponentType } from 'react';
+import type { Entry, Json } from '../../model/entry.js';
+import type { Findings } from '../../model/validate.js';
+
+export type Draft = Readonly<Record<string, Json | undefined>>;
+
+/** What one part of a form needs. */
+export interface PartProps {
+  readonly values: Draft;
+  readonly findings: Findings;
+  readonly onChange: (change: Draft) => void;
+}
+
+export interface FormPart {
+  readonly id: string;
+  readonly title: string;
+  readonly Body: ComponentType<PartProps>;
+  /** What is wrong, by path. */
+  readonly check: (values: Draft) => Findings;
+}
 
 export interface FormScope {
   readonly entry: Entry;
@@ -22,3 +40,13 @@ export function useForm(): FormScope {
   if (!scope) throw new Error('useForm was called outside a form; render it inside.');
   return scope;
 }
+
+/** What a feature knows about the fields of a form, by their path. */
+export interface FieldHints {
+  /** Shown at its field, but it does not prevent saving. */
+  readonly problem: { readonly field?: string; readonly text: string } | null;
+  /** The value that an automatic choice has resolved to. */
+  readonly guesses: Readonly<Record<string, string>>;
+}
+
+export const FieldHintsContext = createContext<FieldHints>({ problem: null, guesses: {} });

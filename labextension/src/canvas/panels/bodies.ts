@@ -2,14 +2,10 @@
 
 import type { ComponentType } from 'react';
 import type { Graph } from '../graph.js';
-import type { PanelId } from './index.js';
 import { HelpPanel } from '../HelpPanel.js';
 import { OutputPanel } from '../OutputPanel.js';
-import { ChatPanel } from '../chat/ChatPanel.js';
-import { CallsPanel } from '../calls/CallsPanel.js';
 import { DebugPanel } from '../debug/DebugPanel.js';
 import { HistoryPanel } from '../history/HistoryPanel.js';
-import { QuestionsPanel } from '../people/QuestionsPanel.js';
 import { TracePanel } from '../trace/TracePanel.js';
 import { BreakpointPanel } from '../watch/BreakpointPanel.js';
 import { ContextPanel } from '../watch/ContextPanel.js';
@@ -21,18 +17,17 @@ import { FindPanel } from './FindPanel.js';
 import { OutlinePanel } from './OutlinePanel.js';
 import { ProblemsPanel } from './ProblemsPanel.js';
 
-export const BODIES: Readonly<Record<PanelId, ComponentType<{ readonly graph: Graph }>>> = {
+export type PanelBody = ComponentType<{ readonly graph: Graph }>;
+
+export const BODIES: Record<string, PanelBody> = {
   help: HelpPanel,
   debug: DebugPanel,
   peek: PeekPanel,
   breakpoints: BreakpointPanel,
   recording: RecordingPanel,
   contexts: ContextPanel,
-  questions: QuestionsPanel,
-  calls: CallsPanel,
   trace: TracePanel,
   tests: TestsPanel,
-  chat: ChatPanel,
   output: OutputPanel,
   history: HistoryPanel,
   outline: OutlinePanel,

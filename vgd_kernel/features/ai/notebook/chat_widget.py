@@ -20,7 +20,7 @@ _ASSETS = {"widget.js": "chat.js", "widget.css": "chat.css"}
 
 
 class ChatWidget(anywidget.AnyWidget):  # type: ignore[misc]  # the base class comes without types
-    """Shows a `ai.notebook.chat.Chat`; its twin is `labextension/src/widget/chat.tsx`."""
+    """Shows a `Chat`; its twin is `features/ai/widget/chat.tsx` in the browser."""
 
     _esm = _built("loader.js")
 
