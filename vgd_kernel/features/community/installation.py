@@ -19,9 +19,10 @@ from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.nodejs.config import NodeJsSettings
 from vgd_kernel.services.nodejs.executable import NodeJs, find_nodejs
 from vgd_kernel.services.nodejs.locked import LockedPackages
+from vgd_kernel.services.nodejs.process import SCRIPTS
 
 _RUNTIME = LockedPackages(
-    Path(__file__).with_name("runtime"),
+    SCRIPTS.with_name("runtime"),
     prefix="node-red",
     package="@node-red/runtime",
     title="Node-RED's runtime",
