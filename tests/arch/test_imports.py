@@ -6,6 +6,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 ROOT = Path(__file__).parents[2]
 
 
@@ -37,12 +39,17 @@ def test_the_palette_loads_nothing_heavy() -> None:
     assert python(code) == "[]"
 
 
-def test_a_json_schema_loads_no_grammar_of_addresses() -> None:
-    code = (
-        "import sys; from vgd_kernel.nodes.parser._schema import compile_schema as c; "
-        "print(c({'type': 'string'})('x'), 'lark' in sys.modules)"
-    )
-    assert python(code) == "[] False"
+@pytest.mark.parametrize(
+    ("module", "call"),
+    [
+        ("nodes.parser._schema", "compile_schema({'type': 'string'})('x')"),
+        ("model.schemas", "Validator({'type': 'string'}).mismatch('x')"),
+        ("model.schemas", """parse_schema('{"type": "object"}')"""),
+    ],
+)
+def test_a_json_schema_loads_no_grammar_of_addresses(module: str, call: str) -> None:
+    code = f"import sys, vgd_kernel.{module} as m; m.{call}; print('lark' in sys.modules)"
+    assert python(code) == "False"
 
 
 def test_a_flow_runs_where_jupyter_is_not_installed() -> None:

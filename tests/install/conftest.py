@@ -10,7 +10,7 @@ from importlib.metadata import version
 from pathlib import Path
 
 import pytest
-from environments import ROOT, UV, call, install, make_environment
+from environments import ROOT, UV, call, install, make_environment, share_bytecode
 
 
 @pytest.fixture(scope="session")
@@ -68,6 +68,7 @@ def installed(
     asked = (f"pip=={version('pip')}", f"visualgriddev[{extras}] @ {wheel.as_uri()}")
     install(programs, "-c", constraints, *asked)
     call(UV, "pip", "uninstall", "--python", programs / "python", "visualgriddev", cwd=programs)
+    share_bytecode(programs)
     shared = programs.with_name("share") / "visualgriddev"
     shared.mkdir(parents=True, exist_ok=True)
     for packages in Path(sys.prefix).glob("share/visualgriddev/*/node_modules"):

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import subprocess
 import sys
+import sysconfig
 import venv
 from pathlib import Path
 
@@ -52,3 +54,17 @@ def make_environment(folder: Path) -> Path:
     """Make an empty virtual environment and return the folder of its programs."""
     venv.create(folder)
     return folder / "bin"
+
+
+def share_bytecode(programs: Path) -> None:
+    """Link our bytecode of the packages that an environment has too, to save compiling them again.
+
+    Python uses a file only if the time and the size of its source match.
+    """
+    ours = Path(sysconfig.get_path("purelib"))
+    theirs = programs.parent / ours.relative_to(sys.prefix)
+    for file in ours.rglob(f"*.{sys.implementation.cache_tag}.pyc"):
+        link = theirs / file.relative_to(ours)
+        with contextlib.suppress(OSError):  # not installed there, or another file system
+            link.parent.mkdir(exist_ok=True)
+            link.hardlink_to(file)

@@ -27,6 +27,9 @@ flow"""
 
 SAY = 'print("code:", flow["one"].entry["func"])'
 
+NO_GRAMMAR = "import sys; sys.modules['rfc3987_syntax'] = None"
+"""Saves each process 2 s; see `vgd_kernel.model.address_grammar`."""
+
 API = "import papermill, sys; papermill.execute_notebook(*sys.argv[1:], cwd='notes')"
 
 NBCLIENT = "import nbclient, nbformat, sys; nbclient.execute(nbformat.read(sys.argv[1], 4))"
@@ -137,7 +140,7 @@ def test_the_second_day_of_a_notebook(notebook, tmp_path):
         ["-c", API, "elsewhere/b.ipynb", done[2]],
         ["-c", NBCLIENT, moved],
     ]
-    (tmp_path / "sitecustomize.py").write_text(KERNEL_PORTS, "utf-8")
+    (tmp_path / "sitecustomize.py").write_text(NO_GRAMMAR + KERNEL_PORTS, "utf-8")
     environment = {**whole_environment(), "PYTHONPATH": str(tmp_path)}
     with (tmp_path / "log").open("w") as log:
         others = [

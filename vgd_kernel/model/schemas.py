@@ -10,6 +10,7 @@ from typing import Any, Literal
 
 from pydantic import Field
 
+from vgd_kernel.model.address_grammar import load_addresses_later
 from vgd_kernel.model.fields import Item
 from vgd_kernel.model.form import Form, hint
 
@@ -88,6 +89,7 @@ class Validator:
 
     def __init__(self, schema: Mapping[str, Any]) -> None:
         """Take a JSON Schema of any draft; the newest is assumed."""
+        load_addresses_later()
         from jsonschema import validators  # type: ignore[import-untyped]  # has no types
         from referencing import Registry
 
@@ -130,6 +132,7 @@ def parse_schema(text: str) -> dict[str, Any]:
     Raises:
         ValueError: It is not one; says what was expected.
     """
+    load_addresses_later()
     from jsonschema import SchemaError, validators
 
     try:

@@ -7,6 +7,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
+from vgd_kernel.model.address_grammar import load_addresses_later
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.reports.cell_tags import apply_tags
 
@@ -46,6 +47,7 @@ def notebook_page(title: str, notebook: bytes) -> bytes:
     Raises:
         FlowError: It is no notebook.
     """
+    load_addresses_later()
     import nbformat
     from nbconvert import HTMLExporter
     from traitlets.config import Config

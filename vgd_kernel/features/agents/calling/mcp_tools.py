@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from jsonschema import SchemaError, validators  # type: ignore[import-untyped]  # has no types
 from referencing.exceptions import Unresolvable
 
 from vgd_kernel.features.agents.calls import CallFailedError
+from vgd_kernel.model.address_grammar import load_addresses_later
 from vgd_kernel.model.schemas import Validator
 
 
@@ -76,6 +76,9 @@ class ToolList:
             raise error
 
     def _mismatch(self, name: str, which: str, value: Any) -> str:
+        load_addresses_later()
+        from jsonschema import SchemaError, validators  # type: ignore[import-untyped]  # no types
+
         schema: Mapping[str, Any] = self.by_name[name][which]
         try:
             if (name, which) not in self._validators:
