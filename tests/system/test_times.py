@@ -4,6 +4,7 @@ from datetime import datetime, timedelta
 
 import pytest
 
+from vgd_kernel import Flow
 from vgd_kernel.cli.main import make_parser
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.jobs.model import JobPlan
@@ -66,3 +67,13 @@ def test_limits_apply_to_the_parsed_value(tmp_path):
 @pytest.mark.parametrize("text", ["0 6 * * mon", "@daily", "5"])
 def test_cron_text_is_not_taken_for_a_duration(text):
     assert trigger_of(text, "UTC")["cron"] == text
+
+
+def test_a_timeout_in_python_may_be_a_duration():
+    flow = Flow("waiting")
+    flow.add("debug")
+    with flow.run() as run:
+        assert run.wait("1min")
+        assert run.wait(timedelta(minutes=1))
+        with pytest.raises(ValueError, match="is not a duration"):
+            run.wait("soon")

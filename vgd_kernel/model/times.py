@@ -10,7 +10,7 @@ import re
 from collections.abc import Sequence
 from datetime import timedelta
 from functools import partial
-from typing import Annotated, Any
+from typing import Annotated, Any, overload
 
 from pydantic import BeforeValidator
 
@@ -28,6 +28,9 @@ UNITS_S: dict[str, float] = {
     for name in names.split()
 }
 """Seconds per unit. Case is ignored, so ``M`` is a minute too; a month has no fixed length."""
+
+Duration = float | str | timedelta
+"""An argument that takes seconds, a string such as ``"1h30m"``, or a `timedelta`."""
 
 _PART = re.compile(r"(\d+(?:\.\d+)?|\.\d+)\s*([a-z]+)\s*")
 _PARTS = re.compile(f"(?:{_PART.pattern})+")
@@ -66,6 +69,19 @@ def to_number(value: Any, unit: str = "s") -> Any:
         with contextlib.suppress(ValueError):  # the caller's own validation reports it
             return parse_duration(value, unit)
     return value
+
+
+@overload
+def to_seconds(duration: Duration) -> float: ...
+@overload
+def to_seconds(duration: None) -> None: ...
+def to_seconds(duration: Duration | None) -> float | None:
+    """Return the seconds of a Python argument; None, which means no limit, stays None.
+
+    Raises:
+        ValueError: A string is not a duration.
+    """
+    return parse_duration(duration) if isinstance(duration, str) else to_number(duration)
 
 
 _IN_SECONDS, _IN_HOURS, _IN_DAYS = (BeforeValidator(partial(to_number, unit=u)) for u in "shd")
@@ -111,6 +127,7 @@ def exact_duration(seconds: float, units: Sequence[str]) -> tuple[float, str]:
 
 
 __all__ = (
-    "UNITS_S", "Days", "Hours", "OptionalDays", "OptionalSeconds", "Seconds", "WholeSeconds",
-    "exact_duration", "format_duration", "parse_duration", "to_number",
+    "UNITS_S", "Days", "Duration", "Hours", "OptionalDays", "OptionalSeconds", "Seconds",
+    "WholeSeconds", "exact_duration", "format_duration", "parse_duration", "to_number",
+    "to_seconds",
 )  # fmt: skip

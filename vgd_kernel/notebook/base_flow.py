@@ -27,6 +27,7 @@ from vgd_kernel.model.python_script import python_script, run_script
 from vgd_kernel.model.revisions.difference import differences
 from vgd_kernel.model.secretless import secrets_of
 from vgd_kernel.model.snippet import from_snippet, to_snippet
+from vgd_kernel.model.times import Duration, to_seconds
 from vgd_kernel.model.to_notebook import notebook_of
 from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.notebook.drawn.flow_edits import FlowEdits
@@ -752,7 +753,7 @@ class BaseFlow(FlowDocument):
         msg: Any = UNDEFINED,
         *,
         outputs: Sequence[Any] | None = None,
-        timeout_s: float | None = 60.0,
+        timeout_s: Duration | None = 60.0,
     ) -> None:
         """Pin a node's output: from the next run on, the node sends it instead of running.
 
@@ -778,6 +779,7 @@ class BaseFlow(FlowDocument):
         from vgd_kernel.notebook.pinning import is_unattended, pinned_bytes
         from vgd_kernel.services.pins import write_pin
 
+        timeout_s = to_seconds(timeout_s)
         self.settle()
         id = str(self.find(node)["id"])
         if msg is not UNDEFINED and outputs is not None:

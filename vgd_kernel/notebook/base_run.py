@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.cli.progress import Progress
+from vgd_kernel.model.times import Duration, to_seconds
 
 _LOOK_EVERY_S = 0.05
 
@@ -21,7 +22,7 @@ class BaseRun:
         """Return what the run says to a question of the canvas."""
         raise NotImplementedError
 
-    def questions(self, *, count: int = 0, timeout_s: float = 10.0) -> list[dict[str, Any]]:
+    def questions(self, *, count: int = 0, timeout_s: Duration = 10.0) -> list[dict[str, Any]]:
         """Return the questions that wait for a person, oldest first.
 
         Each has an ``id``, the ``node`` that asks, its ``text``, ``choices`` (none: any answer),
@@ -31,6 +32,7 @@ class BaseRun:
             count: Wait until there are so many, or until the time is over.
             timeout_s: Longest wait, in seconds.
         """
+        timeout_s = to_seconds(timeout_s)
         deadline = time.monotonic() + timeout_s
         with Progress("waiting", unit="questions") as show:
             while True:

@@ -29,6 +29,7 @@ from vgd_kernel.model.message import as_given
 from vgd_kernel.model.parts import Part, nodes_of, starts_of
 from vgd_kernel.model.pins import Pinned, PinReader, fires_on, pins_of, with_pins
 from vgd_kernel.model.services import RESUMED_SINCE, StepMemory
+from vgd_kernel.model.times import Duration, to_seconds
 from vgd_kernel.notebook.base_run import BaseRun
 from vgd_kernel.notebook.calls import STOPPED, AnswerPieces, Calls, OnError
 from vgd_kernel.notebook.cards import card, label_of
@@ -180,7 +181,7 @@ class LiveRun(ExtendedRun):
         *,
         input: str | None = None,
         output: str | None = None,
-        timeout_s: float = 30.0,
+        timeout_s: Duration = 30.0,
     ) -> Message:
         """Send a message and return the answer; calls may overlap.
 
@@ -198,6 +199,7 @@ class LiveRun(ExtendedRun):
             CallError: No answer in time, or a node reported an error that no catch node took.
             UnknownNodeError: It is not clear which node is meant.
         """
+        timeout_s = to_seconds(timeout_s)
         work = self._calls.call(msg, input=input, output=output, timeout_s=timeout_s)
         return engine_loop().wait(work, timeout_s=timeout_s + 5)
 
@@ -207,9 +209,10 @@ class LiveRun(ExtendedRun):
         *,
         input: str | None = None,
         output: str | None = None,
-        timeout_s: float = 30.0,
+        timeout_s: Duration = 30.0,
     ) -> Message:
         """Do what `call` does, without blocking the caller's loop."""
+        timeout_s = to_seconds(timeout_s)
         work = self._calls.call(msg, input=input, output=output, timeout_s=timeout_s)
         return await engine_loop().join(work)
 
@@ -219,13 +222,14 @@ class LiveRun(ExtendedRun):
         *,
         input: str | None = None,
         output: str | None = None,
-        timeout_s: float = 600.0,
+        timeout_s: Duration = 600.0,
     ) -> AnswerPieces:
         """Do what `call` does, and give the text of the answer piece by piece, as it is written.
 
         ``for text in run.pieces("Why?")`` and ``async for`` both work; to leave the loop gives the
         question up. A flow in which no node writes pieces gives its payload as the only one.
         """
+        timeout_s = to_seconds(timeout_s)
         where: dict[str, Any] = {"input": input, "output": output, "timeout_s": timeout_s}
         return AnswerPieces(lambda follower: self._calls.call(msg, follower=follower, **where))
 
@@ -235,7 +239,7 @@ class LiveRun(ExtendedRun):
         *,
         input: str | None = None,
         output: str | None = None,
-        timeout_s: float = 30.0,
+        timeout_s: Duration = 30.0,
         concurrency: int = 16,
         errors: OnError = "raise",
     ) -> list[Any]:
@@ -253,6 +257,7 @@ class LiveRun(ExtendedRun):
         Raises:
             CallError: Names the item; see `call`.
         """
+        timeout_s = to_seconds(timeout_s)
         done: list[None] = []
         work = self._calls.map(
             items, input=input, output=output, timeout_s=timeout_s, concurrency=concurrency,
@@ -268,11 +273,12 @@ class LiveRun(ExtendedRun):
         *,
         input: str | None = None,
         output: str | None = None,
-        timeout_s: float = 30.0,
+        timeout_s: Duration = 30.0,
         concurrency: int = 16,
         errors: OnError = "raise",
     ) -> list[Any]:
         """Do what `map` does, without blocking the caller's loop."""
+        timeout_s = to_seconds(timeout_s)
         work = self._calls.map(
             items, input=input, output=output, timeout_s=timeout_s, concurrency=concurrency,
             errors=errors,
@@ -314,7 +320,7 @@ class LiveRun(ExtendedRun):
             if pins_of(entry) is None or fires_on(entry, self.document, self._registry) != "start":
                 self.send(id, begin)
 
-    def wait(self, timeout_s: float | None = 10.0) -> bool:
+    def wait(self, timeout_s: Duration | None = 10.0) -> bool:
         """Wait until nothing goes on by itself any more; tell whether that came in time.
 
         What takes long shows a progress bar: the messages that nodes have received.
@@ -325,6 +331,7 @@ class LiveRun(ExtendedRun):
         Args:
             timeout_s: Longest wait, in seconds; None: as long as it takes.
         """
+        timeout_s = to_seconds(timeout_s)
         with Progress(self._run.options.name or "flow", unit="messages") as show:
             return engine_loop().watch(self._run.idle(timeout_s), lambda: show(self._received()))
 

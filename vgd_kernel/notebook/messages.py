@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, SupportsIndex, overload
 
 from vgd_kernel.model import Message
 from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.model.times import Duration, to_seconds
 from vgd_kernel.notebook.cards import card
 
 if TYPE_CHECKING:
@@ -112,12 +113,13 @@ class Messages(ShownMessages):
         finally:
             forget()
 
-    def follow(self, timeout_s: float = 10.0) -> Iterator[Message]:
+    def follow(self, timeout_s: Duration = 10.0) -> Iterator[Message]:
         """Yield the messages so far, then each that comes; ends when none comes in time.
 
         Args:
             timeout_s: Longest wait for the next one, in seconds.
         """
+        timeout_s = to_seconds(timeout_s)
         arrived: queue.SimpleQueue[Message | None] = queue.SimpleQueue()
         before, forget = self._subscribe(arrived.put)
         try:

@@ -15,6 +15,7 @@ from vgd_kernel.model.errors import ServerError
 from vgd_kernel.model.faults import SOURCES_S, shown
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
+from vgd_kernel.model.times import Duration, to_seconds
 from vgd_kernel.services.base_client import POLL_S, BaseClient, Json, url_path
 
 FOLLOW_EVERY_S = 0.5
@@ -109,12 +110,13 @@ class DeploymentCalls(BaseClient):
         """Return one deployment with counters and status of each node under ``nodes``."""
         return self._call("GET", url_path("deployments", name, "status"))
 
-    def settle(self, name: str, *, timeout_s: float = 30.0) -> Json:
+    def settle(self, name: str, *, timeout_s: Duration = 30.0) -> Json:
         """Wait until a deployment runs, has failed or is stopped; after the time, however it is.
 
         Once it runs, sources that are still starting are waited for too, unless the time is 0.
         They have a limit of their own.
         """
+        timeout_s = to_seconds(timeout_s)
         deadline = time.monotonic() + timeout_s
         after, is_extended = 0, timeout_s <= 0
         while True:
@@ -175,7 +177,7 @@ class DeploymentCalls(BaseClient):
         node: str | None = None,
         *,
         after: int = 0,
-        wait_s: float = 0.0,
+        wait_s: Duration = 0.0,
         exact: bool = False,
         numbers: str = "null",
     ) -> Json:
@@ -190,13 +192,15 @@ class DeploymentCalls(BaseClient):
             numbers: The form of NaN and infinities: ``null``, or ``marked`` for objects such as
                 ``{"$vgd": "number", "text": "NaN"}``.
         """
+        wait_s = to_seconds(wait_s)
         query = {"after": after, "node": node or "", **({"exact": "true"} if exact else {})}
         if numbers != "null":
             query["numbers"] = numbers
         return self._poll(url_path("deployments", name, "messages"), "messages", query, wait_s)
 
-    def logs(self, name: str, *, after: int = 0, wait_s: float = 0.0) -> Json:
+    def logs(self, name: str, *, after: int = 0, wait_s: Duration = 0.0) -> Json:
         """Return ``{logs, next}``: the lines of the log; arguments as in `messages`."""
+        wait_s = to_seconds(wait_s)
         return self._poll(url_path("deployments", name, "logs"), "logs", {"after": after}, wait_s)
 
     def _poll(self, path: str, key: str, query: Mapping[str, Any], wait_s: float) -> Json:
@@ -216,12 +220,13 @@ class DeploymentCalls(BaseClient):
         )
 
     def follow_rollout(
-        self, name: str, show: Callable[[Json], None], *, timeout_s: float | None = None
+        self, name: str, show: Callable[[Json], None], *, timeout_s: Duration | None = None
     ) -> Json:
         """Show a rollout until it is over, needs a person, or time is up; return the deployment.
 
         A rollout needs a person when it has ended without an answer, or its deployment is stopped.
         """
+        timeout_s = to_seconds(timeout_s)
         began_s = time.monotonic()
         while True:
             deployment = self._call("GET", url_path("deployments", name))

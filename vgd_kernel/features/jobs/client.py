@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.jobs.model import ENDED
 from vgd_kernel.model.errors import FlowError, ServerError
+from vgd_kernel.model.times import Duration, to_seconds
 from vgd_kernel.services.base_client import POLL_S, BaseClient, Json, url_path
 from vgd_kernel.services.local_zone import with_zone
 
@@ -159,8 +160,9 @@ class JobCalls(BaseClient):
         """Return the runs of a job, newest first."""
         return list(self._call("GET", url_path("jobs", id, "runs"))["runs"])
 
-    def wait_run(self, job: str, run: str, *, timeout_s: float = 600.0) -> Json:
+    def wait_run(self, job: str, run: str, *, timeout_s: Duration = 600.0) -> Json:
         """Wait until a run has ended and return it; after the time, return it as it is."""
+        timeout_s = to_seconds(timeout_s)
         deadline = time.monotonic() + timeout_s
         path = url_path("jobs", job, "runs", run)
         while True:

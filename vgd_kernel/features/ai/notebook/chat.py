@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.cases import FlowCase, add_case, cases_of, parse_case
 from vgd_kernel.model.errors import CallError, FlowError, VgdError
+from vgd_kernel.model.times import Duration, to_seconds
 from vgd_kernel.notebook.output import _is_watched
 
 if TYPE_CHECKING:
@@ -102,7 +103,7 @@ class Chat:
         return str(self._ask("about", {})["url"])
 
     def ask(
-        self, text: str, *, image: str | Path | None = None, timeout_s: float = 600.0
+        self, text: str, *, image: str | Path | None = None, timeout_s: Duration = 600.0
     ) -> ChatReply:
         """Send a message and wait for the answer, or for a question of the flow; see `reply`.
 
@@ -115,13 +116,15 @@ class Chat:
             CallError: The flow failed on it, or took too long.
             FlowError: The message was refused; says why.
         """
+        timeout_s = to_seconds(timeout_s)
         said = {"text": text, "conversation": self.conversation}
         turn = self._ask("say", {**said, "image": _data_url(Path(image)) if image else ""})
         self._conversation = turn["conversation"]
         return self._wait(turn, timeout_s)
 
-    def reply(self, answer: str, *, timeout_s: float = 600.0) -> ChatReply:
+    def reply(self, answer: str, *, timeout_s: Duration = 600.0) -> ChatReply:
         """Answer what the flow asks, such as an approval, and wait as `ask` does."""
+        timeout_s = to_seconds(timeout_s)
         last = self._last()
         asked = next((each for each in last.questions if each["answer"] is None), None)
         if asked is None:

@@ -24,6 +24,7 @@ from vgd_kernel.model.errors import FlowError, ServerError, UnknownNodeError
 from vgd_kernel.model.faults import shown
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.serialise import from_jsonable, to_jsonable
+from vgd_kernel.model.times import Duration, to_seconds
 from vgd_kernel.model.urls import url_lines
 from vgd_kernel.notebook.base_run import BaseRun
 from vgd_kernel.notebook.cards import card
@@ -111,11 +112,12 @@ class BaseDeployment(ExtendedRun):
             if problem.get("code") == "file":  # only the worker can know these
                 logger.warning('Deployment "%s": %s', self.name, problem["text"])
 
-    def wait(self, timeout_s: float = 30.0) -> Self:
+    def wait(self, timeout_s: Duration = 30.0) -> Self:
         """Wait while it or a source of it is starting, or no worker has come yet; return it.
 
         A warning is logged when it has failed or is degraded; see `condition`.
         """
+        timeout_s = to_seconds(timeout_s)
         deadline = time.monotonic() + timeout_s
         with Progress(self.name, unit="parts") as show:
             while time.monotonic() < deadline:
@@ -185,7 +187,7 @@ class BaseDeployment(ExtendedRun):
         return self._server().ask(self.name, "", question, args)
 
     def messages(
-        self, node: str | None = None, *, count: int = 0, timeout_s: float = 10.0
+        self, node: str | None = None, *, count: int = 0, timeout_s: Duration = 10.0
     ) -> ShownMessages:
         """Return the messages that reached debug nodes, oldest first (the server keeps the last).
 
@@ -194,18 +196,21 @@ class BaseDeployment(ExtendedRun):
             count: Wait until there are so many, or until the time is over.
             timeout_s: Longest wait, in seconds.
         """
+        timeout_s = to_seconds(timeout_s)
         return self._arrived(node, count, timeout_s)
 
     def values(
-        self, node: str | None = None, *, count: int = 0, timeout_s: float = 10.0
+        self, node: str | None = None, *, count: int = 0, timeout_s: Duration = 10.0
     ) -> list[Any]:
         """Return the payloads of `messages`."""
+        timeout_s = to_seconds(timeout_s)
         return [msg.get("payload") for msg in self._arrived(node, count, timeout_s)]
 
     def frame(
-        self, node: str | None = None, *, count: int = 0, timeout_s: float = 10.0
+        self, node: str | None = None, *, count: int = 0, timeout_s: Duration = 10.0
     ) -> pd.DataFrame:
         """Return the payloads as one DataFrame: a row per dict or value; lists and tables join."""
+        timeout_s = to_seconds(timeout_s)
         return payload_frame(msg.get("payload") for msg in self._arrived(node, count, timeout_s))
 
     def _arrived(self, node: str | None, count: int, timeout_s: float) -> ShownMessages:
@@ -274,8 +279,9 @@ class BaseDeployment(ExtendedRun):
         rollout: dict[str, Any] | None = self.status()["rollout"]
         return rollout
 
-    def follow(self, timeout_s: float | None = None) -> Self:
+    def follow(self, timeout_s: Duration | None = None) -> Self:
         """Show the rollout until it is over or needs a person; an interrupt ends only the wait."""
+        timeout_s = to_seconds(timeout_s)
         follow(self._server(), self.name, timeout_s)
         return self.wait()
 

@@ -13,6 +13,7 @@ from vgd_kernel.features.jobs.notebook.job_backfill import Backfill
 from vgd_kernel.features.jobs.notebook.job_figure import draw
 from vgd_kernel.features.jobs.notebook.job_runs import ShownRun, comparison, duration_of, table
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.times import Duration, to_seconds
 from vgd_kernel.notebook.cards import STATE, card
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.services.client import Client
@@ -50,7 +51,7 @@ class BaseJob:
         resume: str = "",
         due_time: str | date = "",
         wait: bool = True,
-        timeout_s: float = 300.0,
+        timeout_s: Duration = 300.0,
     ) -> dict[str, Any]:
         """Run it now, outside its schedule; a bar shows how far it is.
 
@@ -67,6 +68,7 @@ class BaseJob:
         Raises:
             ServerError: No server, or a parameter that it does not have.
         """
+        timeout_s = to_seconds(timeout_s)
         run = self._server().run_job(
             self.id, parameters, resume=resume, due_time=str(due_time or "")
         )
