@@ -2,6 +2,7 @@
 
 import errno
 import os
+import re
 import socket
 import subprocess
 import sys
@@ -54,6 +55,13 @@ def test_limits_are_raised():
 @pytest.mark.defaults
 def test_limits_are_not_raised_under_the_mark():
     assert patience.server_variables() == {}
+
+
+def test_every_feature_has_an_integration_test_with_the_defaults():
+    sources = "".join(file.read_text("utf-8") for file in TESTS.rglob("test_*.py"))
+    marks = "".join(re.findall(r"pytest\.mark\.defaults\((.*?)\)", sources))
+    features = TESTS.parent.glob("vgd_kernel/features/*/__init__.py")
+    assert set(re.findall(r"\w+", marks)) == {file.parent.name for file in features}
 
 
 def test_in_ci_only_an_unexpected_skip_fails(tmp_path):

@@ -18,13 +18,16 @@ from vgd_kernel.services.nodejs.executable import find_nodejs
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
-PACKAGES = [
-    "node-red-contrib-home-assistant-websocket",
-    "@flowfuse/node-red-dashboard",
-    "node-red-dashboard",
-    "node-red-contrib-stoptimer",
-    "node-red-contrib-moment",
-]
+VERSIONS = {
+    "node-red-contrib-home-assistant-websocket": "0.80.3",
+    "@flowfuse/node-red-dashboard": "1.31.0",
+    "node-red-dashboard": "3.6.6",
+    "node-red-contrib-stoptimer": "0.0.7",
+    "node-red-contrib-moment": "4.0.0",
+}
+"""The server's allow list pins them: it installs the version that the list names."""
+
+PACKAGES = list(VERSIONS)
 
 INSTALL_MS = 400_000
 
@@ -87,6 +90,7 @@ def server(tmp_path, end: Callable[[Lab], None]) -> Iterator[Lab]:
     lab.options = ("--ServerApp.base_url=/user/ada/",)
     lab.environment |= {
         "VGD_HTTP_PORT": str(free_port()),
+        "VGD_PALETTE_ALLOW": ",".join(map("@".join, VERSIONS.items())),
         "VGD_WORKERS": "1",
         "npm_config_prefer_offline": "true",  # what npm has in its cache is not asked for again
     }

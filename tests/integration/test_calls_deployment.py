@@ -9,6 +9,7 @@ from waiting import until
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 
 
+@pytest.mark.defaults("agents")
 async def test_a_task_and_a_dead_letter_follow_a_deployment_to_another_worker(tmp_path):
     running, agent = await start_platform(tmp_path, cluster={"workers": 2}), Agent()
     service = running.deployments

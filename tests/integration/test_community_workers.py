@@ -46,6 +46,7 @@ def npm_registry(tmp_path, monkeypatch):
 
 @pytest.mark.asyncio
 @pytest.mark.usefixtures("npm_registry")
+@pytest.mark.defaults("community")
 async def test_a_package_that_a_worker_lacks_is_named_or_brought_along(
     tmp_path, monkeypatch, processes, port
 ):

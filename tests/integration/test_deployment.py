@@ -63,6 +63,7 @@ def saved_values(running, name):
     return running.store.state._database.read(query, (name,))[0][0]
 
 
+@pytest.mark.defaults("deployments")
 async def test_the_own_cluster_runs_a_flow_that_hears_and_tells(tmp_path, ticks):
     async with run_platform(tmp_path, cluster={"workers": 1}) as running:
         service = running.deployments
@@ -117,8 +118,9 @@ async def test_a_killed_worker_is_noticed_at_once_and_what_it_has_counted_moves_
         await until(lambda: len(service.workers()["workers"]) == 2)  # it is made whole again
 
 
+@pytest.mark.defaults("deployments")
 async def test_a_frozen_worker_is_replaced(tmp_path, ticks):
-    async with run_platform(tmp_path, cluster={"workers": 1, "silent_after_s": 2.0}) as running:
+    async with run_platform(tmp_path, cluster={"workers": 1}) as running:
         service = running.deployments
         await service.put("plant", ticks)
         await until(lambda: host_pid(service, "plant"))

@@ -80,6 +80,7 @@ FLOW = [
 ]  # fmt: skip
 
 
+@pytest.mark.defaults("hub")
 def test_the_spaces_of_a_hub_compute_on_clusters_of_their_owners(processes, tmp_path):
     """A configuration of release 0.1.0, with what it says of dask-gateway taken in."""
     public, own = free_port(), free_port()

@@ -31,6 +31,7 @@ def letter() -> Flow:
     return flow
 
 
+@pytest.mark.defaults("ai")
 async def test_a_thread_goes_on_at_the_very_node_on_other_workers(tmp_path):
     context = {"state_interval_s": 3600}  # only what is written at once counts
     platform = await start_platform(tmp_path, cluster={"workers": 2}, context=context)

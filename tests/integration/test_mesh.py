@@ -7,6 +7,7 @@ pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.timeout(
 
 
 @pytest.mark.usefixtures("no_leak")
+@pytest.mark.defaults("mesh")
 async def test_workers_find_the_server_and_messages_outlive_a_cut_path(tmp_path):
     async with relay_scene(tmp_path) as scene:
         scene.cable.cut()

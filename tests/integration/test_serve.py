@@ -15,7 +15,7 @@ import pytest
 from patience import PATIENCE_S
 from servers import Served
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.defaults("nodered")]
 
 FLOW = [
     {"id": "t", "type": "tab"},

@@ -90,6 +90,7 @@ def test_the_client_and_the_command_line_do_the_same(client, ticks, tmp_path, ca
     assert client.deployments() == []
 
 
+@pytest.mark.defaults("jobs")
 def test_a_notebook_is_scheduled_and_run_once(client, tmp_path, capsys, monkeypatch):
     notebook = nbformat.v4.new_notebook()
     source = "n = 1"

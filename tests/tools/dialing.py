@@ -3,6 +3,7 @@
 Tests listen on this machine, on ports of the pool or on those that the system assigns; a
 connection to anything else is refused before it is tried, and fails the test. For an address that
 refuses, use `ports.closed_port`. Names are resolved by a stub that knows only this machine.
+The one exception is the download of the models that tests run, on a machine that lacks them.
 """
 
 from __future__ import annotations
@@ -10,9 +11,8 @@ from __future__ import annotations
 import contextlib
 import ipaddress
 import socket
-from collections.abc import Iterator
+import traceback
 from typing import Any
-from unittest import mock
 
 from vgd_kernel.testing.nodered.ports import PORTS
 
@@ -33,16 +33,13 @@ def guard() -> None:
         setattr(socket.socket, name, _guarded(connect))
 
 
-@contextlib.contextmanager
-def downloading() -> Iterator[None]:
-    """Lift both while a test's tool is installed from its registry."""
-    with mock.patch.multiple(socket.socket, **_REAL), mock.patch("socket.getaddrinfo", _resolve):
-        yield
-
-
 def _stub_resolver(host: Any, port: Any, family=0, type=0, proto=0, flags=0) -> Any:
     name = host.decode() if isinstance(host, bytes) else host
-    if name and name.lower() not in ("localhost", socket.gethostname().lower()):
+    if (
+        name
+        and name.lower() not in ("localhost", socket.gethostname().lower())
+        and not _downloads()
+    ):
         flags |= socket.AI_NUMERICHOST  # asks no name server
     return _resolve(host, port, family, type, proto, flags)
 
@@ -51,11 +48,18 @@ def _guarded(connect: Any) -> Any:
     def checked(self: socket.socket, address: Any) -> Any:
         is_tcp = self.type == socket.SOCK_STREAM and isinstance(address, tuple)
         if is_tcp and not (address[1] >= PORTS.start and _is_own(address[0], self.family)):
+            if _downloads():
+                return connect(self, address)
             refused.append(f"{address[0]}:{address[1]}")
             raise ConnectionRefusedError(f"no test has set up {refused[-1]}")
         return connect(self, address)
 
     return checked
+
+
+def _downloads() -> bool:
+    modules = (frame.f_globals.get("__name__", "") for frame, _ in traceback.walk_stack(None))
+    return any(module.startswith("huggingface_hub.") for module in modules)
 
 
 def _is_own(host: str, family: int) -> bool:

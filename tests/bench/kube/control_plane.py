@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 
 import httpx
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
-from patience import PATIENCE_S
+from patience import PATIENCE_S, server_variables
 from ports import free_port
 from processes import Processes
 from waiting import wait_until
@@ -118,8 +118,7 @@ class ControlPlane:
 
     def install(self, chart: Path, *values: str) -> None:
         """Install or upgrade the release ``vgd``, and wait until its kind of resource is served."""
-        # a busy machine is no failure: no worker is lost for silence, and nothing is healed
-        steady = ("env.VGD_SILENT_AFTER_S=600", "env.VGD_HEALING=off")
+        steady = (f"env.{name}={value}" for name, value in server_variables().items())
         options = [f"--set={value}" for value in (*steady, *values)]
         self.run("helm", "upgrade", "--install", "vgd", str(chart), *options)
         wait_until(

@@ -78,7 +78,7 @@ async def relay_scene(folder: Path) -> AsyncIterator[Scene]:
     """Start everything, and deploy."""
     settings = settings_of(folder)
     tables = {
-        "cluster": {"workers": 0, "join_port": 0, "silent_after_s": PATIENCE_S},
+        "cluster": {"workers": 0, "join_port": 0},
         "mesh": {"mesh": "on", "mesh_port": 0},
     }
     authority = Authority.create(security_folder(settings) / "authority")

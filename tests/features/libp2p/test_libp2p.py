@@ -101,6 +101,8 @@ def not_installed(monkeypatch, tmp_path):
 
 
 @pytest.mark.asyncio
+@pytest.mark.integration
+@pytest.mark.defaults("libp2p")
 async def test_a_flow_talks_to_a_plain_program_of_js_libp2p(settings):
     libp2p = js_libp2p(settings)
     await asyncio.to_thread(libp2p.install, service.JS_LIBP2P.shared)

@@ -11,7 +11,7 @@ from types import SimpleNamespace
 import httpx
 import pytest
 import pytest_asyncio
-from mesh.rig import HOST, LIMIT_S
+from mesh.rig import HOST
 from ports import free_port
 from vgd_server import grouping, leading
 from vgd_server.forwarding import ElsewhereError
@@ -35,7 +35,6 @@ pytestmark = [
 async def make(tmp_path, monkeypatch):
     """Make keepers by name; the REST API of each answers every request with that name."""
     monkeypatch.setattr(leading, "import_distributed", lambda: None)  # no worker is started here
-    monkeypatch.setattr(grouping, "FOUNDING_LIMIT_S", LIMIT_S)
     made = []
 
     async def make(name, **variables):
@@ -52,7 +51,6 @@ async def make(tmp_path, monkeypatch):
             "VGD_WORKERS": "0",
             "VGD_SERVER_NAME": name,
             "VGD_SERVER_PORT": str(free_port(4)),
-            "VGD_TAKEOVER_S": "3",
             **variables,
         }
         settings = read_settings(tmp_path / name, variables)
@@ -90,6 +88,8 @@ async def save(keeper, name):
     return True
 
 
+@pytest.mark.integration
+@pytest.mark.defaults("servers")
 async def test_from_one_server_to_three_and_back_nothing_is_lost(make):
     a, b, c = [await make(name) for name in "abc"]
     await save(a, "alone")

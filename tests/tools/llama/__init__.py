@@ -20,7 +20,6 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from pathlib import Path
 
-import dialing
 import pytest
 from ports import free_port
 
@@ -101,10 +100,7 @@ def _files():
             from huggingface_hub import snapshot_download
 
             try:
-                with dialing.downloading():
-                    folder = snapshot_download(
-                        MODEL, allow_patterns=["*.json", "model.safetensors"]
-                    )
+                folder = snapshot_download(MODEL, allow_patterns=["*.json", "model.safetensors"])
             except OSError as error:
                 return f"{MODEL} cannot be downloaded: {type(error).__name__}"
             _quantize(Path(folder), program.resolve().with_name("llama-quantize"), model)
