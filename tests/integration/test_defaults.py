@@ -89,14 +89,11 @@ def test_a_row_is_written_to_a_shared_table(client):
 
 
 @pytest.mark.defaults("healing", "monitoring")
-def test_failing_messages_are_measured_and_set_aside(server, client):
+def test_a_failed_message_is_measured_and_set_aside(server, client):
     deploy(client, "parse", ("json", {}))
-
-    def set_aside():
-        client.send("parse", "in", {"payload": "{"})
-        return client.set_aside("parse")
-
-    assert wait_until(set_aside, every_s=0.1)[0]["msg"]["payload"] == "{"
+    client.send("parse", "in", {"payload": "{"})
+    (row,) = wait_until(lambda: client.set_aside("parse"))
+    assert row["msg"]["payload"] == "{"
     metrics = httpx.get(f"{server.url}/metrics", headers={"Authorization": f"Bearer {TOKEN}"})
     assert '"parse"' in metrics.text
 
@@ -109,5 +106,5 @@ def test_a_running_server_is_backed_up_with_its_audit_log(server, client, monkey
     assert main(["audit"]) == 0
     assert "kept" in capsys.readouterr().out
     assert main(["backup"]) == 0
-    assert len(list(server.folder.glob("backups/*"))) == 1
+    assert len(list(server.folder.glob("backups/*.tar.gz"))) == 1
     assert answer(client, "kept", "still here") == "still here"
