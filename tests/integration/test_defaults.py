@@ -94,7 +94,7 @@ def test_a_failed_message_is_measured_and_set_aside(server, client):
     client.send("parse", "in", {"payload": "{"})
     (row,) = wait_until(lambda: client.set_aside("parse"))
     assert row["msg"]["payload"] == "{"
-    metrics = httpx.get(f"{server.url}/metrics", headers={"Authorization": f"Bearer {TOKEN}"})
+    metrics = httpx.get(f"{server.api}/metrics", headers={"Authorization": f"Bearer {TOKEN}"})
     assert '"parse"' in metrics.text
 
 
