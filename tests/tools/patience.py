@@ -63,7 +63,7 @@ SERVICE_LIMITS = (
     "vgd_kernel.features.servers.gate.CONNECT_LIMIT_S",
     "vgd_kernel.features.servers.joining.PATIENCE_S",
     "vgd_kernel.features.servers.leaving.PATIENCE_S",
-    "vgd_kernel.services.store.database.WAIT_S",
+    "vgd_kernel.system.sqlite.WAIT_S",
     "vgd_kernel.features.deployments.cluster_samples.ANSWER_LIMIT_S",
     "vgd_kernel.features.monitoring.collector.SOURCE_LIMIT_S",
     "vgd_kernel.features.monitoring.snapshot._LATE_S",

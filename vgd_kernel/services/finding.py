@@ -11,7 +11,7 @@ from typing import Any
 from urllib.parse import quote, urlsplit, urlunsplit
 
 from vgd_kernel.model.errors import ServerError
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 from vgd_kernel.system.process import pid_exists
 
 

@@ -18,8 +18,9 @@ from vgd_kernel.features.servers.term import NoTerm
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.secrets import SecretStore
-from vgd_kernel.services.store import Database, StoreSettings, UnwritableError
+from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.services.store.migrations import MIGRATIONS
+from vgd_kernel.system.sqlite import Database, UnwritableError
 
 HOST = f"127.{1 + os.getpid() % 250}.{os.getpid() // 250 % 250}.1"
 """Of this process alone, so that no other test takes a port between two starts."""

@@ -15,7 +15,7 @@ from vgd_kernel.features.backup.model import BackupOrder
 from vgd_kernel.features.jobs.timetable import next_cron
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 
 JOB = "backup"
 FLOW_FILE = "backup.flow.json"

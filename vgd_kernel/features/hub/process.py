@@ -24,7 +24,7 @@ from vgd_kernel.features.hub.creating import is_free
 from vgd_kernel.features.hub.folder import HAND_OVER, SERVICE, HubFolder
 from vgd_kernel.features.hub.settings import HubSettings
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.private_files import write_private
+from vgd_kernel.system.files import write_private
 from vgd_kernel.system.process import last_lines, spawn
 
 LIMIT_S = 180.0

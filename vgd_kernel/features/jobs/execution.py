@@ -17,7 +17,8 @@ from vgd_kernel.features.jobs.model import Job, JobRun, Progress, RunState
 from vgd_kernel.features.jobs.notifier import Notifier
 from vgd_kernel.features.jobs.telling import notices
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.services.store import Store, UnwritableError
+from vgd_kernel.services.store import Store
+from vgd_kernel.system.sqlite import UnwritableError
 
 T = TypeVar("T")
 
