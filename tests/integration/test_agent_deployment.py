@@ -6,7 +6,7 @@ from model_server import Call, ModelServer
 from servers import signal_host, start_platform
 from waiting import until
 
-from vgd_kernel.notebook.portable import portable
+from vgd_kernel.features.deployments.notebook.portable import portable
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 

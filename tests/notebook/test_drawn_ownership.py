@@ -14,7 +14,8 @@ from drawing import Hand, Kernel, end_kernel, execute
 
 from vgd_kernel.features.jobs.running.cache import key_of
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.notebook.drawn import drawable, keeping, ownership
+from vgd_kernel.notebook import base_flow
+from vgd_kernel.notebook.drawn import keeping, ownership
 from vgd_kernel.notebook.drawn.notebook import Cell, Notebook
 from vgd_kernel.papermill_engine import _excerpt
 
@@ -102,7 +103,7 @@ def in_another_front_end(monkeypatch, file):
 
 def unattended(monkeypatch, notebook, origin, source=SOURCE):
     end_kernel()
-    monkeypatch.setattr(drawable, "this_notebook", lambda: notebook)
+    monkeypatch.setattr(base_flow, "this_notebook", lambda: notebook)
     cell = Cell("", source, uuid4().hex, origin=origin, is_unattended=True)
     return execute(monkeypatch, cell, lambda: build(source))
 

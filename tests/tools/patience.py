@@ -29,11 +29,11 @@ END_LIMITS = (
 """For what stops or closes in good order."""
 
 ANSWERS = (
-    "vgd_kernel.notebook.calling.Calling.call",
-    "vgd_kernel.notebook.calling.Calling.acall",
-    "vgd_kernel.notebook.calling.Calling.map",
-    "vgd_kernel.notebook.calling.Calling.amap",
-    "vgd_kernel.notebook.answering.Answering.questions",
+    "vgd_kernel.notebook.live_run.LiveRun.call",
+    "vgd_kernel.notebook.live_run.LiveRun.acall",
+    "vgd_kernel.notebook.live_run.LiveRun.map",
+    "vgd_kernel.notebook.live_run.LiveRun.amap",
+    "vgd_kernel.notebook.base_run.BaseRun.questions",
     "vgd_kernel.notebook.live_run.LiveRun.wait",
     "vgd_kernel.notebook.messages.Messages.follow",
 )

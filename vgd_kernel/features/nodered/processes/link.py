@@ -13,6 +13,7 @@ from typing import Any, cast
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.contexts.encoding import decode, encode
 from vgd_kernel.system.rpc import PendingRequests, framed, take_frames
+from vgd_kernel.system.tasks import TaskSet
 
 logger = logging.getLogger(__name__)
 
@@ -40,7 +41,7 @@ class Link(asyncio.Protocol):
         self._transport: asyncio.Transport | None = None
         self._incoming = bytearray()
         self._pending = PendingRequests(first_number=0)
-        self._answering: set[asyncio.Task[None]] = set()
+        self._answering = TaskSet("process link")
 
     @property
     def is_ready(self) -> bool:
@@ -98,9 +99,7 @@ class Link(asyncio.Protocol):
             except Exception as error:  # noqa: BLE001 - raised in who asked
                 self.tell("!", number, f"{type(error).__name__}: {error}", None)
 
-        task = asyncio.ensure_future(answer())
-        self._answering.add(task)
-        task.add_done_callback(self._answering.discard)
+        self._answering.spawn(answer())
 
     def _answered(self, number: int, error: str, value: Any) -> None:
         self._pending.settle(number, value, LinkError(error) if error else None)
