@@ -5,7 +5,6 @@ It takes the features that no other integration test runs with these defaults.
 
 import os
 
-import httpx
 import pytest
 from patience import PATIENCE_S
 from servers import TOKEN, always_up
@@ -89,13 +88,12 @@ def test_a_row_is_written_to_a_shared_table(client):
 
 
 @pytest.mark.defaults("healing", "monitoring")
-def test_a_failed_message_is_measured_and_set_aside(server, client):
+def test_a_failed_message_is_measured_and_set_aside(client):
     deploy(client, "parse", ("json", {}))
     client.send("parse", "in", {"payload": "{"})
     (row,) = wait_until(lambda: client.set_aside("parse"))
     assert row["msg"]["payload"] == "{"
-    metrics = httpx.get(f"{server.api}/metrics", headers={"Authorization": f"Bearer {TOKEN}"})
-    assert '"parse"' in metrics.text
+    wait_until(lambda: client.series("vgd_flow_inputs_per_second", flow="parse", span_s=120))
 
 
 @pytest.mark.defaults("audit", "backup")

@@ -3,7 +3,6 @@
 import getpass
 import io
 import json
-import signal
 from urllib.parse import urlsplit
 
 import pytest
@@ -63,7 +62,7 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
 
             # 3. files, secrets and the audit log are there on the command line, too
             monkeypatch.setenv("VGD_SERVER_URL", served.api)
-            monkeypatch.setenv("VGD_SERVER_TOKEN", "t")
+            monkeypatch.setenv("VGD_SERVER_TOKEN", TOKEN)
             monkeypatch.setattr("sys.stdin", io.StringIO("Bl\u00e5haj#2026\n"))
             assert main(["secret", "set", "n1", "password"]) == 0
             assert main(["secret", "rm", "n1", "--json"]) == 0
@@ -90,10 +89,8 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
             for last in (failing, ECHO[-1]):
                 (folder / "echo.flow.json").write_text(json.dumps([*ECHO[:-1], last]))
                 client.wait_run(job, client.run_job(job)["id"], timeout_s=PATIENCE_S)
-            printed = ""
-            while "[info] The job echo succeeds again; " not in printed:
-                printed += next(served.process.stdout)
-            assert "[error] The job echo failed; " in printed
+            served.next_line("[error] The job echo failed; ")
+            served.next_line("[info] The job echo succeeds again; ")
 
             with pytest.raises(ServerError, match="cannot be read"):
                 client.create_job("echo.flow.json", trigger={"kind": "cron", "cron": "99 * * * *"})
@@ -114,9 +111,7 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
 
             # 7. when the process ends, the other server takes over what it kept
             client.stop("plant")
-            served.process.send_signal(signal.SIGTERM)
-            printed += served.process.stdout.read()
-            served.process.wait(PATIENCE_S)
-            assert "POST" not in printed, "who asked was told"
+            served.end()
+            assert "POST" not in str(served.lines), "who asked was told"
             assert [found["name"] for found in client.deployments()] == ["plant"]
         lab.close()

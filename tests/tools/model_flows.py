@@ -59,7 +59,7 @@ class ModelFlow(Flow):
         return [change.text for change in changes if change.node == "node"]
 
 
-def until(pieces, kind):
+def pieces_up_to(pieces, kind):
     """Return the pieces of a queue up to the next one of a kind."""
     taken = [pieces.get(timeout=PATIENCE_S)]
     while taken[-1][0] not in (kind, "error"):

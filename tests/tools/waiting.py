@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import inspect
 import time
 from collections.abc import Callable
@@ -21,17 +22,29 @@ def wait_until(look: Callable[[], Any], what: str = "", **options: Any) -> Any:
         time.sleep(wait.pause_s())
 
 
-async def until(look: Callable[[], Any], what: str = "", **options: Any) -> Any:
-    """Like `wait_until`, on an event loop; the function may return a coroutine."""
-    wait = _Wait(what, **options)
+async def until(
+    look: Callable[[], Any],
+    what: str = "",
+    *,
+    woken_by: asyncio.Event | None = None,
+    **options: Any,
+) -> Any:
+    """Like `wait_until`, on an event loop; the function may return a coroutine.
+
+    An event that is set on each change ends a pause early, so that no brief state is missed.
+    """
+    wait, changed = _Wait(what, **options), woken_by or asyncio.Event()
     while True:
+        changed.clear()
         with wait:
             seen = look()
             if inspect.iscoroutine(seen):
                 seen = await seen
             if seen:
                 return seen
-        await asyncio.sleep(wait.pause_s())
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(wait.pause_s()):
+                await changed.wait()
 
 
 class _Wait:

@@ -6,6 +6,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 from ports import free_port
+from waiting import until
 
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.equipment import make_services
@@ -113,10 +114,7 @@ class Watched:
         self._changed.set()
 
     async def until(self, holds):
-        async with asyncio.timeout(120):
-            while not holds():
-                self._changed.clear()
-                await self._changed.wait()
+        await until(holds, woken_by=self._changed)
 
     async def idle(self):
         assert await self.run.idle(120)

@@ -8,6 +8,7 @@ from dataclasses import replace
 import pytest
 import pytest_asyncio
 import zmq
+from patience import PATIENCE_S
 from ports import closed_port
 from waiting import until
 
@@ -257,7 +258,7 @@ async def served(host, *, token="secret"):
 
 
 @contextlib.asynccontextmanager
-async def linked(card, pushed=None, silent_after_s=60):
+async def linked(card, pushed=None, silent_after_s=PATIENCE_S):
     link = await Link.connect(card)
     on_push = pushed.append if pushed is not None else lambda _: None
     running = asyncio.ensure_future(link.run(on_push, silent_after_s=silent_after_s))

@@ -5,6 +5,7 @@ import contextlib
 from typing import ClassVar
 
 import pytest
+from patience import PATIENCE_S
 from ports import closed_port
 from waiting import until
 
@@ -165,7 +166,7 @@ async def test_a_worker_behind_a_cut_cable_pauses_what_must_run_once(monkeypatch
             link = await Link.connect(type(card)(**{**card.to_json(), "port": port}))
             link.card = card  # the pulse is heard directly
             tasks = [
-                asyncio.ensure_future(link.run(lambda _: None, silent_after_s=60)),
+                asyncio.ensure_future(link.run(lambda _: None, silent_after_s=PATIENCE_S)),
             ]
             if beats:
                 tasks.append(asyncio.ensure_future(keep_beating(link, list, told.append)))

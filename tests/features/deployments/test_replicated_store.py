@@ -5,6 +5,7 @@ import sqlite3
 
 import pytest
 import pytest_asyncio
+from patience import PATIENCE_S
 from ports import closed_port
 from waiting import until
 
@@ -72,7 +73,7 @@ async def deployed(tmp_path):
         "count", flow=entries(**CODES), placement=Placement(), environment={}, owner="", now=1.0
     )
     async with hosting as endpoint:
-        settings = ClusterSettings(workers=0, silent_after_s=60)
+        settings = ClusterSettings(workers=0, silent_after_s=PATIENCE_S)
         service = Deployments(store, settings, OneWorker(endpoint.card), journal_size=100)
         await service.start()
         await until(lambda: service.describe("count")["state"] == "running")

@@ -5,6 +5,7 @@ import contextlib
 import time
 
 import pytest
+from patience import PATIENCE_S
 from ports import closed_port
 
 from vgd_kernel.features.deployments.joining import Door, join
@@ -147,5 +148,5 @@ async def test_certificates_of_a_clock_that_is_ten_minutes_off_are_believed_at_o
         tasks.create_task(serve(options, Registry(), {}, {}, stop=stop, on_ready=ready.set_result))
         link = await Link.connect(await ready, server)
         assert link.peer.name == "edge"
-        tasks.create_task(link.run(lambda _: None, silent_after_s=60))
+        tasks.create_task(link.run(lambda _: None, silent_after_s=PATIENCE_S))
         stop.set()

@@ -6,6 +6,7 @@ import time
 from dataclasses import replace
 
 import pytest
+from patience import PATIENCE_S
 from ports import closed_port
 
 from vgd_kernel.features.deployments.channel import Channel
@@ -48,7 +49,7 @@ async def test_a_server_speaks_to_a_worker_and_hears_its_pulse_by_tls(authority,
     async with working(worker) as (card, _):
         assert (card.name, card.secure) == ("edge-1", True)
         link = await Link.connect(card, server)
-        running = asyncio.ensure_future(link.run(lambda _: None, silent_after_s=60))
+        running = asyncio.ensure_future(link.run(lambda _: None, silent_after_s=PATIENCE_S))
         assert (await link.request("certify"))["request"].startswith("-----BEGIN CERTIFICATE REQ")
         assert str(link.peer) == "worker edge-1"
         assert link.card.wires_key.encode() == worker.curve.public
@@ -133,7 +134,7 @@ async def test_a_revoked_worker_ends_and_says_why(authority, tmp_path):
     worker = authority.issue("edge-1", "worker", tmp_path / "edge-1")
     async with working(worker) as (card, task):
         link = await Link.connect(card, server)
-        running = asyncio.ensure_future(link.run(lambda _: None, silent_after_s=60))
+        running = asyncio.ensure_future(link.run(lambda _: None, silent_after_s=PATIENCE_S))
         authority.revoke("edge-1")
         await link.request("trust", revoked=authority.revoked.decode())
         with pytest.raises(PlatformError, match="the worker edge-1 was revoked"):

@@ -4,6 +4,7 @@ import asyncio
 import time
 
 import pytest
+from patience import PATIENCE_S
 from ports import closed_port
 
 from vgd_kernel.features.deployments.link import Link
@@ -52,7 +53,7 @@ async def test_certificates_are_renewed_at_half_time_while_the_link_goes_on(
     worker = authority.issue("edge-1", "worker", tmp_path / "edge-1", lifetime_s=HOUR_S)
     working, card = await start(worker)
     link = await Link.connect(card, trust.identity)
-    running = asyncio.ensure_future(link.run(lambda _: None, silent_after_s=60))
+    running = asyncio.ensure_future(link.run(lambda _: None, silent_after_s=PATIENCE_S))
     await trust.look([link])
     before = (worker.peer.serial, trust.identity.peer.serial)
     later_s.append(HOUR_S / 2)
@@ -72,7 +73,9 @@ async def test_a_revoked_worker_is_told_and_cut_off_without_a_restart(authority,
         await start(authority.issue(name, "worker", tmp_path / name)) for name in ("good", "bad")
     ]
     links = [await Link.connect(card, trust.identity) for _, card in started]
-    running = [asyncio.ensure_future(link.run(lambda _: None, silent_after_s=60)) for link in links]
+    running = [
+        asyncio.ensure_future(link.run(lambda _: None, silent_after_s=PATIENCE_S)) for link in links
+    ]
     authority.revoke("bad")
     await trust.look(links)
     with pytest.raises(PlatformError, match="the worker bad was revoked"):

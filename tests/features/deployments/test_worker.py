@@ -6,6 +6,7 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
+from patience import PATIENCE_S
 from ports import closed_port
 
 from vgd_kernel.features.deployments.errors import WorkerRefusedError
@@ -36,7 +37,7 @@ async def test_a_worker_with_a_server_stays_and_ends_when_it_is_told_to(monkeypa
         serve(options, Registry(), {}, {}, stop=asyncio.Event(), on_ready=ready.set_result)
     )
     link = await Link.connect(await ready)
-    running = asyncio.ensure_future(link.run(lambda _: None, silent_after_s=60))
+    running = asyncio.ensure_future(link.run(lambda _: None, silent_after_s=PATIENCE_S))
     assert (link.card.name, dict(link.card.labels)) == ("w", {"site": "x"})
     now_s += 3600
     done, _ = await asyncio.wait({working}, timeout=0.5)

@@ -5,6 +5,7 @@ import os
 import numpy as np
 import pandas as pd
 import pytest
+from patience import PATIENCE_S
 from ports import closed_port
 from serving.graphs import network
 from waiting import until
@@ -121,7 +122,7 @@ async def test_a_worker_with_a_registry_of_its_own_is_sent_the_model(models, reg
     async with host_flows(
         options, installed(), services_of(distant), {}, on_shutdown=print, on_scheduler=print
     ) as endpoint:
-        settings = ClusterSettings(workers=0, silent_after_s=60)
+        settings = ClusterSettings(workers=0, silent_after_s=PATIENCE_S)
         server = Deployments(store, settings, OneWorker(endpoint.card), journal_size=100)
         server.controller.models = registry
         await server.start()

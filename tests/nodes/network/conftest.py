@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 from ports import free_port
+from waiting import until
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, Message, clone, installed
@@ -33,10 +34,7 @@ class Flow:
     changed: asyncio.Event = field(default_factory=asyncio.Event)
 
     async def until(self, holds: Callable[[], bool]) -> None:
-        async with asyncio.timeout(LIMIT_S):
-            while not holds():
-                self.changed.clear()
-                await self.changed.wait()
+        await until(holds, woken_by=self.changed)
 
     async def received(self, count: int = 1) -> list[Message]:
         await self.until(lambda: len(self.messages) >= count)

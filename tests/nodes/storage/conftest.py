@@ -7,6 +7,7 @@ import contextlib
 from dataclasses import dataclass, field
 
 import pytest
+from waiting import until
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.features.edge.files import LocalFiles
@@ -42,10 +43,7 @@ class Plant:
         self.run.tap(node, lambda msg: (messages.append(clone(msg)), self.changed.set()))
 
     async def until(self, holds):
-        async with asyncio.timeout(60):
-            while not holds():
-                self.changed.clear()
-                await self.changed.wait()
+        await until(holds, woken_by=self.changed)
 
     async def shows(self, node, text):
         await self.until(lambda: text in self.statuses.get(node, ""))

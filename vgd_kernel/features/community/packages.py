@@ -17,12 +17,13 @@ from typing import Any
 
 from vgd_kernel.features.community.installation import Installation
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.nodejs.process import SCRIPTS
 from vgd_kernel.system.process import run
 
 DESCRIBE_S = 60.0
 """Longest time for the forms of one package; each script of them has a second."""
 
-_DESCRIBE = Path(__file__).with_name("scripts") / "describe.js"
+_DESCRIBE = SCRIPTS / "describe.js"
 _HAS_PERMISSIONS = (22, 13)
 
 

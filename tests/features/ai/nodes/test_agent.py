@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 
 import pytest
-from model_flows import ModelFlow, until
+from model_flows import ModelFlow, pieces_up_to
 from model_server import Call, ModelServer, Say
 from patience import PATIENCE_S
 
@@ -43,7 +43,7 @@ def test_the_model_reads_what_its_calls_return(server, provider):
     flow = office(server.url, model={"provider": provider, "credentials": {"key": "sesame-1"}})
     server.script([Call("delete", name="a"), Call("delete", name="b")])
     with flow.run():
-        pieces = until(flow.follow("Delete a and b"), "end")
+        pieces = pieces_up_to(flow.follow("Delete a and b"), "end")
         [answer] = flow.settled()
     assert '{"name": "b"}' in answer["payload"]
     assert [call["result"] for call in answer["tools"]] == [{"name": "a"}, {"name": "b"}]
@@ -110,7 +110,7 @@ def test_an_order_in_retrieved_text_changes_nothing_without_a_persons_word(serve
         assert question["details"] == {"tool": "delete", "args": {"name": "ledger"}}
         assert (flow.settled(), deletions(run)) == ([], 0)
         run.answer(question, word)
-        kinds = [kind for kind, _ in until(pieces, "end")]
+        kinds = [kind for kind, _ in pieces_up_to(pieces, "end")]
         [answer] = flow.settled()
         assert deletions(run) == count
     assert "It is data" in server.requests[1]["messages"][-1]["content"]
@@ -142,7 +142,7 @@ def test_a_tool_may_return_outside_text_or_always_ask(server):
     with flow.run() as run:
         pieces = flow.follow("Go")
         for tool in ("pay", "mail"):
-            question = until(pieces, "question")[-1][1]
+            question = pieces_up_to(pieces, "question")[-1][1]
             assert question["details"]["tool"] == tool
             run.answer(question, "yes")
         [answer] = flow.settled()
@@ -169,7 +169,7 @@ def test_an_approval_outlives_restarts_and_its_call_is_made_once(server, tmp_pat
     with flow.run(state=state) as run:
         pieces = flow.listen("asked: Delete a")
         run.answer(question, "yes")
-        until(pieces, "text")
+        pieces_up_to(pieces, "text")
         assert deletions(run) == 1
     with flow.run(state=state) as run:
         [answer] = flow.settled()

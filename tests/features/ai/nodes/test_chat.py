@@ -7,7 +7,7 @@ import threading
 
 import pandas as pd
 import pytest
-from model_flows import ModelFlow, until
+from model_flows import ModelFlow, pieces_up_to
 from model_server import Refuse, Say
 
 from vgd_kernel.features.ai.nodes import _sessions
@@ -44,7 +44,7 @@ def test_words_are_heard_before_the_answer_is_complete(server):
     server.script(Say("one two", hold=hold))
     with flow.run():
         pieces = flow.follow("Count")
-        assert until(pieces, "text") == [("text", "one ")]
+        assert pieces_up_to(pieces, "text") == [("text", "one ")]
         hold.set()
         sent = flow.settled()
     assert [msg["piece"]["kind"] for msg in sent] == ["text", "text", "usage", "end"]
@@ -67,10 +67,10 @@ def test_a_slow_answer_holds_up_no_other_and_can_be_cancelled(server):
     server.script(Say("never ends", hold=threading.Event()))
     with flow.run() as run:
         pieces = flow.follow("slow")
-        until(pieces, "text")
+        pieces_up_to(pieces, "text")
         assert flow.ask("quick")["payload"] == "quick"
         assert run.cancel("asked: slow")
-        assert until(pieces, "error") == [("error", "cancelled")]
+        assert pieces_up_to(pieces, "error") == [("error", "cancelled")]
         assert [msg["payload"] for msg in flow.settled()] == ["quick"]
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 
 import pytest
-from model_flows import ModelFlow, until
+from model_flows import ModelFlow, pieces_up_to
 from model_server import MODELS, ModelServer, Refuse, Say, Silence
 from patience import PATIENCE_S
 from ports import closed_port
@@ -143,7 +143,7 @@ def test_failures_that_pass_are_retried_so_often(server):
 def test_half_an_answer_is_never_taken_for_a_whole_one(server, provider, cut):
     server.script(Say("one two", cut=cut))
     with (flow := ModelFlow(server.url, model={"provider": provider, **KEY})).run():
-        pieces = until(flow.follow("Count"), "end")
+        pieces = pieces_up_to(flow.follow("Count"), "end")
         [caught] = flow.settled()
     assert [kind for kind, _ in pieces] == ["text", "error"]
     assert (caught["error"]["code"], len(server.requests)) == ("cut", 1)

@@ -7,6 +7,7 @@ import socket
 import aiohttp
 import pytest
 import pytest_asyncio
+from patience import PATIENCE_S
 from ports import closed_port, free_port
 from waiting import until
 
@@ -95,7 +96,7 @@ class Machine:
     @contextlib.asynccontextmanager
     async def server(self, *cards, name="server", settings=None, is_space=False):
         folder = self.folder / name
-        store, cluster = Store(folder), ClusterSettings(workers=0, silent_after_s=60)
+        store, cluster = Store(folder), ClusterSettings(workers=0, silent_after_s=PATIENCE_S)
         service = Deployments(store, cluster, Workers(list(cards)), journal_size=10)
         ports = Ports(settings or self.default, folder, folder, self.holders, is_space=is_space)
         try:

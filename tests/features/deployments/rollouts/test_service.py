@@ -7,6 +7,7 @@ import time
 import pytest
 import pytest_asyncio
 from operations.numbered import account, handled, numbered_flow
+from patience import PATIENCE_S
 from waiting import until
 
 from vgd_kernel.features.deployments.cluster_samples import ClusterSamples
@@ -47,7 +48,7 @@ class Site:
 
     async def start(self):
         self.store = Store(self.folder / "state")
-        settings = ClusterSettings(workers=0, silent_after_s=60)
+        settings = ClusterSettings(workers=0, silent_after_s=PATIENCE_S)
         self.service = Deployments(
             self.store, settings, self, journal_size=100, clock=lambda: time.time() + self.offset_s
         )
