@@ -8,13 +8,14 @@ import { Icon } from './icons.js';
 import { PaletteItem } from './palette/PaletteItem.js';
 import { usePreferences } from './palette/preferences.js';
 import { rememberedIds, rememberIds } from './remembered.js';
+import { renderSlot, SLOTS } from './slots.js';
 
 const CLOSED = 'palette-closed';
 const FAVOURITES = 'favourites';
 const RECENT = 'recently used';
 
 export function PalettePanel(): JSX.Element {
-  const { palette, actions, host, ui } = useEditor();
+  const { palette, actions } = useEditor();
   const [search, setSearch] = useState('');
   const [closed, setClosed] = useState(() => rememberedIds(CLOSED));
   const { favourites, recent } = usePreferences();
@@ -101,19 +102,7 @@ export function PalettePanel(): JSX.Element {
           </p>
         ) : null}
       </div>
-      {host.readOnly === undefined ? (
-        <button
-          type="button"
-          className="vgd-palette-more"
-          data-testid="palette-more"
-          onClick={() => {
-            ui.set({ dialog: { kind: 'packages' } });
-          }}
-        >
-          <Icon name="package" size={14} />
-          Community nodes
-        </button>
-      ) : null}
+      {renderSlot(SLOTS.paletteFooters, {})}
     </aside>
   );
 }

@@ -27,7 +27,6 @@ from vgd_kernel.features.community.codec import Codec
 from vgd_kernel.services.nodejs.channel import Channel, selector_of
 from vgd_kernel.services.nodejs.executable import NodeJs
 from vgd_kernel.system.process import PIPE, STDOUT, describe_exit, kill_group, lifeline, spawn
-from vgd_kernel.system.retry import backoff_s
 
 logger = logging.getLogger(__name__)
 
@@ -324,9 +323,4 @@ class NodeProcess:
         self.ended.set_result(Ending(self._kill_reason or reason, self._is_hung, output))
 
 
-def restart_delay_s(failures: int) -> float:
-    """Return how long to wait before a restart, after so many ends in quick succession."""
-    return 0.0 if failures <= 3 else backoff_s(failures - 4, 1.0, 30.0)
-
-
-__all__ = ("SCRIPTS", "Ending", "Handlers", "Launch", "NodeProcess", "restart_delay_s")
+__all__ = ("SCRIPTS", "Ending", "Handlers", "Launch", "NodeProcess")

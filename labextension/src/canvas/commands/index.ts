@@ -1,8 +1,7 @@
-/** All commands of the editor. A new one joins the table of its subject, or a new table here. */
+/** All commands of the editor. A new one joins the table of its subject, or of its feature. */
 
-import { COMMUNITY } from '../community/commands.js';
-import { panelCommands } from '../panels/index.js';
-import type { EditorCommand, MenuPlace, Scope } from './command.js';
+import type { EditorCommand, Scope } from './command.js';
+import type { MenuPlace } from '../ui.js';
 import { sectionsOf, type MenuSection } from './menus.js';
 import { ARRANGE } from './arrange.js';
 import { CLIPBOARD } from './clipboard.js';
@@ -11,7 +10,6 @@ import { FLOW } from './flow.js';
 import { GROUP_COMMANDS } from './groups.js';
 import { DEBUGGING } from './debugging.js';
 import { LOOK } from './look.js';
-import { OFFER_COMMANDS } from './offers.js';
 import { RUN } from './run.js';
 import { SELECT } from './select.js';
 import { SUBFLOW_COMMANDS } from './subflows.js';
@@ -20,8 +18,9 @@ import { WIRES } from './wires.js';
 import { REGION_COMMANDS } from './regions.js';
 import { VIEW } from './view.js';
 import { WATCH } from './watch.js';
+import { PANELS, type PanelSpec } from '../panels/index.js';
 
-export const COMMANDS: readonly EditorCommand[] = [
+export const COMMANDS: EditorCommand[] = [
   ...RUN,
   ...LOOK,
   ...EDIT,
@@ -33,33 +32,42 @@ export const COMMANDS: readonly EditorCommand[] = [
   ...SUBFLOW_COMMANDS,
   ...TAB_COMMANDS,
   ...FLOW,
-  ...OFFER_COMMANDS,
-  ...COMMUNITY,
   ...VIEW,
   ...REGION_COMMANDS,
   ...DEBUGGING,
   ...WATCH,
-  ...panelCommands()
+  ...PANELS.map(panelCommand)
 ];
-
-const BY_ID = new Map(COMMANDS.map(command => [command.id, command]));
-const BY_KEY = new Map(
-  COMMANDS.flatMap(command => (command.keys ?? []).map(chord => [chord, command] as const))
-);
 
 /** The command of an id that stands in this code. */
 export function commandOf(id: string): EditorCommand {
-  const command = BY_ID.get(id);
-  if (!command) throw new Error(`No command "${id}"; expected one of ${[...BY_ID.keys()].join()}.`);
+  const command = COMMANDS.find(each => each.id === id);
+  if (!command)
+    throw new Error(`No command "${id}"; expected one of ${COMMANDS.map(each => each.id).join()}.`);
   return command;
 }
 
 /** The command of a key chord such as `Mod+Shift+Z`. */
 export function commandOfKey(chord: string): EditorCommand | undefined {
-  return BY_KEY.get(chord);
+  return COMMANDS.find(({ keys }) => keys?.includes(chord));
 }
 
 /** What the context menu of a place offers. */
 export function menuOf(place: MenuPlace, scope: Scope): MenuSection[] {
   return sectionsOf(COMMANDS, place, scope);
+}
+
+/** The command that toggles a panel. */
+export function panelCommand({ id, label, icon, keys }: PanelSpec): EditorCommand {
+  return {
+    ...(keys ? { keys } : {}),
+    id,
+    label,
+    group: 'View',
+    icon,
+    toggled: ({ ui }) => ui.panel === id,
+    run: ({ ui }) => {
+      ui.set({ panel: ui.panel === id ? null : id });
+    }
+  };
 }

@@ -1,8 +1,6 @@
-/** Commands that run the flow, here or on the cluster. */
+/** Commands that run and stop the flow. */
 
-import { deployChecked } from '../deploying.js';
 import { afterForms } from '../form/openForms.js';
-import { schedule } from '../scheduling.js';
 import type { EditorCommand } from './command.js';
 
 export const RUN: readonly EditorCommand[] = [
@@ -14,6 +12,7 @@ export const RUN: readonly EditorCommand[] = [
     },
     group: 'Run',
     icon: 'run',
+    button: { text: 'Run', tone: 'accent', priority: Infinity, appliesEditsTo: 'kernel' },
     keys: ['Mod+Enter'],
     offered: ({ host }) => host.capabilities.run,
     run: scope => {
@@ -23,45 +22,12 @@ export const RUN: readonly EditorCommand[] = [
     }
   },
   {
-    id: 'deploy',
-    label: 'Deploy this flow: the platform keeps it running',
-    group: 'Run',
-    icon: 'deploy',
-    offered: ({ host }) => host.capabilities.deploy,
-    run: scope => {
-      deployChecked(scope, () => {
-        scope.host.deploy();
-      });
-    }
-  },
-  {
-    id: 'deploy-to',
-    label: 'Deploy with rollout and placement …',
-    group: 'Flow',
-    icon: 'flask',
-    menus: ['pane', 'tab'],
-    offered: ({ host }) => host.capabilities.deploy && host.placing !== undefined,
-    run: ({ ui }) => {
-      ui.set({ dialog: { kind: 'deploy' } });
-    }
-  },
-  {
-    id: 'schedule',
-    label: 'Schedule …',
-    group: 'Flow',
-    icon: 'clock',
-    menus: ['pane', 'tab'],
-    offered: ({ host }) => host.schedule !== undefined && host.capabilities.schedule !== false,
-    run: scope => {
-      afterForms(scope, () => void schedule(scope));
-    }
-  },
-  {
     id: 'stop',
     label: ({ live }) =>
       live.state().where === 'deployment' ? 'Stop the deployment' : 'Stop the run',
     group: 'Run',
     icon: 'stop',
+    button: { tone: 'danger', priority: Infinity },
     offered: ({ host }) => host.capabilities.stop,
     enabled: ({ live }) => live.state().running,
     run: ({ host }) => {
