@@ -11,12 +11,18 @@ import type { Json, JsonObject } from '../model/entry.js';
 import { parseFrame } from '../model/frames.js';
 import type { Presence } from '../model/presence.js';
 import type { History } from '../model/revisions/history.js';
-import { DeploymentHost, type DeploymentOptions } from './deployment.js';
 import type { EditWatch } from './editWatch.js';
 import { KernelRun } from './kernelRun.js';
 import { reasonOf } from '../model/reason.js';
+import {
+  createDeployer,
+  isKernelQuestion,
+  serverQuestion,
+  type Deployer,
+  type DeployerOptions
+} from './features.js';
 
-export interface DocumentOptions extends Omit<DeploymentOptions, 'isHidden' | 'isEdited'> {
+export interface DocumentOptions extends Omit<DeployerOptions, 'isHidden' | 'isEdited'> {
   readonly sessions: Session.IManager;
   readonly edits: EditWatch;
   readonly history: History;
@@ -30,11 +36,8 @@ export interface DocumentOptions extends Omit<DeploymentOptions, 'isHidden' | 'i
 /** Questions that need the flow as it is, but no run. */
 const ABOUT_FLOW = /^(tests|pin)\./;
 
-/** Questions of forms about tables, which the kernel answers even while the flow is deployed. */
-const ABOUT_TABLES = 'table.';
-
 /** Questions that the server answers. */
-const OF_SERVER = /^(editor|packages)\./;
+const OF_SERVER = 'editor.';
 
 const TRYING: Partial<Capabilities> = { run: true, parts: true, test: true };
 
@@ -46,14 +49,14 @@ export class DocumentHost implements Host {
   readonly history: History;
   readonly presence: Presence;
   readonly placing: Placing;
-  private readonly deployment: DeploymentHost;
+  readonly deployment: Deployer;
   private readonly kernel: KernelRun;
   private running = false;
 
   constructor(private readonly options: DocumentOptions) {
     this.history = options.history;
     this.presence = options.presence;
-    this.deployment = new DeploymentHost({
+    this.deployment = createDeployer({
       ...options,
       source: () => options.path(),
       isHidden: () => this.running,
@@ -130,9 +133,10 @@ export class DocumentHost implements Host {
   }
 
   ask(question: string, args: JsonObject = {}): Promise<Json> {
-    if (OF_SERVER.test(question)) return this.deployment.ask(question, args);
+    if (question.startsWith(OF_SERVER) || serverQuestion(question))
+      return this.deployment.ask(question, args);
     if (ABOUT_FLOW.test(question)) return this.kernel.ask(question, args, true);
-    if (question.startsWith(ABOUT_TABLES)) return this.kernel.ask(question, args, false);
+    if (isKernelQuestion(question)) return this.kernel.ask(question, args, false);
     if (this.isDeployed()) return this.deployment.ask(question, args);
     return this.kernel.ask(question, args, false);
   }

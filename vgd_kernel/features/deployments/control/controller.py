@@ -49,9 +49,9 @@ from vgd_kernel.features.deployments.vitals import Vitals, keep_beating
 from vgd_kernel.model.errors import WorkerLostError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.services.cluster.card import WorkerCard
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.store import Store
+from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.trust import Trust
@@ -249,9 +249,7 @@ class Controller:
                 partial(self._on_push, address), silent_after_s=self._silent_after_s
             )
         finally:
-            for task in tasks:
-                task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+            await cancel_and_wait(*tasks, ignore_errors=True)
             heard_s = self.vitals.pop(address).heard_s
         del self.links[address]
         self.on_link(address, None)

@@ -1,32 +1,23 @@
 /** The parts (tabs) of the form of an entry: which there are depends on what the entry is. */
 
-import type { ComponentType } from 'react';
-import { isObject, tabOf, textOf, type Entry } from '../../../model/entry.js';
+import { isObject, textOf, type Entry } from '../../../model/entry.js';
 import type { FlowSnapshot } from '../../../model/flow.js';
 import type { Palette } from '../../../model/palette.js';
 import { formFields, type Field } from '../../../model/schema.js';
 import { validateForm, type Findings } from '../../../model/validate.js';
-import type { Draft, PartProps } from '../NodeForm.js';
 import { Appearance } from './Appearance.js';
 import { Description } from './Description.js';
 import { Environment } from './Environment.js';
 import { groupPart } from './Group.js';
 import { instancePart } from './Instance.js';
-import { placementPart } from './Placement.js';
 import { propertiesPart } from './Properties.js';
 import { rawPart } from './Raw.js';
 import { SubflowInputs } from './SubflowInputs.js';
 import { subflowPart } from './Subflow.js';
 import { tabPart } from './Tab.js';
 import { reasonOf } from '../../../model/reason.js';
-
-export interface FormPart {
-  readonly id: string;
-  readonly title: string;
-  readonly Body: ComponentType<PartProps>;
-  /** What is wrong, by path. */
-  readonly check: (values: Draft) => Findings;
-}
+import type { FormPart } from '../form.js';
+import { SLOTS } from '../../slots.js';
 
 const NOTHING: Findings = new Map();
 const fine = (): Findings => NOTHING;
@@ -52,11 +43,12 @@ const appearance: FormPart = {
 const inputs: FormPart = { id: 'inputs', title: 'Inputs', Body: SubflowInputs, check: fine };
 
 export function partsOf(entry: Entry, palette: Palette, snapshot: FlowSnapshot): FormPart[] {
+  const added = SLOTS.formParts.filter(part => part.appliesTo(entry, snapshot));
   switch (entry.type) {
     case 'tab':
-      return [tabPart, environment, description, placementPart];
+      return [tabPart, environment, description, ...added];
     case 'group':
-      return [groupPart, environment, ...placing(entry, snapshot)];
+      return [groupPart, environment, ...added];
     case 'subflow':
       return [subflowPart, inputs, description, appearance];
   }
@@ -66,7 +58,7 @@ export function partsOf(entry: Entry, palette: Palette, snapshot: FlowSnapshot):
       subflow ? instancePart(subflow) : rawPart('Its subflow is not in this flow.'),
       description,
       appearance,
-      ...placing(entry, snapshot)
+      ...added
     ];
   }
   const type = palette.get(entry.type);
@@ -74,12 +66,7 @@ export function partsOf(entry: Entry, palette: Palette, snapshot: FlowSnapshot):
   const schema = readSchema(type.schema);
   if (!schema.fields) return [rawPart(schema.broken)];
   const parts = [propertiesPart(schema.fields, type), description];
-  return type.config ? parts : [...parts, appearance, ...placing(entry, snapshot)];
-}
-
-/** Instances of subflows run as a whole: what stands inside has no place of its own. */
-function placing(entry: Entry, snapshot: FlowSnapshot): FormPart[] {
-  return snapshot.byId.get(tabOf(entry))?.type === 'subflow' ? [] : [placementPart];
+  return type.config ? parts : [...parts, appearance, ...added];
 }
 
 const cache = new WeakMap<object, { fields: Field[] | null; broken: string }>();

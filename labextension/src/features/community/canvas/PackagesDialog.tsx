@@ -1,0 +1,376 @@
+/** The palette manager: what the flow lacks, what is installed, and a search of the registry. */
+
+import { useEffect, useMemo, useState, type JSX, type ReactNode } from 'react';
+import { neededPackages, parsePackages, type Package } from '../model/community.js';
+import { isObject, textOf } from '../../../model/entry.js';
+import { reasonOf } from '../../../model/reason.js';
+import { useEditor, useSnapshot } from '../../../canvas/context.js';
+import { Dialog } from '../../../canvas/dialog/Dialog.js';
+import { Icon } from '../../../canvas/icons.js';
+import { announcePalette } from './events.js';
+import { InstallationState } from './InstallationState.js';
+import { useInstalling, type Installing } from './installing.js';
+import { useAnswer, type Answer } from './useAnswer.js';
+import type { Scope } from '../../../canvas/commands/command.js';
+import type { Ui } from '../../../canvas/ui.js';
+
+function PackagesDialog(): JSX.Element {
+  const { host, ui, store, palette, scope } = useEditor();
+  const { entries } = useSnapshot(store);
+  const installing = useInstalling();
+  const [text, setText] = useState('');
+  const [searched, setSearched] = useState('');
+  const [inSpace, setInSpace] = useState(false);
+  const [removing, setRemoving] = useState('');
+  const [removal, setRemoval] = useState({ failed: '' });
+  const place = useMemo(() => (inSpace ? { space: true } : {}), [inSpace]);
+  const changes = useMemo(() => [installing.isRunning, removal], [installing.isRunning, removal]);
+  const list = useAnswer('list', place, changes);
+  const installed = parsePackages(list.value?.['packages']);
+  const needed = neededPackages(entries, palette);
+  const lacking = inSpace ? [] : needed.packages;
+  const details = useAnswer('details', lacking.length > 0 ? { packages: lacking } : null);
+  const hits = useAnswer('search', searched ? { text: searched, ...place } : null);
+  const other = list.value?.['installation'];
+  useEffect(announcePalette, []); // a terminal may have installed something
+  useEffect(() => {
+    if (isObject(other) && other['state'] === 'running') {
+      void installing.follow(host, 'progress', {}, place); // begun on another page
+    }
+  }, [other, installing, host, place]);
+
+  const close = (): void => {
+    ui.set({ dialog: null });
+  };
+  const search = (words: string): void => {
+    setText(words);
+    setSearched(words.trim());
+  };
+  const add = ({ name, version }: Package, scripts = false): void => {
+    const packages = [version ? `${name}@${version}` : name];
+    if (!scripts && lacking.includes(name)) void installForFlow(scope, installing, packages);
+    else void installing.follow(host, 'add', { packages, scripts }, place);
+  };
+  const remove = async (name: string): Promise<void> => {
+    try {
+      await host.ask('packages.remove', { name, ...place });
+      installing.show(null);
+      setRemoval({ failed: '' });
+      announcePalette();
+    } catch (error) {
+      setRemoval({ failed: reasonOf(error) });
+    }
+    setRemoving('');
+  };
+  const button = (label: string, name: string, onClick: () => void): JSX.Element => (
+    <button
+      type="button"
+      className="vgd-button"
+      aria-label={`${label}: ${name}`}
+      disabled={installing.isRunning}
+      onClick={onClick}
+    >
+      {label}
+    </button>
+  );
+  const offer = (facts: Package): JSX.Element => {
+    const own = installed.find(({ name }) => name === facts.name);
+    const isThere = own && (own.version === facts.version || !facts.version);
+    return (
+      <PackageRow key={facts.name} facts={facts}>
+        {isThere ? <small>Installed</small> : null}
+        {isThere || facts.problem
+          ? null
+          : button(own ? `Replace ${own.version}` : 'Install', facts.name, () => {
+              add(facts);
+            })}
+      </PackageRow>
+    );
+  };
+  const own = (facts: Package): JSX.Element => {
+    const { name } = facts;
+    const uses = entries.filter(({ type }) => palette.get(type)?.package === name).length;
+    const onScripts = (): void => {
+      add(facts, true);
+    };
+    return (
+      <PackageRow
+        key={name}
+        facts={facts}
+        onScripts={list.value?.['mayRunScripts'] === true ? onScripts : undefined}
+      >
+        {uses > 0 && !inSpace ? <small>{uses} in this flow</small> : null}
+        {button(removing === name ? 'Really remove' : 'Remove', name, () => {
+          if (removing === name) void remove(name);
+          else setRemoving(name);
+        })}
+      </PackageRow>
+    );
+  };
+
+  return (
+    <Dialog
+      title="Community nodes"
+      testId="packages-dialog"
+      onClose={close}
+      foot={
+        <>
+          <small className="vgd-packages-foot">
+            Packages come from npm, and their code runs with your rights.
+          </small>
+          <button type="button" className="vgd-button" onClick={close}>
+            Close
+          </button>
+        </>
+      }
+    >
+      <form
+        className="vgd-package-search"
+        onSubmit={event => {
+          event.preventDefault();
+          search(text);
+        }}
+      >
+        <label className="vgd-search">
+          <Icon name="search" size={14} />
+          <input
+            type="search"
+            data-autofocus
+            aria-label="Search npm"
+            placeholder="A word, a node type or a package name"
+            data-testid="packages-search"
+            value={text}
+            onChange={({ target }) => {
+              (target.value ? setText : search)(target.value);
+            }}
+          />
+        </label>
+        <button type="submit" className="vgd-button">
+          Search
+        </button>
+      </form>
+      {inSpace || list.value?.['hasSpace'] === true ? (
+        <label className="vgd-enable">
+          <input
+            type="checkbox"
+            role="switch"
+            checked={inSpace}
+            onChange={({ target }) => {
+              setInSpace(target.checked);
+            }}
+          />
+          Manage the packages of my space, where deployments run
+        </label>
+      ) : null}
+      <InstallationState />
+      {removal.failed ? (
+        <p className="vgd-finding" role="alert">
+          {removal.failed}
+        </p>
+      ) : null}
+      {searched ? (
+        <Packages title="On npm" answer={hits} none="No package was found." row={offer} />
+      ) : null}
+      {!searched && lacking.length > 0 ? (
+        <Packages title="Needed by this flow" answer={details} none="" row={offer} />
+      ) : null}
+      {!searched && needed.types.length > 0 ? (
+        <p className="vgd-quiet vgd-unknown-types">
+          No well-known package has these node types. Search for:
+          {needed.types.map(type => (
+            <button
+              key={type}
+              type="button"
+              className="vgd-link"
+              onClick={() => {
+                search(type);
+              }}
+            >
+              {type}
+            </button>
+          ))}
+        </p>
+      ) : null}
+      {searched ? null : (
+        <Packages title="Installed" answer={list} none="No package is installed yet." row={own} />
+      )}
+    </Dialog>
+  );
+}
+
+function Packages(props: {
+  readonly title: string;
+  readonly answer: Answer;
+  readonly none: string;
+  readonly row: (facts: Package) => ReactNode;
+}): JSX.Element {
+  const { value, failed } = props.answer;
+  const packages = parsePackages(value?.['packages']);
+  const notes = [packages.length === 0 ? props.none : '', textOf(value?.['note'])];
+  return (
+    <section className="vgd-packages" aria-label={props.title}>
+      <h3>{props.title}</h3>
+      <ul>{packages.map(props.row)}</ul>
+      <p className={failed ? 'vgd-finding' : 'vgd-quiet'} role="status">
+        {failed || (value ? notes.join(' ').trim() : 'Loading…')}
+      </p>
+    </section>
+  );
+}
+
+/** One package in the palette manager: its facts, and what can be done with it. */
+function PackageRow(props: {
+  readonly facts: Package;
+  /** Its buttons. */
+  readonly children: ReactNode;
+  /** Runs the scripts that were skipped; absent where that is not allowed. */
+  readonly onScripts?: (() => void) | undefined;
+}): JSX.Element {
+  const { name, version, description, licence, weekly, needs, skippedScripts } = props.facts;
+  const warning = props.facts.deprecated && `Deprecated: ${props.facts.deprecated}`;
+  const notes = [
+    version && (licence || 'no licence named'),
+    weekly === null ? '' : `${weekly.toLocaleString('en')} downloads a week`,
+    needs.length > 0 ? `needs ${needs.join(', ')}` : ''
+  ];
+  return (
+    <li className="vgd-package" data-testid={`package-${name}`}>
+      <div>
+        <strong>{name}</strong> <small>{version}</small>
+        <p>{description}</p>
+        <small>{notes.filter(Boolean).join(' · ')}</small>
+        {props.facts.problem || warning ? (
+          <p className="vgd-finding">{props.facts.problem || warning}</p>
+        ) : null}
+        {skippedScripts.length > 0 ? (
+          <details>
+            <summary>Its install scripts were not run</summary>
+            <pre>{skippedScripts.join('\n')}</pre>
+            {props.onScripts ? (
+              <button type="button" className="vgd-button" onClick={props.onScripts}>
+                Run these scripts with my rights
+              </button>
+            ) : (
+              <small>The administrator does not allow install scripts.</small>
+            )}
+          </details>
+        ) : null}
+      </div>
+      {props.children}
+    </li>
+  );
+}
+
+// Over the stage: the packages that the flow lacks, and one button that installs them.
+
+export function MissingPackages(): JSX.Element | null {
+  const { store, palette, waiting, host, ui, scope } = useEditor();
+  const { entries } = useSnapshot(store);
+  const installing = useInstalling();
+  const [dismissed, setDismissed] = useState('');
+  const { packages } = useMemo(() => neededPackages(entries, palette), [entries, palette]);
+  if (waiting || host.readOnly !== undefined || ui.dialog) return null;
+  if (installing.isRunning) {
+    return (
+      <div className="vgd-message">
+        <InstallationState />
+      </div>
+    );
+  }
+  const arrived = new Set(installing.status?.installed.map(({ name }) => name));
+  const lacking = packages.filter(name => !arrived.has(name)); // their types may be on their way
+  if (lacking.length === 0 || lacking.join() === dismissed) return null;
+  return (
+    <div className="vgd-message vgd-missing" data-level="warn" data-testid="missing-packages">
+      <div>
+        <span role="status">
+          This flow needs {lacking.length === 1 ? 'a package' : `${lacking.length} packages`} from
+          npm, whose code will run with your rights:
+        </span>
+        <ul>
+          {lacking.map(name => (
+            <li key={name}>{name}</li>
+          ))}
+        </ul>
+        <InstallationState />
+      </div>
+      <button
+        type="button"
+        className="vgd-button"
+        data-testid="missing-details"
+        onClick={() => {
+          openPackages(ui);
+        }}
+      >
+        Details
+      </button>
+      <button
+        type="button"
+        className="vgd-button vgd-button-primary"
+        data-testid="missing-install"
+        onClick={() => void installForFlow(scope, installing, lacking)}
+      >
+        Install
+      </button>
+      <button
+        type="button"
+        className="vgd-tool"
+        aria-label="Dismiss"
+        onClick={() => {
+          setDismissed(lacking.join());
+        }}
+      >
+        <Icon name="close" size={12} />
+      </button>
+    </div>
+  );
+}
+
+/** Installs what a flow lacks; a run in the kernel then takes the nodes that it had left out. */
+async function installForFlow(
+  scope: () => Scope,
+  installing: Installing,
+  packages: readonly string[]
+): Promise<void> {
+  const status = await installing.follow(scope().host, 'add', { packages: [...packages] });
+  if (!status || status.installed.length === 0) return;
+  const { host, live, ui } = scope();
+  const { running, where } = live.state();
+  if (running && where === 'kernel') host.run();
+  const count = status.installed.length;
+  const text = `${count === 1 ? 'One package' : `${count} packages`} installed.`;
+  const scripted = status.installed.filter(each => each.skippedScripts.length > 0);
+  if (scripted.length > 0) {
+    const names = scripted.map(({ name }) => name).join(', ');
+    const run = (): void => {
+      openPackages(ui);
+    };
+    const skipped = `The install scripts of ${names} were not run; most packages work without.`;
+    live.say('warn', `${text} ${skipped}`, { label: 'Review', run });
+  } else if (running && where === 'deployment') {
+    live.say('info', `${text} Deploy the flow again to start their nodes.`);
+  } else {
+    live.say('info', text);
+  }
+}
+
+export function openPackages(ui: Ui): void {
+  ui.set({ dialog: { kind: 'feature', render: () => <PackagesDialog /> } });
+}
+
+export function PackagesButton(): JSX.Element | null {
+  const { host, ui } = useEditor();
+  return host.readOnly === undefined ? (
+    <button
+      type="button"
+      className="vgd-palette-more"
+      data-testid="palette-more"
+      onClick={() => {
+        openPackages(ui);
+      }}
+    >
+      <Icon name="package" size={14} />
+      Community nodes
+    </button>
+  ) : null;
+}

@@ -1,0 +1,253 @@
+/** Fields that know the table: columns and values to choose, expressions, guesses, files. */
+
+import { useContext, useEffect, useMemo, useState, type JSX } from 'react';
+import { typedText, wiresOf } from '../../../model/entry.js';
+import { nodeLabel } from '../../../model/labels.js';
+import { completeExpression, tableOf, type Column } from '../model/tables.js';
+import { useEditor, useSnapshot } from '../../../canvas/context.js';
+import { CodeText } from '../../../canvas/form/CodeText.js';
+import { useForm } from '../../../canvas/form/form.js';
+import { SelectInput, TextInput, type InputProps } from '../../../canvas/form/inputs.js';
+import { TextsInput } from '../../../canvas/form/PairsInput.js';
+import { PreviewContext } from './usePreview.js';
+import type { FeatureControlProps } from '../../../canvas/form/Fields.js';
+
+type TableInputProps = FeatureControlProps<'table'>;
+
+/** While no table is known, names and values are typed. */
+export function TableInput(props: TableInputProps): JSX.Element {
+  const { field, value, draft, onChange } = props;
+  const table = tableOf(useContext(PreviewContext), field.table);
+  const columns = table?.columns ?? [];
+  const fitting = columns.filter(({ type }) => !field.types[0] || field.types.includes(type));
+  const counts = Object.entries(table?.values ?? {}).find(([of]) => of === draft[field.of]);
+  const values = (counts?.[1] ?? []).map(([text, count]): Option => [text, `${count}×`]);
+  switch (field.widget) {
+    case 'column': {
+      if (!table) return <TextInput {...props} placeholder={field.empty} />;
+      const choices = fitting.map(column => ({
+        value: column.name,
+        label: `${column.name}  ·  ${factsOf(column)}`
+      }));
+      const none = { value: '', label: `(${field.empty || 'choose'})` };
+      return <SelectInput {...props} open choices={[none, ...choices]} />;
+    }
+    case 'columns': {
+      // a field that was a text before there were lists stays one
+      const isText = typeof field.initial === 'string';
+      if (!table) return isText ? <TextInput {...props} /> : <TextsInput {...props} />;
+      const names = typeof value === 'string' ? value.split(',').map(name => name.trim()) : value;
+      return (
+        <Checks
+          {...props}
+          value={Array.isArray(names) ? names.filter(Boolean) : []}
+          options={fitting.map(column => [column.name, factsOf(column)])}
+          empty={field.empty}
+          onChange={chosen => {
+            onChange(isText && !chosen.join('').includes(',') ? chosen.join(', ') : chosen);
+          }}
+        />
+      );
+    }
+    case 'value':
+      return <Suggesting {...props} options={values} />;
+    case 'values':
+      if (!counts) return <TextsInput {...props} />;
+      return <Checks {...props} options={values} empty={field.empty} isOpen />;
+    case 'expression':
+      return <Expression {...props} columns={columns} />;
+    case 'guessed':
+      return <Guessed {...props} />;
+    case 'file':
+      return <FilePath {...props} />;
+    case 'sender':
+      return <Sender {...props} />;
+  }
+}
+
+function factsOf({ type, example }: Column): string {
+  return example ? `${type}, ${example.slice(0, 24)}` : type;
+}
+
+function Expression(props: TableInputProps & { readonly columns: readonly Column[] }): JSX.Element {
+  const { id, value, title, path, columns, describedBy, testId, onChange } = props;
+  const { problem, terms } = useContext(PreviewContext);
+  const problems = useMemo(
+    () =>
+      problem?.field === path
+        ? [{ line: 1, text: problem.text, severity: 'error' as const, span: problem.span ?? null }]
+        : [],
+    [problem, path]
+  );
+  return (
+    <CodeText
+      {...{ id, describedBy, testId, problems, onChange }}
+      isLine
+      text={typedText(value)}
+      language="python"
+      label={title}
+      complete={before => completeExpression(before, columns, terms)}
+    />
+  );
+}
+
+/** A choice whose first item is what was guessed; without choices, a text that shows the guess. */
+function Guessed(props: TableInputProps): JSX.Element {
+  const { field, path, value, onChange } = props;
+  const { guesses, offers } = useContext(PreviewContext);
+  const [isTyping, setTyping] = useState(false);
+  const labels = new Map(Object.entries(field.labels).filter(([key]) => key !== ''));
+  for (const offer of offers[path] ?? []) labels.set(offer, labels.get(offer) ?? offer);
+  const guess = guesses[path];
+  const first = guess ? `Guessed: ${labels.get(guess) ?? guess}` : field.empty || 'Guess';
+  const text = typedText(value);
+  if (isTyping || labels.size === 0) {
+    const options = [...labels].map(([key, label]): Option => [key, label === key ? '' : label]);
+    return <Suggesting {...props} placeholder={first} options={options} />;
+  }
+  const choices = [['', first], ...labels, [true, 'Other…']] as const;
+  return (
+    <SelectInput
+      {...props}
+      open
+      value={text}
+      choices={choices.map(([key, label]) => ({ value: key === true ? [] : key, label }))}
+      onChange={next => {
+        if (typeof next === 'string') onChange(next);
+        else setTyping(true);
+      }}
+    />
+  );
+}
+
+function Sender(props: TableInputProps): JSX.Element {
+  const { store, palette } = useEditor();
+  const { entry } = useForm();
+  const labels = useSnapshot(store)
+    .entries.filter(other => wiresOf(other).flat().includes(entry.id))
+    .map(other => [other.id, nodeLabel(other, palette.get(other.type))] as const);
+  return (
+    <Guessed
+      {...props}
+      field={{
+        ...props.field,
+        empty: props.field.empty || '(choose)',
+        labels: Object.fromEntries(labels)
+      }}
+    />
+  );
+}
+
+function FilePath(props: TableInputProps): JSX.Element {
+  const { host } = useEditor();
+  const [files, setFiles] = useState<readonly Option[]>([]);
+  const canAsk = host.capabilities.run;
+  useEffect(() => {
+    if (!canAsk) return;
+    host.ask('table.files').then(
+      paths => {
+        if (Array.isArray(paths)) setFiles(paths.map(path => [typedText(path), '']));
+      },
+      () => undefined // the preview says why the kernel does not answer
+    );
+  }, [host, canAsk]);
+  return <Suggesting {...props} placeholder={props.field.empty} options={files} />;
+}
+
+// Two ways to choose in place of typing: one of many beside a text, and several from a list.
+
+/** A value, and what is said beside it. */
+type Option = readonly [string, string];
+
+/** With more options than this, a list has a field to search in it. */
+const FEW = 8;
+
+/** A text with a menu beside it, which offers everything whatever is typed. */
+function Suggesting(
+  props: InputProps & { readonly options: readonly Option[]; readonly placeholder?: string }
+): JSX.Element {
+  const { options, title, testId, onChange } = props;
+  return (
+    <div className="vgd-typed vgd-suggesting">
+      <TextInput {...props} />
+      {options.length > 0 ? (
+        <select
+          value={-1}
+          aria-label={`Choices for ${title}`}
+          data-testid={`${testId}-choices`}
+          onChange={event => {
+            onChange(options[Number(event.target.value)]?.[0] ?? '');
+          }}
+        >
+          <option value={-1} hidden />
+          {options.map(([text, note], index) => (
+            <option key={index} value={index}>
+              {note ? `${text}  ·  ${note}` : text}
+            </option>
+          ))}
+        </select>
+      ) : null}
+    </div>
+  );
+}
+
+interface ChecksProps extends Omit<InputProps, 'onChange'> {
+  readonly options: readonly Option[];
+  /** What it means that nothing is chosen. */
+  readonly empty: string;
+  /** What is searched for can be chosen, too, when the list does not have it. */
+  readonly isOpen?: boolean;
+  readonly onChange: (chosen: string[]) => void;
+}
+
+/** The value is a list in the order of choosing; what the table has no more comes first. */
+function Checks(props: ChecksProps): JSX.Element {
+  const { id, value, options, empty, isOpen = false, title, testId, onChange } = props;
+  const [search, setSearch] = useState('');
+  const chosen = Array.isArray(value) ? value.map(typedText) : [];
+  const known = new Set(options.map(([text]) => text));
+  const others = [...new Set(isOpen && search ? [...chosen, search] : chosen)]
+    .filter(text => !known.has(text))
+    .map((text): Option => [text, isOpen ? '' : 'not in the table']);
+  const shown = [...others, ...options].filter(([text]) =>
+    text.toLowerCase().includes(search.toLowerCase())
+  );
+  return (
+    <div id={id} role="group" aria-label={title} data-testid={testId}>
+      {options.length > FEW ? (
+        <input
+          type="search"
+          value={search}
+          placeholder="Search"
+          aria-label={`Search in ${title}`}
+          onChange={event => {
+            setSearch(event.target.value);
+          }}
+        />
+      ) : null}
+      <div className="vgd-checks vgd-nodes vgd-columns">
+        {shown.map(([text, note], index) => (
+          <label key={index}>
+            <input
+              type="checkbox"
+              className="vgd-check"
+              value={text}
+              checked={chosen.includes(text)}
+              onChange={({ target }) => {
+                onChange(target.checked ? [...chosen, text] : chosen.filter(it => it !== text));
+              }}
+            />
+            <span>{text}</span>
+            {chosen.length > 1 && !isOpen && chosen.includes(text) ? (
+              <b>{chosen.indexOf(text) + 1}</b>
+            ) : null}
+            <small>{note}</small>
+          </label>
+        ))}
+      </div>
+      {chosen.length === 0 && empty ? (
+        <p className="vgd-description">None chosen: {empty}.</p>
+      ) : null}
+    </div>
+  );
+}
