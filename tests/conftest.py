@@ -3,9 +3,11 @@
 import gc
 import os
 from collections.abc import Iterator
+from functools import cache
 
 import dialing
 import httpx
+import httpx2
 import patience
 import pytest
 from hypothesis import HealthCheck, settings
@@ -36,8 +38,15 @@ settings.load_profile("busy")
 # nor is an answer that takes longer than the 5 s for which httpx waits unless it is told otherwise
 vars(httpx._config.DEFAULT_TIMEOUT_CONFIG).update(connect=60, read=60, write=60, pool=60)
 
+# else each client, and each call of httpx.get, reads all trusted certificates again: 50 ms
+for transports in (httpx._transports.default, httpx2._transports.default):
+    transports.create_ssl_context = cache(transports.create_ssl_context)
+
+gc.disable()  # until the tests are collected: imports make little garbage
+
 
 def pytest_collection_finish() -> None:
+    gc.enable()
     gc.freeze()  # else each full collection looks through all modules and tests again
 
 
