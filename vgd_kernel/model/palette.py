@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 from typing import Any
+from weakref import WeakKeyDictionary
 
 from pydantic import PydanticUserError
 
@@ -13,6 +14,9 @@ from vgd_kernel.model.node import Node, OutputsFrom
 from vgd_kernel.model.port_types import describe_shape
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.type_names import BUILTIN_PREFIX, builtin_type, qualified_name
+
+_schemas: WeakKeyDictionary[type[Node], dict[str, Any]] = WeakKeyDictionary()
+"""Generating them is most of the time that a new canvas takes; `apply_form` hands out copies."""
 
 
 def describe(cls: type[Node], name: str = "") -> dict[str, Any]:
@@ -73,10 +77,10 @@ def _origin(cls: type[Guest]) -> dict[str, Any]:
 def _form(cls: type[Node]) -> dict[str, Any]:
     """Return defaults and schema; a class that has none must not hide all other types."""
     try:
-        return {
-            "defaults": cls().model_dump(mode="json", by_alias=True),
-            "schema": apply_form(cls.model_json_schema(by_alias=True), cls.spec.form),
-        }
+        defaults = cls().model_dump(mode="json", by_alias=True)
+        if cls not in _schemas:
+            _schemas[cls] = cls.model_json_schema(by_alias=True)
+        return {"defaults": defaults, "schema": apply_form(_schemas[cls], cls.spec.form)}
     except (PydanticUserError, ValueError, LookupError, TypeError) as error:
         return {"defaults": {}, "schema": {"x-vgd": {"broken": str(error).partition("\n")[0]}}}
 
