@@ -45,13 +45,13 @@ SHARED_PAGE = "shared page"
 
 GROUPS = (
     (SHARED_PAGE, 3),
+    ("tests/integration", 3),
     ("tests/install", 1),
     ("tests/integration/test_hub.py", 1),
     ("tests/integration/test_notebooks.py", 1),
-    ("tests/integration", 3),
-    ("tests/e2e", 4),
-    ("tests/features", 3),
     ("tests", 5),
+    ("tests/features", 3),
+    ("tests/e2e", 6),
 )
 """A path, and the number of parts for it; those with the longest parts come first.
 
