@@ -16,8 +16,7 @@ from typing import Any
 
 from vgd_kernel.testing.nodered.ports import PORTS
 
-own_hosts: set[str] = set()
-"""The addresses of network namespaces that a test has made."""
+_own_hosts: set[str] = set()
 
 refused: list[str] = []
 """What was dialed in spite of the rule; ``conftest.py`` reports and clears it."""
@@ -31,6 +30,11 @@ def guard() -> None:
     socket.getaddrinfo = _stub_resolver
     for name, connect in _REAL.items():
         setattr(socket.socket, name, _guarded(connect))
+
+
+def set_up(network: str) -> None:
+    """Allow every port of a network that a test has made for its own processes."""
+    _own_hosts.update(map(str, ipaddress.ip_network(network).hosts()))
 
 
 def _stub_resolver(host: Any, port: Any, family=0, type=0, proto=0, flags=0) -> Any:
@@ -47,7 +51,7 @@ def _stub_resolver(host: Any, port: Any, family=0, type=0, proto=0, flags=0) -> 
 def _guarded(connect: Any) -> Any:
     def checked(self: socket.socket, address: Any) -> Any:
         is_tcp = self.type == socket.SOCK_STREAM and isinstance(address, tuple)
-        if is_tcp and not (address[1] >= PORTS.start and _is_own(address[0], self.family)):
+        if is_tcp and not _is_own(address[0], address[1], self.family):
             if _downloads():
                 return connect(self, address)
             refused.append(f"{address[0]}:{address[1]}")
@@ -62,9 +66,11 @@ def _downloads() -> bool:
     return any(module.startswith("huggingface_hub.") for module in modules)
 
 
-def _is_own(host: str, family: int) -> bool:
-    if host in own_hosts:
+def _is_own(host: str, port: int, family: int) -> bool:
+    if host in _own_hosts:
         return True
+    if port < PORTS.start:
+        return False
     address = _stub_resolver(host or None, 0, family)[0][4]
     if ipaddress.ip_address(address[0]).is_loopback:
         return True

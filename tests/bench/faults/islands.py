@@ -41,7 +41,7 @@ class Islands:
             _ip("link", "add", self._bridge, "type", "bridge")
             _ip("addr", "add", f"{self.harbour}/24", "dev", self._bridge)
             _ip("link", "set", self._bridge, "up")
-            dialing.own_hosts.update(f"{self._subnet}.{last}" for last in range(256))
+            dialing.set_up(f"{self._subnet}.0/24")
             for name in names:
                 self._raise(name)
             yield

@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, TypeVar
 
+import dialing
 import httpx
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from patience import PATIENCE_S, server_variables
@@ -62,6 +63,7 @@ class ControlPlane:
         self.certificate = folder / "certificates/apiserver.crt"
         # the addresses of Services are on loopback, so that a process can listen on one
         self.services = f"127.{random.randrange(64, 255)}.{random.randrange(255)}.0/24"
+        dialing.set_up(self.services)
         self._kubeconfig = self.write_kubeconfig(folder / "kubeconfig", self._token)
 
     def start(self) -> None:
