@@ -9,6 +9,7 @@ import threading
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+import dialing
 import httpx
 from waiting import wait_until
 
@@ -95,6 +96,7 @@ class Kubelet:
         if name not in self._addresses:
             first, second, third, _ = self.plane.services.split(".")
             self._addresses[name] = f"{first}.{second}.{int(third) + 1}.{next(self._numbers)}"
+            dialing.set_up(self._addresses[name])
         return self._addresses[name]
 
 
