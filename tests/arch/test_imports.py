@@ -39,6 +39,15 @@ def test_the_palette_loads_nothing_heavy() -> None:
     assert python(code) == "[]"
 
 
+def test_the_routes_of_the_server_load_no_library_for_tables() -> None:
+    code = (
+        "import sys; sys.modules['rfc3987_syntax'] = None; "
+        "from vgd_server.routes import routes; routes(); "
+        "print(sorted({'numpy', 'pandas', 'plotly'} & set(sys.modules)))"
+    )
+    assert python(code) == "[]"
+
+
 @pytest.mark.parametrize(
     ("module", "call"),
     [

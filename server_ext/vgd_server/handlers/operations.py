@@ -10,7 +10,7 @@ from typing import Any, cast
 from vgd_kernel.features.monitoring.series.blocks import Statistic
 from vgd_kernel.features.monitoring.series.overview import overview_at, overview_now
 from vgd_kernel.features.monitoring.series.store import STEPS_S
-from vgd_kernel.features.tables.nodes._page.page import plotly_script
+from vgd_kernel.features.tables.nodes._page.plotly_script import plotly_script
 from vgd_server.access import allowed
 from vgd_server.base import BodyError, VGDHandler
 

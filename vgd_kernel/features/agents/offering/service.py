@@ -16,6 +16,7 @@ from vgd_kernel.features.agents.offering.catalogue import Catalogue
 from vgd_kernel.features.agents.offering.gate import Gate, RefusalError
 from vgd_kernel.features.agents.offering.offering import BASE, CALLER, CARD, Offering
 from vgd_kernel.features.agents.offers import Terms, address_of_entry
+from vgd_kernel.model.address_grammar import load_addresses_later
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.network import AsgiApp, HttpServer
@@ -75,6 +76,7 @@ class Front:
         offering = self._offering
         try:
             async with contextlib.AsyncExitStack() as stack:
+                load_addresses_later()
                 for name in ("jwt", "jsonschema"):
                     await asyncio.to_thread(import_module, name)
                 with contextlib.suppress(TimeoutError):  # another server that is slow to list

@@ -7,10 +7,10 @@ import json
 import re
 from collections.abc import Iterator, Sequence
 from html import escape
-from importlib.util import find_spec
 from pathlib import Path
 
 from vgd_kernel.features.tables.nodes._figure import COLORS
+from vgd_kernel.features.tables.nodes._page.plotly_script import plotly_script
 from vgd_kernel.features.tables.nodes._page.tiles import Tile, markdown
 
 _POLICY = (
@@ -82,15 +82,4 @@ def _inert(script: str) -> str:
     return re.sub(r"(?i)<(?=/script|!--)", r"\\x3C", script)
 
 
-def plotly_script(*, has_maps: bool = True) -> str:
-    """Return the script; plotly.js looks for outlines in ``PlotlyGeoAssets`` before its CDN."""
-    spec = find_spec("plotly")
-    assert spec is not None, "plotly is a dependency"
-    code = (Path(str(spec.origin)).with_name("package_data") / "plotly.min.js").read_text("utf-8")
-    if not has_maps:
-        return code
-    world = Path(__file__).with_name("world.json").read_text("utf-8").strip()
-    return f"window.PlotlyGeoAssets = {{topojson: {{world_110m: {world}}}}};\n{code}"
-
-
-__all__ = ("page_html", "plotly_script")
+__all__ = ("page_html",)
