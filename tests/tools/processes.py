@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import socket
 import subprocess
 import sys
 from pathlib import Path
 
 import psutil
-from ports import listens
 from waiting import wait_until
 
 VGD = (sys.executable, "-P", "-m", "vgd_kernel.cli.main")
@@ -60,6 +60,12 @@ class Processes:
                     one.kill()
             process.kill()
             process.wait()
+
+
+def listens(port: int) -> bool:
+    """Tell whether the server that was given a port accepts connections."""
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
 def is_alive(pid: int) -> bool:

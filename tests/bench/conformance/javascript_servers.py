@@ -11,7 +11,8 @@ from typing import Any
 
 from counterparts import calling, result_of
 from goals import Row
-from ports import free_port, listens
+from ports import free_port
+from processes import listens
 from waiting import wait_until
 
 from conformance.kits import node, npm_kit, on_loopback

@@ -16,8 +16,8 @@ from unittest import mock
 
 import numpy as np
 from goals import Measure, Row, single
-from ports import free_port, listens
-from processes import VGD, Processes
+from ports import free_port
+from processes import VGD, Processes, listens
 from waiting import wait_until
 
 from serving.graphs import network
