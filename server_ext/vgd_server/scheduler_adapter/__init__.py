@@ -6,6 +6,10 @@ from typing import Any
 
 from traitlets.config import Config
 
+from vgd_kernel.model.address_grammar import load_addresses_later
+
+load_addresses_later()  # the process of each job imports this package, then nbformat
+
 CLASSES = {
     "SchedulerApp": {
         "environment_manager_class": f"{__name__}.environments.VGDEnvironments",
