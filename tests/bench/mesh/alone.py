@@ -144,7 +144,7 @@ def alone_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:
 
 async def trial(folder: Path, islands: Islands | None) -> Outcome:
     """1. deploy; 2. cut; 3. reboot; 4. mend; 5. stop and start by the server; 6. compare."""
-    processes, mesh_port = Processes(folder), free_port()
+    processes, mesh_port = Processes(folder), free_port(2)
     listen = islands.harbour if islands else "127.0.0.1"
     cluster = {"listen": listen, "workers": 0, "join_port": free_port()}
     mesh = {"mesh": "on", "mdns": False, "mesh_pace": "wan"}

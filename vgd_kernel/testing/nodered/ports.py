@@ -11,12 +11,15 @@ import random
 import socket
 import sys
 import tempfile
+from collections import deque
 
 PORTS = range(10_000, 28_000)
 """Below those of gateways, and of outgoing connections and servers that ask for any port."""
 
 _ATTEMPTS = 1000
-_next = itertools.count(random.randrange(len(PORTS)))  # noqa: S311 - only spreads the processes
+_firsts = itertools.cycle(random.sample(PORTS, len(PORTS)))
+_handed_out: deque[int] = deque(maxlen=len(PORTS) // 4)
+"""A process's own locks do not stop it from claiming a port again."""
 
 
 def free_port(count: int = 1) -> int:
@@ -29,14 +32,17 @@ def free_port(count: int = 1) -> int:
         OSError: None was found.
     """
     for _ in range(_ATTEMPTS):
-        ports = [PORTS[next(_next) % len(PORTS)] for _ in range(count)]
+        first = next(_firsts)
+        ports = range(first, first + count)
+        if ports[-1] not in PORTS or any(port in _handed_out for port in ports):
+            continue
         with contextlib.suppress(OSError):
             for port in ports:
                 _claim(port)
                 with socket.socket() as probe:
                     probe.bind(("127.0.0.1", port))
-            if ports[-1] - ports[0] == count - 1:
-                return ports[0]
+            _handed_out.extend(ports)
+            return first
     raise OSError(f"no free port from {PORTS.start} to {PORTS.stop - 1}; expected some")
 
 
@@ -52,7 +58,7 @@ def closed_port() -> int:
 if sys.platform == "win32":
 
     def _claim(port: int) -> None:
-        """Rely on the random start alone."""
+        """Rely on the random order alone."""
 
 else:
     import fcntl
