@@ -43,6 +43,7 @@ export function violations(sources) {
 function placeOf(name) {
   const [first, second, third] = name.split('/');
   if (first === 'features') return { feature: second, layer: LAYERS.indexOf(third) };
+  if (name === 'generated/rest') return { layer: 0 };
   if (first === 'generated') return { isList: true, layer: LAYERS.indexOf(second) };
   return { layer: LAYERS.indexOf(first) };
 }

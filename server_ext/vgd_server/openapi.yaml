@@ -363,6 +363,14 @@ paths:
                     items:
                       type: object
                       required: [name, title, summary, icon, panel, needs, install]
+                      properties:
+                        name: {type: string}
+                        title: {type: string}
+                        summary: {type: string}
+                        icon: {type: string}
+                        panel: {type: string, description: The panel that opens with the flow; empty for none.}
+                        needs: {type: string, description: What it needs besides libraries.}
+                        install: {type: string, description: The command that installs what it lacks here.}
                       additionalProperties: {type: string}
                       description: "`needs`: a model that it needs; `install`: the command that brings the libraries which this server lacks."
         "403": {$ref: "#/components/responses/Refused"}
@@ -980,6 +988,23 @@ paths:
               schema:
                 type: object
                 required: [source, revision, verdict, stage, target, target_revision, changes, values, secrets, placement, obstacles]
+                properties:
+                  source: {type: string}
+                  revision: {type: integer}
+                  verdict: {type: string}
+                  stage: {type: string}
+                  target: {type: string, description: Name of the stage's deployment.}
+                  target_revision: {type: [integer, "null"], description: Of the stage's deployment; null before the first promotion.}
+                  changes: {type: array, items: {type: string}}
+                  values: {type: object, additionalProperties: {enum: [same, differs, only here, missing]}, description: By name.}
+                  secrets: {type: object, additionalProperties: {type: array, items: {type: string}}, description: Their names by node.}
+                  placement:
+                    type: object
+                    required: [source, target]
+                    properties:
+                      source: {type: object}
+                      target: {type: object}
+                  obstacles: {type: array, items: {type: string}}
         "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
@@ -1486,6 +1511,7 @@ paths:
                   flows:
                     type: array
                     items:
+                      type: object
                       allOf: [{$ref: "#/components/schemas/FlowLevels"}]
                       required: [name, health, reason]
                       properties:
@@ -2601,6 +2627,14 @@ components:
             type: object
             required: [flow, revision, created, owner, strategy, verdict, failed, text, ended, restores, stage, promoted_from, availability, healthy, checks]
             properties:
+              flow: {type: string}
+              revision: {type: integer}
+              created: {type: number, description: Seconds since the epoch.}
+              owner: {type: string}
+              text: {type: string}
+              ended: {type: [number, "null"], description: When the verdict was reached.}
+              promoted_from: {type: string, description: "Deployment and revision, as in plant@3; empty when it was not promoted."}
+              checks: {type: array, items: {$ref: "#/components/schemas/FitnessCheck"}}
               verdict: {enum: [not judged, judging, passed, too little traffic, accepted, aborted, rolled back, failed]}
               failed: {type: boolean, description: It counts as a failed change.}
               restores: {type: [integer, "null"], description: The revision that this rollback puts back.}
@@ -2825,7 +2859,7 @@ components:
           type: array
           items:
             type: object
-            required: [id, name, role, state]
+            required: [id, name, role, state, reason, since, leads, gossip, address, version, labels, load, memory_bytes, is_own, parts]
             additionalProperties: false
             properties:
               id: {type: string, description: ROLE/NAME.}
@@ -2846,6 +2880,7 @@ components:
                 type: array
                 items:
                   type: object
+                  required: [deployment, copy, state, rate]
                   additionalProperties: false
                   properties:
                     deployment: {type: string}
@@ -2856,7 +2891,7 @@ components:
           type: array
           items:
             type: object
-            required: [source, target, kind, state]
+            required: [source, target, kind, state, via, latency_s, loss, rate]
             additionalProperties: false
             properties:
               source: {type: string}

@@ -12,7 +12,7 @@ export interface Shown {
   readonly kind: 'flow' | 'deployment';
   readonly name: string;
   /** What a flow runs as, if not the deployment that is named after its file. */
-  readonly deployment?: string;
+  readonly deployment?: string | undefined;
   readonly permissions: ReadonlySet<string>;
 }
 

@@ -1,70 +1,44 @@
 /** Spaces of a hub and what is shared in them, as the server tells it (`GET /spaces`, `/shares`). */
 
+import type * as Rest from '../generated/rest.js';
 import { isObject, textOf } from './entry.js';
 
-const KINDS = ['report', 'job', 'deployment', 'flow'] as const;
-export type ShareKind = (typeof KINDS)[number];
-
-export interface Space {
-  /** A user's name, or `@` and a group's. */
-  readonly name: string;
+type WithPermissions<Item> = Omit<Item, 'permissions'> & {
   readonly permissions: ReadonlySet<string>;
-}
+};
 
-export interface Share {
-  readonly id: string;
-  readonly space: string;
-  readonly kind: ShareKind;
-  /** Id of the job, name of the deployment, path of the flow. */
-  readonly name: string;
-  readonly title: string;
-  /** Of a flow that was renamed after it was shared: the deployment that it runs as. */
-  readonly deployment: string;
-  readonly to: string;
-  readonly may: string;
-  readonly by: string;
-  /** What it gives its receiver within their role; empty for others. */
-  readonly permissions: ReadonlySet<string>;
-}
+export type ShareKind = Rest.Share['kind'];
+
+/** Its name is a user's name, or `@` and a group's. */
+export type Space = WithPermissions<Rest.Spaces['spaces'][number]>;
+
+export type Share = WithPermissions<Rest.Share>;
 
 /** Where somebody belongs; outside of a hub there are no spaces. */
-export interface Belonging {
-  readonly user: string;
+export interface Belonging extends Pick<Rest.Spaces, 'user' | 'reports'> {
   readonly spaces: readonly Space[];
   /** Each thing once, with all that its shares give. */
   readonly shared: readonly Share[];
-  /** Followed by `SPACE/JOB` it is the address of a report. */
-  readonly reports: string;
 }
 
+/** @param data The answer of `GET /spaces`; null before there is one. */
 export function parseBelonging(data: unknown): Belonging {
-  const facts = isObject(data) ? data : {};
-  const spaces = objects(facts['spaces']).map(space => ({
-    name: textOf(space['name']),
-    permissions: parsePermissions(space)
-  }));
-  const shared = joined(parseShares(facts['shared']));
-  return { user: textOf(facts['user']), spaces, shared, reports: textOf(facts['reports']) };
+  const {
+    user = '',
+    reports = '',
+    spaces = [],
+    shared = []
+  } = (data ?? {}) as Partial<Rest.Spaces>;
+  return {
+    user,
+    reports,
+    spaces: spaces.map(withPermissions),
+    shared: joined(shared.map(withPermissions))
+  };
 }
 
-export function parseShares(list: unknown): Share[] {
-  return objects(list).flatMap(share => {
-    const kind = KINDS.find(each => each === share['kind']);
-    const text = (field: string): string => textOf(share[field]);
-    if (!kind) return [];
-    return {
-      id: text('id'),
-      space: text('space'),
-      kind,
-      name: text('name'),
-      title: text('title'),
-      deployment: text('deployment'),
-      to: text('to'),
-      may: text('may'),
-      by: text('by'),
-      permissions: parsePermissions(share)
-    };
-  });
+export function withPermissions<Item extends object>(item: Item): WithPermissions<Item> {
+  return { ...item, permissions: parsePermissions(item) };
 }
 
 /** The `permissions` of an answer. */
@@ -91,10 +65,6 @@ function joined(shares: readonly Share[]): Share[] {
     things.set(key, { ...share, kind, permissions });
   }
   return [...things.values()];
-}
-
-function objects(list: unknown): Readonly<Record<string, unknown>>[] {
-  return Array.isArray(list) ? list.filter(isObject) : [];
 }
 
 /** Jupyter gives who comes with a token alone a random id in place of a name. */

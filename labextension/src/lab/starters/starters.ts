@@ -2,27 +2,16 @@
 
 import { PathExt } from '@jupyterlab/coreutils';
 import type { Contents } from '@jupyterlab/services';
-import type { Panel } from '../../canvas/ui.js';
-import { isObject, objectsOf, textOf, type Entry } from '../../model/entry.js';
+import type * as Rest from '../../generated/rest.js';
+import { objectsOf, textOf, type Entry } from '../../model/entry.js';
 import { parseEntries } from '../../model/parse.js';
 import type { Api } from '../api.js';
 
-export interface Starter {
-  readonly name: string;
-  readonly title: string;
-  readonly summary: string;
-  readonly icon: string;
-  /** Opens with the flow; empty: none does. */
-  readonly panel: Panel;
-  /** What it needs beside libraries. */
-  readonly needs: string;
-  /** The command that installs what it lacks here. */
-  readonly install: string;
-}
+export type Starter = Rest.Responses['listStarters']['starters'][number];
 
 export async function listStarters(api: Api): Promise<Starter[]> {
   const answer = await api.request('GET', ['starters']);
-  return objectsOf(isObject(answer) ? answer['starters'] : []) as unknown as Starter[];
+  return (answer as Rest.Responses['listStarters']).starters;
 }
 
 /** What a person should know before choosing it. */
@@ -38,8 +27,8 @@ export async function unpack(
   folder: string
 ): Promise<Entry[]> {
   const answer = await api.request('GET', ['starters', name]);
-  const { flow, files } = isObject(answer) ? answer : {};
-  for (const [path, text] of Object.entries(isObject(files) ? files : {})) {
+  const { flow, files } = answer as Rest.Responses['getStarter'];
+  for (const [path, text] of Object.entries(files)) {
     const steps = path.split('/');
     let parent = folder;
     for (const [depth, step] of steps.entries()) {
@@ -50,7 +39,7 @@ export async function unpack(
         parent,
         depth < steps.length - 1
           ? { type: 'directory' }
-          : { type: 'file', format: 'text', content: textOf(text) }
+          : { type: 'file', format: 'text', content: text }
       );
     }
   }

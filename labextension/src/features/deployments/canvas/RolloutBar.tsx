@@ -1,12 +1,14 @@
 /** A rollout of the deployment that the canvas shows: how far it is, and then how it ended. */
 
 import { useState, type JSX } from 'react';
+import type * as Rest from '../../../generated/rest.js';
 import { useEditor, useLive } from '../../../canvas/context.js';
-import { rolloutOf } from '../model/rollout.js';
+import { rolloutDetails } from '../model/rollout.js';
 
 export function RolloutBar(): JSX.Element | null {
   const { live, host } = useEditor();
-  const { rollout, verdict } = rolloutOf(useLive(live, store => store.state(), 'state').raw ?? {});
+  const { rollout, verdict } = (useLive(live, store => store.state(), 'state').raw ??
+    {}) as Partial<Rest.Deployment>;
   /** A rollout was seen here, and nobody has closed its verdict. */
   const [followed, setFollowed] = useState(false);
   if (rollout && !followed) setFollowed(true);
@@ -26,9 +28,7 @@ export function RolloutBar(): JSX.Element | null {
       {rollout ? <progress aria-label="Rollout" value={rollout.progress} /> : null}
       <span role={rollout ? undefined : 'status'}>
         {rollout ? rollout.text : verdict}
-        {rollout ? (
-          <small>{[...rollout.checks, rollout.note].filter(Boolean).join(' · ')}</small>
-        ) : null}
+        {rollout ? <small>{rolloutDetails(rollout).join(' · ')}</small> : null}
       </span>
       {rollout
         ? host.capabilities.deploy && (

@@ -1,18 +1,25 @@
 /** The URLs at which a deployment answers, on the canvas and in the side bar. */
 
 import type { JSX } from 'react';
-import { urlsOf, type Urls } from '../model/urls.js';
+import type * as Rest from '../../../generated/rest.js';
 import { useEditor, useLive } from '../../../canvas/context.js';
 
-export function UrlList({ of }: { readonly of: Urls }): JSX.Element | null {
-  const { urls = [], urlNotes = [] } = of;
+/** A browser can open such a URL as it is. */
+const WITHOUT_PARAMETERS = /^https?:\/\/[^/]+[^:*(]*$/;
+
+export function UrlList({
+  of
+}: {
+  readonly of: Pick<Rest.Deployment, 'urls' | 'url_notes'>;
+}): JSX.Element | null {
+  const { urls = [], url_notes: urlNotes = [] } = of;
   if (urls.length + urlNotes.length === 0) return null;
   return (
     <ul className="vgd-urls" aria-label="URLs" data-testid="urls">
-      {urls.map(({ label, url, isLink }) => (
-        <li key={`${label} ${url}`}>
-          <b>{label}</b>{' '}
-          {isLink ? (
+      {urls.map(({ method, kind, url }) => (
+        <li key={`${method || kind} ${url}`}>
+          <b>{method || kind}</b>{' '}
+          {method === 'GET' && WITHOUT_PARAMETERS.test(url) ? (
             <a href={url} target="_blank" rel="noopener noreferrer">
               {url}
             </a>
@@ -32,5 +39,5 @@ export function UrlList({ of }: { readonly of: Urls }): JSX.Element | null {
 
 export function UrlBar(): JSX.Element {
   const { live } = useEditor();
-  return <UrlList of={urlsOf(useLive(live, store => store.state(), 'state').raw ?? {})} />;
+  return <UrlList of={useLive(live, store => store.state(), 'state').raw ?? {}} />;
 }

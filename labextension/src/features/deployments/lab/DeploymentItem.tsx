@@ -18,12 +18,12 @@ import { Refused } from '../../../lab/sidebar/Refused.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
 
 export function DeploymentItem({ deployment }: { readonly deployment: Deployment }): JSX.Element {
-  const { permissions, standings } = useCluster();
-  const { name, state, reason, revision, worker, owner, problems } = deployment;
+  const { permissions } = useCluster();
+  const { name, state, reason, revision, worker, owner, problems, rollout, health } = deployment;
   const store = useClusterStore();
   const change = useChange(store);
   const sharePage = useSharePage(store, 'deployment', name, permissions);
-  const { rollout, ailment } = standings.get(name) ?? {};
+  const ailment = health?.state === 'unhealthy' ? health.text : '';
   const about = [worker ? `on ${worker}` : '', `revision ${revision}`, owner];
   return (
     <Item
@@ -42,7 +42,7 @@ export function DeploymentItem({ deployment }: { readonly deployment: Deployment
       }
       testId={`deployment-${name}`}
     >
-      {problems.map(text => (
+      {problems.map(({ text }) => (
         <p key={text} className="vgd-side-reason">
           {text}
         </p>
@@ -73,7 +73,8 @@ export function DeploymentItem({ deployment }: { readonly deployment: Deployment
 }
 
 function Actions({ deployment, change }: PageProps): JSX.Element | null {
-  const { name, wanted } = deployment;
+  const { name } = deployment;
+  const wanted = deployment.desired === 'running';
   const { mayChange, permissions } = useCluster();
   const { space } = useClusterStore().api;
   const hub = useHub();

@@ -1,7 +1,7 @@
 /** The log of a deployment: what its nodes and the platform say, the newest at the end. */
 
 import { useCallback, useRef, useState, type JSX } from 'react';
-import { isObject, numberOf, objectsOf, textOf } from '../../../model/entry.js';
+import type * as Rest from '../../../generated/rest.js';
 import { useFollowing } from '../../../lab/sidebar/useFollowing.js';
 import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
 import { useClusterStore, type PageProps } from './store.js';
@@ -9,23 +9,21 @@ import { useClusterStore, type PageProps } from './store.js';
 /** Lines that are shown; the server keeps more. */
 const MOST_LINES = 300;
 
-interface Line {
-  readonly seq: number;
-  readonly level: string;
-  readonly text: string;
-  readonly time: number;
-}
-
 export function LogLines({ deployment: { name } }: PageProps): JSX.Element {
   const store = useClusterStore();
-  const [lines, setLines] = useState<readonly Line[]>([]);
+  const [lines, setLines] = useState<readonly Rest.LogLine[]>([]);
   const next = useRef(0);
   const look = useCallback(async () => {
     const query = { after: String(next.current), wait_s: '0' };
-    const found = await store.api.request('GET', ['deployments', name, 'logs'], undefined, query);
+    const found = (await store.api.request(
+      'GET',
+      ['deployments', name, 'logs'],
+      undefined,
+      query
+    )) as Rest.Responses['listLogs'];
     return () => {
-      const fresh = objectsOf(isObject(found) ? found['logs'] : null).map(parseLine);
-      next.current = isObject(found) ? numberOf(found['next']) : 0;
+      const fresh = found.logs;
+      next.current = found.next;
       if (fresh.length > 0) setLines(old => [...old, ...fresh].slice(-MOST_LINES));
     };
   }, [store, name]);
@@ -53,13 +51,4 @@ export function LogLines({ deployment: { name } }: PageProps): JSX.Element {
       </ol>
     </>
   );
-}
-
-function parseLine(item: Readonly<Record<string, unknown>>): Line {
-  return {
-    seq: numberOf(item['seq']),
-    level: textOf(item['level']),
-    text: textOf(item['text']),
-    time: numberOf(item['time'])
-  };
 }

@@ -50,8 +50,8 @@ export function Parts({ deployment, change }: PageProps): JSX.Element {
 }
 
 function CopyRow(props: { readonly copy: Copy; readonly reason: string }): JSX.Element {
-  const { state, worker, rate, queued, whenAlone } = props.copy;
-  const rule = WHEN_ALONE[whenAlone];
+  const { state, worker, rate, queued, when_alone } = props.copy;
+  const rule = when_alone && WHEN_ALONE[when_alone];
   return (
     <li className="vgd-side-copy" data-state={state}>
       <i className="vgd-side-dot" />

@@ -1,10 +1,13 @@
 /** Promotes a deployment to a stage, after showing what differs there. */
 
 import { useEffect, useState, type JSX } from 'react';
-import { parsePromotion, type Promotion } from '../model/outcomes.js';
+import type * as Rest from '../../../generated/rest.js';
 import { reasonOf } from '../../../model/reason.js';
 import { STRATEGIES } from '../model/rollout.js';
 import { useCluster, useClusterStore, type PageProps } from './store.js';
+import { isObject } from '../../../model/entry.js';
+
+type Promotion = Rest.Responses['previewPromotion'];
 
 /** After the last key that was typed, before the server is asked again. */
 const TYPING_MS = 300;
@@ -12,7 +15,7 @@ const TYPING_MS = 300;
 export function Promoting({ deployment, change }: PageProps): JSX.Element {
   const { name, revision } = deployment;
   const { api } = useClusterStore();
-  const { deployments, standings } = useCluster();
+  const { deployments } = useCluster();
   const [to, setTo] = useState('production');
   const [environment, setEnvironment] = useState<Readonly<Record<string, string>>>({});
   const [rollout, setRollout] = useState('at-once');
@@ -20,14 +23,14 @@ export function Promoting({ deployment, change }: PageProps): JSX.Element {
   const [failure, setFailure] = useState('');
   const promotion = shown?.to === to && !failure ? shown.promotion : null;
   const staged = deployments.find(it => it.name === promotion?.target)?.revision;
-  const rolling = [name, promotion?.target ?? ''].some(it => standings.get(it)?.rollout);
+  const rolling = deployments.some(it => [name, promotion?.target].includes(it.name) && it.rollout);
   useEffect(() => {
     let over = false;
     const timer = setTimeout(() => {
       api.request('POST', ['deployments', name, 'promotion', 'preview'], { to, environment }).then(
         answer => {
           if (over) return;
-          setShown({ to, promotion: parsePromotion(answer) });
+          setShown({ to, promotion: answer as Promotion });
           setFailure('');
         },
         (error: unknown) => {
@@ -54,7 +57,7 @@ export function Promoting({ deployment, change }: PageProps): JSX.Element {
           }}
         />
       </label>
-      {promotion?.values.map(([key, standing]) => (
+      {Object.entries(promotion?.values ?? {}).map(([key, standing]) => (
         <label key={key}>
           {key}
           <input
@@ -107,7 +110,11 @@ export function Promoting({ deployment, change }: PageProps): JSX.Element {
 }
 
 function Differences({ promotion }: { readonly promotion: Promotion }): JSX.Element {
-  const { target, targetRevision, changes, secrets, placement } = promotion;
+  const { target, target_revision: targetRevision, changes } = promotion;
+  const placement = pairsOf(promotion.placement.target).join(', ');
+  const secrets = Object.entries(promotion.secrets).map(
+    ([place, names]) => `${names.join(', ')} of ${place}`
+  );
   return (
     <>
       <p>
@@ -119,5 +126,11 @@ function Differences({ promotion }: { readonly promotion: Promotion }): JSX.Elem
         {changes.join('\n') || 'The flow is the same in both.'}
       </pre>
     </>
+  );
+}
+
+function pairsOf(values: Readonly<Record<string, unknown>>): string[] {
+  return Object.entries(values).flatMap(([key, part]) =>
+    isObject(part) ? pairsOf(part) : [`${key} = ${JSON.stringify(part)}`]
   );
 }

@@ -1,25 +1,25 @@
 /** How a deployment's revisions did, newest first; each older one can be deployed again. */
 
 import { useEffect, useState, type JSX } from 'react';
+import type * as Rest from '../../../generated/rest.js';
 import { momentText, spanText } from '../../../model/moment.js';
 import { countText, shareText, UNKNOWN } from '../../../model/quantities.js';
-import { fieldsOf, numberOrNull } from '../../../model/entry.js';
-import { parseOutcomes } from '../model/outcomes.js';
 import { reasonOf } from '../../../model/reason.js';
 import { useCluster, useClusterStore, type PageProps } from './store.js';
+import { ownerOf } from '../../../model/spaces.js';
 
 export function Revisions({ deployment, change }: PageProps): JSX.Element {
   const { name, revision: newest, state } = deployment;
   const { api } = useClusterStore();
-  const { mayChange, standings } = useCluster();
-  const rolling = Boolean(standings.get(name)?.rollout);
-  const [history, setHistory] = useState<unknown>(null);
+  const { mayChange } = useCluster();
+  const rolling = Boolean(deployment.rollout);
+  const [history, setHistory] = useState<Rest.History | null>(null);
   const [failure, setFailure] = useState('');
   useEffect(() => {
     let over = false;
     api.request('GET', ['deployments', name, 'history']).then(
       answer => {
-        if (!over) setHistory(answer);
+        if (!over) setHistory(answer as Rest.History);
       },
       (error: unknown) => {
         if (!over) setFailure(reasonOf(error));
@@ -32,10 +32,18 @@ export function Revisions({ deployment, change }: PageProps): JSX.Element {
   if (failure) return <p className="vgd-side-reason">{failure}</p>;
   return (
     <>
-      {history ? <Figures figures={fieldsOf(fieldsOf(history)['figures'])} /> : null}
+      {history ? <Figures figures={history.figures} /> : null}
       <ol className="vgd-side-revisions" aria-label={`Revisions of ${name}, newest first`}>
-        {parseOutcomes(history).map(outcome => {
-          const { number, owner, created, verdict, failed, text, promotedFrom } = outcome;
+        {history?.revisions.toReversed().map(outcome => {
+          const {
+            revision: number,
+            owner,
+            created,
+            verdict,
+            failed,
+            text,
+            promoted_from: promotedFrom
+          } = outcome;
           const up =
             outcome.availability === null
               ? ''
@@ -43,7 +51,9 @@ export function Revisions({ deployment, change }: PageProps): JSX.Element {
           return (
             <li key={number} data-failed={failed} data-testid={`revision-${number}`}>
               <b>{number}</b>
-              <span>{[owner, momentText(created)].filter(Boolean).join(' · ')}</span>
+              <span>
+                {[ownerOf(owner), momentText(created * 1000)].filter(Boolean).join(' · ')}
+              </span>
               {number === newest ? (
                 <em>newest</em>
               ) : mayChange && !rolling ? (
@@ -73,25 +83,16 @@ export function Revisions({ deployment, change }: PageProps): JSX.Element {
   );
 }
 
-function Figures({
-  figures
-}: {
-  readonly figures: Readonly<Record<string, unknown>>;
-}): JSX.Element {
-  const figure = (key: string): number | null => numberOrNull(figures[key]);
-  const mttr = figure('mttr_s');
+function Figures({ figures }: { readonly figures: Rest.HistoryFigures }): JSX.Element {
+  const mttr = figures.mttr_s;
   const rows = [
-    ['Availability', shareText(figure('availability'), 2)],
+    ['Availability', shareText(figures.availability, 2)],
     ['Time to recover', mttr === null ? UNKNOWN : spanText(mttr)],
-    ['Failed changes', shareText(figure('change_failure_rate'))],
-    ['Deployments', `${countText(figure('deployments_per_day'))} a day`]
+    ['Failed changes', shareText(figures.change_failure_rate)],
+    ['Deployments', `${countText(figures.deployments_per_day)} a day`]
   ];
   return (
-    <dl
-      className="vgd-side-figures"
-      title={`The last ${figure('days')} days`}
-      data-testid="figures"
-    >
+    <dl className="vgd-side-figures" title={`The last ${figures.days} days`} data-testid="figures">
       {rows.map(([title, text]) => (
         <div key={title}>
           <dt>{title}</dt>

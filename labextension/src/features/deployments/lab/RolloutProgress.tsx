@@ -1,10 +1,13 @@
 /** The rollout of a deployment below its row: how far it is, and the buttons that end it. */
 
 import type { JSX } from 'react';
-import type { Rollout } from '../model/rollout.js';
+import type * as Rest from '../../../generated/rest.js';
 import { useCluster, type PageProps } from './store.js';
+import { rolloutDetails } from '../model/rollout.js';
 
-export function RolloutProgress(props: PageProps & { readonly rollout: Rollout }): JSX.Element {
+export function RolloutProgress(
+  props: PageProps & { readonly rollout: Rest.Rollout }
+): JSX.Element {
   const { deployment, change, rollout } = props;
   const { mayChange } = useCluster();
   const ends = [
@@ -15,7 +18,7 @@ export function RolloutProgress(props: PageProps & { readonly rollout: Rollout }
     <div className="vgd-side-rollout" data-testid="rollout">
       <progress aria-label={`Rollout of ${deployment.name}`} value={rollout.progress} />
       <p>{rollout.text}</p>
-      {[...rollout.checks, rollout.note].filter(Boolean).map(text => (
+      {rolloutDetails(rollout).map(text => (
         <p key={text}>{text}</p>
       ))}
       {mayChange ? (

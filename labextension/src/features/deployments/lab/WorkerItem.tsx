@@ -1,23 +1,24 @@
 /** A worker: what it is, how it is, what it hosts; it can be emptied before it is taken away. */
 
 import type { JSX } from 'react';
+import type * as Rest from '../../../generated/rest.js';
 import { durationText, percentText } from '../../../canvas/overlay/figures.js';
-import type { Worker } from '../model/cluster.js';
 import { Facts } from '../../../lab/sidebar/Facts.js';
 import { Item } from '../../../lab/sidebar/Item.js';
 import { useCluster, useClusterStore } from './store.js';
 import { Refused } from '../../../lab/sidebar/Refused.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
+import { sortedPairs } from '../model/cluster.js';
 
-export function WorkerItem({ worker }: { readonly worker: Worker }): JSX.Element {
-  const { name, labels, draining, copies, load, memoryBytes, latencyS } = worker;
+export function WorkerItem({ worker }: { readonly worker: Rest.Worker }): JSX.Element {
+  const { name, labels, draining, deployments: copies, load, memory_bytes, latency_s } = worker;
   const { mayChange } = useCluster();
   const { busy, refused, ask } = useChange(useClusterStore());
   return (
     <Item
       name={name}
       state={draining ? 'draining' : 'ready'}
-      figure={`${percentText(load)} · ${memoryText(memoryBytes)}`}
+      figure={`${percentText(load)} · ${memoryText(memory_bytes)}`}
       about={<Labels labels={labels} />}
       reason={draining && copies.length > 0 ? `${hosted(copies.length)} waiting to be moved.` : ''}
       testId={`worker-${name}`}
@@ -26,11 +27,13 @@ export function WorkerItem({ worker }: { readonly worker: Worker }): JSX.Element
         facts={[
           ['Hosts', copies.join(', ') || 'nothing'],
           ['Load', `${load.toFixed(2)} cores`],
-          ['Memory', memoryText(memoryBytes)],
-          ['Latency', durationText(latencyS * 1e6)],
+          ['Memory', memoryText(memory_bytes)],
+          ['Latency', durationText(latency_s * 1e6)],
           [
             'Resources',
-            worker.resources.map(([key, amount]) => `${amount} ${key}`).join(', ') || 'none'
+            sortedPairs(worker.resources)
+              .map(([key, amount]) => `${amount} ${key}`)
+              .join(', ') || 'none'
           ],
           ['Version', worker.version],
           ['Address', worker.address + (worker.embedded ? ', started by this server' : '')]
@@ -60,10 +63,10 @@ export function WorkerItem({ worker }: { readonly worker: Worker }): JSX.Element
   );
 }
 
-function Labels({ labels }: Pick<Worker, 'labels'>): JSX.Element {
+function Labels({ labels }: Pick<Rest.Worker, 'labels'>): JSX.Element {
   return (
     <>
-      {labels.map(([key, value]) => (
+      {sortedPairs(labels).map(([key, value]) => (
         <code key={key}>
           {key}={value}
         </code>

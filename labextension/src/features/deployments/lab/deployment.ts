@@ -1,10 +1,17 @@
 /** The deployment of a flow document: deploys it, stops it, shows it live. */
 
+import type * as Rest from '../../../generated/rest.js';
 import type { Extras } from '../../../canvas/extras.js';
 import type { Capabilities, Placing } from '../../../canvas/host.js';
 import { Asking } from '../../../canvas/asking.js';
 import { rememberedIds, rememberIds } from '../../../canvas/remembered.js';
-import { parseDeployment, parseWorkers, partitionsOf, type Deployment } from '../model/cluster.js';
+import {
+  parseDeployment,
+  partitionsOf,
+  sortedPairs,
+  type Deployment,
+  type Workers
+} from '../model/cluster.js';
 import { isObject, type Json, type JsonObject } from '../../../model/entry.js';
 import { placesOf } from '../model/places.js';
 import { reasonOf } from '../../../model/reason.js';
@@ -24,7 +31,7 @@ export interface DeploymentOptions extends DeployerOptions {
   /** Hears which revision is deployed, and whether it has just been deployed from here. */
   onRevision?(revision: number, isOwn: boolean): void;
   /** Hears the deployments of the person's own space, before `name` is asked. */
-  onList?(deployments: readonly Readonly<Record<string, unknown>>[]): void;
+  onList?(deployments: readonly Rest.Deployment[]): void;
 }
 
 /** Questions that the server answers, whether the flow is deployed or not. */
@@ -35,7 +42,7 @@ const NOTHING: Capabilities = { run: false, stop: false, press: false, deploy: f
 
 /** The host of a flow file in the user's own space, which finds its deployment by the file's path. */
 export function fileDeployer(options: DeployerOptions): Deployer {
-  let deployments: readonly Readonly<Record<string, unknown>>[] = [];
+  let deployments: readonly Rest.Deployment[] = [];
   return new DeploymentHost({
     ...options,
     name: () => deploymentOf(options.source?.() ?? '', deployments),
@@ -58,7 +65,7 @@ export class DeploymentHost implements Deployer {
   /** The server has said what the person may do. */
   isConnected = false;
   readonly placing: Placing = {
-    placement: () => this.deployed?.placement ?? {},
+    placement: () => this.placement,
     spaces: async () => {
       if (this.options.visit) return { space: this.space, groups: [] };
       return { space: this.space, groups: await this.groups() };
@@ -75,18 +82,25 @@ export class DeploymentHost implements Deployer {
       });
     },
     labels: async () => {
-      const { workers } = parseWorkers(await this.api.request('GET', ['workers']));
-      return workers.flatMap(worker => worker.labels);
+      const { workers } = (await this.api.request('GET', ['workers'])) as Workers;
+      return workers.flatMap(worker => sortedPairs(worker.labels));
     }
   };
   private deployed: Deployment | null = null;
   /** Looks at the deployment that were begun, and the latest of them that was answered. */
   private readonly looks = { begun: 0, answered: 0 };
-  private homes: { readonly of: string; readonly nodes: unknown } = { of: '', nodes: {} };
+  private homes: { readonly of: string; readonly nodes: Rest.Responses['listNodes']['nodes'] } = {
+    of: '',
+    nodes: {}
+  };
 
   constructor(private readonly options: DeploymentOptions) {
     this.space = options.visit?.space ?? '';
     if (options.readOnly !== undefined) this.readOnly = options.readOnly;
+  }
+
+  private get placement(): JsonObject {
+    return { ...this.deployed?.placement };
   }
 
   private get api(): Api {
@@ -141,7 +155,7 @@ export class DeploymentHost implements Deployer {
 
   /** Deploys the flow where it was placed before. */
   deploy(): void {
-    this.put({ placement: this.deployed?.placement ?? {} });
+    this.put({ placement: this.placement });
   }
 
   private put(fields: JsonObject): void {
@@ -221,13 +235,13 @@ export class DeploymentHost implements Deployer {
     const { name, live } = this.options;
     const look = (this.looks.begun += 1);
     try {
-      const all = await this.api.request('GET', ['deployments']);
+      const { deployments } = (await this.api.request('GET', [
+        'deployments'
+      ])) as Rest.Responses['listDeployments'];
       if (look < this.looks.answered) return; // it was overtaken
       this.looks.answered = look;
-      const list: unknown = isObject(all) ? all['deployments'] : null;
-      const found = Array.isArray(list) ? list.filter(isObject) : [];
-      if (!this.space) this.options.onList?.(found);
-      const own = found.find(deployment => deployment['name'] === name());
+      if (!this.space) this.options.onList?.(deployments);
+      const own = deployments.find(deployment => deployment.name === name());
       if (own) this.show(own);
       else if (!this.options.isHidden()) live.take(stateFrame(false, 'Not deployed', []));
     } catch (error) {
@@ -239,7 +253,7 @@ export class DeploymentHost implements Deployer {
   /** Shows the answer to a change; a look that was taken meanwhile may be older or newer. */
   private async showChange(answer: Promise<unknown>, isOwn = false): Promise<void> {
     const { answered } = this.looks;
-    this.show(await answer, isOwn);
+    this.show((await answer) as Rest.Deployment, isOwn);
     if (this.looks.begun > answered) await this.refresh();
   }
 
@@ -256,14 +270,14 @@ export class DeploymentHost implements Deployer {
     }
   }
 
-  private show(deployment: unknown, isOwn = false): void {
-    if (!isObject(deployment)) return;
+  private show(deployment: Rest.Deployment, isOwn = false): void {
     const found = parseDeployment(deployment);
-    const problems = parseProblems(deployment['problems']);
+    const problems = parseProblems(deployment.problems);
+    const wanted = found.desired === 'running';
     this.options.onRevision?.(found.revision, isOwn);
     if (!this.options.isHidden()) {
-      const waits = found.wanted && (found.state === 'waiting' || found.state === 'failed');
-      const state = stateFrame(found.wanted, describe(found, this.space), problems);
+      const waits = wanted && (found.state === 'waiting' || found.state === 'failed');
+      const state = stateFrame(wanted, describe(found, this.space), problems);
       const edited = this.options.isEdited();
       const degraded = found.state === 'degraded';
       this.options.live.take({
@@ -271,7 +285,7 @@ export class DeploymentHost implements Deployer {
         waits,
         degraded,
         edited,
-        raw: deployment
+        raw: { ...deployment }
       });
     }
     this.open(found.name);
@@ -284,12 +298,12 @@ export class DeploymentHost implements Deployer {
   /** Shows at the nodes which worker runs them, when there are several. */
   private async showPlaces(deployment: Deployment): Promise<void> {
     const { live, isHidden } = this.options;
-    const { name, revision, wanted } = deployment;
-    if (!wanted || partitionsOf(deployment).size < 2) return;
+    const { name, revision, desired } = deployment;
+    if (desired !== 'running' || partitionsOf(deployment).size < 2) return;
     const of = `${name} ${revision} ${partitionsOf(deployment).size}`;
     if (this.homes.of !== of) {
       const found = await this.api.request('GET', ['deployments', name, 'nodes']);
-      this.homes = { of, nodes: isObject(found) ? found['nodes'] : {} };
+      this.homes = { of, ...(found as Rest.Responses['listNodes']) };
     }
     if (this.deployed === deployment && !isHidden()) {
       live.setPlaces(placesOf(deployment, this.homes.nodes));

@@ -1,15 +1,13 @@
 /** What the panel of the cluster shows. */
 
 import { createContext, useContext } from 'react';
-import { parseDeployments, parseWorkers, type Deployment, type Workers } from '../model/cluster.js';
-import { parseStandings, type Standing } from '../model/outcomes.js';
+import type * as Rest from '../../../generated/rest.js';
+import { NO_WORKERS, parseDeployment, type Deployment, type Workers } from '../model/cluster.js';
 import { SideStore, useSide, type Requests, type Side } from '../../../lab/sidebar/store.js';
 import type { Change } from '../../../lab/sidebar/useChange.js';
 
 interface ClusterFacts extends Workers {
   readonly deployments: readonly Deployment[];
-  /** By the name of the deployment. */
-  readonly standings: ReadonlyMap<string, Standing>;
 }
 
 export interface ClusterState extends ClusterFacts, Side {
@@ -20,16 +18,12 @@ export interface ClusterState extends ClusterFacts, Side {
 export class ClusterStore extends SideStore<ClusterFacts> {
   /** @param withWorkers Asking for the workers starts them, and a guest may not. */
   constructor(api: Requests, { withWorkers = true } = {}) {
-    super(api, { ...parseWorkers(null), deployments: [], standings: new Map() }, async glance => {
-      const [workers, deployments] = await Promise.all([
-        withWorkers ? glance(['workers']) : null,
+    super(api, { ...NO_WORKERS, deployments: [] }, async glance => {
+      const [workers, { deployments }] = (await Promise.all([
+        withWorkers ? glance(['workers']) : NO_WORKERS,
         glance(['deployments'])
-      ]);
-      return {
-        ...parseWorkers(workers),
-        deployments: parseDeployments(deployments),
-        standings: parseStandings(deployments)
-      };
+      ])) as [Workers, Rest.Responses['listDeployments']];
+      return { ...workers, deployments: deployments.map(parseDeployment) };
     });
   }
 }

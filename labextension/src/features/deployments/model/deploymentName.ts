@@ -1,6 +1,6 @@
 /** Which deployment belongs to a flow file. */
 
-import { textOf } from '../../../model/entry.js';
+import type * as Rest from '../../../generated/rest.js';
 
 /** `flows/first.flow.json` is deployed as `first`. */
 export function deploymentName(path: string): string {
@@ -15,9 +15,9 @@ export function deploymentName(path: string): string {
  */
 export function deploymentOf(
   path: string,
-  deployments: readonly Readonly<Record<string, unknown>>[]
+  deployments: readonly Pick<Rest.Deployment, 'name' | 'source'>[]
 ): string {
-  const sources = new Map(deployments.map(each => [textOf(each['name']), textOf(each['source'])]));
+  const sources = new Map(deployments.map(each => [each.name, each.source ?? '']));
   const usual = deploymentName(path);
   const own = [...sources.keys()].filter(name => sources.get(name) === path);
   if (own.includes(usual)) return usual;

@@ -1,20 +1,23 @@
 /** Which workers run which nodes of a deployment that consists of several partitions. */
 
+import type * as Rest from '../../../generated/rest.js';
 import { partitionsOf, type Deployment } from './cluster.js';
-import { isObject } from '../../../model/entry.js';
 import type { Place } from '../../../model/live.js';
 
 /**
  * @param homes Id of each node to the names of its partitions, as the server tells them
  *   (`/deployments/NAME/nodes`).
  */
-export function placesOf(deployment: Deployment, homes: unknown): ReadonlyMap<string, Place> {
+export function placesOf(
+  deployment: Deployment,
+  homes: Rest.Responses['listNodes']['nodes']
+): ReadonlyMap<string, Place> {
   const partitions = partitionsOf(deployment);
   const order = [...partitions.keys()];
   const places = new Map<string, Place>();
-  for (const [id, names] of Object.entries(isObject(homes) ? homes : {})) {
-    const own = order.filter(name => Array.isArray(names) && names.includes(name));
-    const workers = own.flatMap(name => partitions.get(name) ?? []).map(copy => copy.worker);
+  for (const [id, names] of Object.entries(homes)) {
+    const own = order.filter(name => names.includes(name));
+    const workers = own.flatMap(name => partitions.get(name) ?? []).map(copy => copy.worker ?? '');
     if (own[0] === undefined) continue;
     places.set(id, {
       partitions: own,

@@ -1,6 +1,7 @@
 /** How a new revision takes over (`openapi.yaml`: RolloutPlan, Rollout). */
 
-import { isObject, numberOf, objectsOf, textOf, type JsonObject } from '../../../model/entry.js';
+import type * as Rest from '../../../generated/rest.js';
+import type { JsonObject } from '../../../model/entry.js';
 
 /** What each strategy is called, what it does, and for how many minutes it judges by default. */
 export const STRATEGIES = {
@@ -48,32 +49,7 @@ export function planOf({ strategy, minutes, key }: RolloutDraft): JsonObject {
   };
 }
 
-/** A rollout in progress. */
-export interface Rollout {
-  /** Share of its time that is over, from 0 to 1. */
-  readonly progress: number;
-  readonly text: string;
-  /** Why the flow is not split, or what splitting costs. */
-  readonly note: string;
-  /** What each fitness function says. */
-  readonly checks: readonly string[];
-}
-
-export function parseRollout(data: unknown): Rollout | null {
-  if (!isObject(data)) return null;
-  return {
-    progress: numberOf(data['progress']),
-    text: textOf(data['text']),
-    note: textOf(data['note']),
-    checks: objectsOf(data['checks']).map(it => `${textOf(it['text'])} (${textOf(it['verdict'])})`)
-  };
-}
-
-/** The rollout in progress and how the last one ended; nothing of what has no rollouts. */
-export function rolloutOf(data: Readonly<Record<string, unknown>>): {
-  rollout?: Rollout | null;
-  verdict?: string;
-} {
-  if (!('rollout' in data)) return {};
-  return { rollout: parseRollout(data['rollout']), verdict: textOf(data['verdict']) };
+/** What each fitness function says, and the note of the rollout. */
+export function rolloutDetails({ checks, note }: Rest.Rollout): string[] {
+  return [...checks.map(({ text, verdict }) => `${text} (${verdict})`), note].filter(Boolean);
 }

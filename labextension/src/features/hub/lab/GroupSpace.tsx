@@ -1,6 +1,7 @@
 /** The space of a group: its jobs with their runs, its deployments, its files. */
 
 import { useCallback, useState, type JSX } from 'react';
+import type * as Rest from '../../../generated/rest.js';
 import { Icon } from '../../../canvas/icons.js';
 import { ClusterContext, DeploymentItem } from '../../deployments/lab/api.js';
 import { JobsView } from '../../jobs/lab/api.js';
@@ -8,7 +9,6 @@ import { Pages } from '../../../lab/sidebar/Pages.js';
 import { Answering } from '../../../lab/sidebar/Section.js';
 import { useSide } from '../../../lab/sidebar/store.js';
 import { useDeploymentsOf, useJobsOf } from './stores.js';
-import { isObject, textOf } from '../../../model/entry.js';
 import { momentText } from '../../../model/moment.js';
 import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
 import type { Hub } from '../../../lab/spaces.js';
@@ -80,11 +80,7 @@ function Deployments({ hub, space }: SpaceProps): JSX.Element {
 
 // The files of a group's space, a folder at a time.
 
-interface Listing {
-  readonly folder: string;
-  readonly files: readonly Readonly<Record<string, unknown>>[];
-  readonly leftOut: number;
-}
+type Listing = Rest.Responses['listFiles'] & { readonly folder: string };
 
 function GroupFiles({ hub, space }: SpaceProps): JSX.Element {
   const { name, permissions } = space;
@@ -93,10 +89,8 @@ function GroupFiles({ hub, space }: SpaceProps): JSX.Element {
   const look = useCallback(async () => {
     const query = { folder, no_track_activity: '1' };
     const answer = await hub.home.inSpace(name).request('GET', ['files'], undefined, query);
-    const { files, left_out: leftOut } = isObject(answer) ? answer : {};
     return () => {
-      const rows = Array.isArray(files) ? files.filter(isObject) : [];
-      setListing({ folder, files: rows, leftOut: Number(leftOut) });
+      setListing({ folder, ...(answer as Rest.Responses['listFiles']) });
     };
   }, [hub, name, folder]);
   const failure = useRepeated(hub, look, true);
@@ -125,8 +119,7 @@ function GroupFiles({ hub, space }: SpaceProps): JSX.Element {
           </li>
         ) : null}
         {shown?.files.map(file => {
-          const path = textOf(file['path']);
-          const isFolder = file['is_folder'] === true;
+          const { path, is_folder: isFolder } = file;
           return (
             <li key={path}>
               <button
@@ -140,17 +133,15 @@ function GroupFiles({ hub, space }: SpaceProps): JSX.Element {
               >
                 <Icon name={isFolder ? 'folder' : iconOf(path)} size={13} />
                 <span className="vgd-space-file">{path.split('/').at(-1)}</span>
-                <span className="vgd-side-figure">
-                  {momentText(Number(file['modified']) * 1000)}
-                </span>
+                <span className="vgd-side-figure">{momentText(file.modified * 1000)}</span>
               </button>
             </li>
           );
         })}
       </ul>
       {failure ? <p className="vgd-side-reason">{failure}</p> : null}
-      {shown?.leftOut ? (
-        <p className="vgd-side-empty">{shown.leftOut} more are not listed.</p>
+      {shown?.left_out ? (
+        <p className="vgd-side-empty">{shown.left_out} more are not listed.</p>
       ) : null}
       {shown?.files.length === 0 ? (
         <p className="vgd-side-empty">

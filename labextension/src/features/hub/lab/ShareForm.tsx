@@ -1,10 +1,10 @@
 /** With whom one thing is shared: the list, to withdraw from, and a row to add somebody. */
 
 import { useCallback, useEffect, useId, useState, type FormEvent, type JSX } from 'react';
+import type * as Rest from '../../../generated/rest.js';
 import { Icon } from '../../../canvas/icons.js';
-import { isObject } from '../../../model/entry.js';
 import { reasonOf } from '../../../model/reason.js';
-import { groupsWith, parseShares, type Share } from '../../../model/spaces.js';
+import { groupsWith, withPermissions, type Share } from '../../../model/spaces.js';
 import type { Hub, Shareable } from '../../../lab/spaces.js';
 
 type Kind = Shareable['kind'];
@@ -142,7 +142,7 @@ function useShares(hub: Hub, space: string): Shares {
         if (plan) await api.request('POST', ['shares'], plan);
         await Promise.all(withdrawn.map(({ id }) => api.request('DELETE', ['shares', id])));
         const answer = await api.request('GET', ['shares']);
-        setShares(parseShares(isObject(answer) ? answer['shares'] : null));
+        setShares((answer as Rest.Responses['listShares']).shares.map(withPermissions));
         setRefused('');
         return true;
       } catch (error) {

@@ -1,13 +1,8 @@
 /** Runs a job for a past range: the range, what would run, and the progress of its backfills. */
 
 import { useCallback, useEffect, useState, type JSX } from 'react';
-import {
-  dueText,
-  parseBackfillPlan,
-  parseBackfills,
-  type Backfill as Status,
-  type BackfillPlan
-} from '../model/backfills.js';
+import type * as Rest from '../../../generated/rest.js';
+import { dueText } from '../model/backfills.js';
 import { textOf } from '../../../model/entry.js';
 import type { Job } from '../model/jobs.js';
 import { reasonOf } from '../../../model/reason.js';
@@ -32,15 +27,17 @@ interface Range {
 export function Backfill({ job }: { readonly job: Job }): JSX.Element {
   const store = useJobsStore();
   const { mayRun } = useJobs();
-  const { id, lastRun } = job;
-  const [backfills, setBackfills] = useState<readonly Status[] | null>(null);
+  const { id, last_run } = job;
+  const [backfills, setBackfills] = useState<readonly Rest.Backfill[] | null>(null);
   const look = useCallback(async () => {
-    const statuses = parseBackfills(await store.api.request('GET', ['jobs', id, 'backfills']));
+    const statuses = (
+      (await store.api.request('GET', ['jobs', id, 'backfills'])) as Rest.Responses['listBackfills']
+    ).backfills;
     return () => {
       setBackfills(statuses);
     };
     // oxlint-disable-next-line react-hooks/exhaustive-deps -- a new backfill changes the last run
-  }, [store, id, lastRun?.id, lastRun?.state]);
+  }, [store, id, last_run?.id, last_run?.state]);
   const isRunning = backfills?.some(each => each.state === 'running') ?? true;
   const failure = useRepeated(store, look, isRunning);
   return (
@@ -99,9 +96,9 @@ function RangeForm({ job }: { readonly job: Job }): JSX.Element {
       </label>
       {plan ? (
         <ol aria-label="Due times" tabIndex={0} data-testid="backfill-times">
-          {plan.times.map(({ dueTime, action }) => (
-            <li key={dueTime} title={dueTime} data-action={action}>
-              {dueText(dueTime)} <i>{SKIPPED[action]}</i>
+          {plan.times.map(({ due_time, action }) => (
+            <li key={due_time} title={due_time} data-action={action}>
+              {dueText(due_time)} <i>{SKIPPED[action]}</i>
             </li>
           ))}
         </ol>
@@ -127,9 +124,13 @@ function usePreview(
   { id }: Job,
   range: Range,
   isStarting: boolean
-): { readonly plan?: BackfillPlan; readonly problem?: string } {
+): { readonly plan?: Rest.BackfillPlan; readonly problem?: string } {
   const { api } = useJobsStore();
-  const [answer, setAnswer] = useState<{ range: Range; plan?: BackfillPlan; problem?: string }>();
+  const [answer, setAnswer] = useState<{
+    range: Range;
+    plan?: Rest.BackfillPlan;
+    problem?: string;
+  }>();
   useEffect(() => {
     if (isStarting || !range.start.trim()) return undefined;
     const over = new AbortController();
@@ -137,7 +138,7 @@ function usePreview(
       void api
         .request('POST', ['jobs', id, 'backfills'], { ...range, dry_run: true })
         .then(
-          data => ({ range, plan: parseBackfillPlan(data) }),
+          data => ({ range, plan: data as Rest.BackfillPlan }),
           (error: unknown) => ({ range, problem: reasonOf(error) })
         )
         .then(result => {
@@ -152,7 +153,7 @@ function usePreview(
   return answer?.range === range ? answer : {};
 }
 
-function Progress(props: { readonly job: string; readonly backfill: Status }): JSX.Element {
+function Progress(props: { readonly job: string; readonly backfill: Rest.Backfill }): JSX.Element {
   const { id, state, first, last, done, total, counts } = props.backfill;
   const { mayRun } = useJobs();
   const { busy, refused, ask } = useChange(useJobsStore());
@@ -164,7 +165,11 @@ function Progress(props: { readonly job: string; readonly backfill: Status }): J
       {state === 'running' ? (
         <Bar progress={{ done, of: total, text: '' }} of="the backfill" />
       ) : null}
-      <p>{counts}</p>
+      <p>
+        {Object.entries(counts)
+          .map(([each, count]) => `${count} ${each}`)
+          .join(', ')}
+      </p>
       {state === 'running' && mayRun ? (
         <div className="vgd-side-actions">
           <button

@@ -1,11 +1,11 @@
 /** The runs of all jobs in a month, past and coming; the day that is chosen tells them one by one. */
 
 import { useCallback, useState, type JSX } from 'react';
+import type * as Rest from '../../../generated/rest.js';
 import { Icon } from '../../../canvas/icons.js';
 import { useRovingFocus } from '../../../canvas/rovingFocus.js';
 import {
   durationOf,
-  parseComing,
   parseCounts,
   parseRuns,
   type Coming,
@@ -29,7 +29,12 @@ export function Calendar(): JSX.Element {
   const [chosen, setChosen] = useState(() => new Date().toDateString());
   const [counted, setCounted] = useState({ at: '', counts: [] as readonly Counts[] });
   const { jobs } = useJobs();
-  const known = jobs.map(({ id, nextRun, lastRun }) => [id, nextRun, lastRun?.id, lastRun?.state]);
+  const known = jobs.map(({ id, next_run, last_run }) => [
+    id,
+    next_run,
+    last_run?.id,
+    last_run?.state
+  ]);
   const at = boundsOf(month)
     .map(date => date.getTime() / 1000)
     .join(',');
@@ -237,7 +242,9 @@ function useDay({ date, counts }: Day): {
       store.api.request('GET', ['runs', 'coming'], undefined, query)
     ]);
     return () => {
-      const next = parseComing(due).toSorted((one, other) => one.due - other.due);
+      const next = (due as Rest.Responses['listComingRuns']).coming.toSorted(
+        (one, other) => one.due - other.due
+      );
       setRows({
         runs: parseRuns(ran).slice(0, MOST_ROWS).toReversed(),
         coming: next.slice(0, MOST_ROWS)

@@ -19,7 +19,7 @@ import { useJobs, useJobsStore } from './store.js';
 import { useSharePage } from '../../../lab/spaces.js';
 
 export function JobItem({ job }: { readonly job: Job }): JSX.Element {
-  const { name, target, problem, when, paused, nextRun, lastRun, owner } = job;
+  const { name, target, problem, when, paused, next_run, last_run, owner } = job;
   const store = useJobsStore();
   const change = useChange(store);
   const { jobs, permissions } = useJobs();
@@ -31,20 +31,20 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
   return (
     <Item
       name={name}
-      state={problem ? 'missing' : (lastRun?.state ?? 'new')}
-      figure={!paused && nextRun > 0 ? comingText(nextRun * 1000) : ''}
+      state={problem ? 'missing' : (last_run?.state ?? 'new')}
+      figure={!paused && next_run ? comingText(next_run * 1000) : ''}
       about={about
         .filter(Boolean)
         .map(text => ` · ${text}`)
         .join('')}
-      reason={problem || (lastRun?.state === 'failed' ? lastRun.error : '')}
-      below={lastRun?.progress ? <Bar progress={lastRun.progress} of={name} /> : null}
+      reason={problem || (last_run?.state === 'failed' ? last_run.error : '')}
+      below={last_run?.progress ? <Bar progress={last_run.progress} of={name} /> : null}
       testId={`job-${name}`}
     >
       <p className="vgd-side-target" title={target}>
         {target}
       </p>
-      {lastRun ? <ReportLink job={job.id} /> : null}
+      {last_run ? <ReportLink job={job.id} /> : null}
       <Actions job={job} change={change} />
       <Refused refused={change.refused} />
       <Pages

@@ -94,7 +94,7 @@ function NoJobs(): JSX.Element {
 const ROWS = 20;
 
 /** Such jobs stand first: further down nobody would notice them. */
-const hasFailed = ({ lastRun }: Job): boolean => lastRun?.state === 'failed';
+const hasFailed = ({ last_run }: Job): boolean => last_run?.state === 'failed';
 
 function JobList({ jobs }: { readonly jobs: readonly Job[] }): JSX.Element {
   const [rows, setRows] = useState(ROWS);

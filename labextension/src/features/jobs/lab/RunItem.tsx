@@ -1,9 +1,10 @@
 /** A run: state, duration and progress; unfolded what it got, what came of it, and its log. */
 
 import { useCallback, useRef, useState, type JSX } from 'react';
+import type * as Rest from '../../../generated/rest.js';
 import { Icon } from '../../../canvas/icons.js';
 import { dueText } from '../model/backfills.js';
-import { isObject, numberOf, textOf, typedText, type JsonObject } from '../../../model/entry.js';
+import { typedText, type JsonObject } from '../../../model/entry.js';
 import { durationOf, isOver, type Job, type JobRun } from '../model/jobs.js';
 import { momentText, spanText } from '../../../model/moment.js';
 import { Facts } from '../../../lab/sidebar/Facts.js';
@@ -41,7 +42,9 @@ export function RunItem({ run, job }: RunProps): JSX.Element {
         <i className="vgd-side-dot" />
         <b>{state}</b>
         <span>
-          {run.backfill ? `for ${dueText(run.dueTime)}` : momentText((started || scheduled) * 1000)}
+          {run.backfill
+            ? `for ${dueText(run.due_time ?? '')}`
+            : momentText((started || scheduled) * 1000)}
           {attempt > 1 ? ` · try ${attempt}` : ''}
         </span>
         <span className="vgd-side-figure">{took > 0 ? spanText(took) : ''}</span>
@@ -67,7 +70,7 @@ function Details({ run, job }: RunProps): JSX.Element {
     <div className="vgd-run-details">
       <Actions run={run} job={job} />
       <Facts
-        facts={[['Cause', cause], ...(run.dueTime ? [['Due time', run.dueTime] as const] : [])]}
+        facts={[['Cause', cause], ...(run.due_time ? [['Due time', run.due_time] as const] : [])]}
       />
       <Values title="Parameters" values={parameters} />
       <Values title="Results" values={results} />
@@ -121,12 +124,12 @@ function Actions({ run, job }: RunProps): JSX.Element | null {
       {text}
     </button>
   );
-  const { parameters, dueTime } = run;
+  const { parameters, due_time = '' } = run;
   return (
     <>
       <div className="vgd-side-actions">
         {isOver(run)
-          ? button('run-again', 'Run again', runs, { parameters, due_time: dueTime })
+          ? button('run-again', 'Run again', runs, { parameters, due_time })
           : button('run-cancel', 'Cancel', [...runs, run.id, 'cancel'], {})}
         {run.state === 'failed' && !job.target.endsWith('.ipynb') // a notebook has no steps
           ? button('run-resume', 'Resume where it failed', runs, { parameters, resume: run.id })
@@ -198,11 +201,15 @@ function RunLog({ run }: { readonly run: JobRun }): JSX.Element {
   const look = useCallback(async () => {
     const query = { after: String(next.current) };
     const path = ['jobs', job, 'runs', id, 'log'];
-    const found = await store.api.request('GET', path, undefined, query);
+    const found = (await store.api.request(
+      'GET',
+      path,
+      undefined,
+      query
+    )) as Rest.Responses['getRunLog'];
     return () => {
-      if (!isObject(found)) return;
-      next.current = numberOf(found['next']);
-      setText(old => ((old ?? '') + textOf(found['text'])).slice(-MOST));
+      next.current = found.next;
+      setText(old => ((old ?? '') + found.text).slice(-MOST));
     };
   }, [store, job, id]);
   const failure = useRepeated(store, look, !isOver(run));

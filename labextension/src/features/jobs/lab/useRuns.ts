@@ -12,7 +12,7 @@ export interface Runs {
   readonly failure: string;
 }
 
-export function useRuns({ id, lastRun }: Job): Runs {
+export function useRuns({ id, last_run }: Job): Runs {
   const store = useJobsStore();
   const [runs, setRuns] = useState<readonly JobRun[] | null>(null);
   const look = useCallback(async () => {
@@ -21,7 +21,7 @@ export function useRuns({ id, lastRun }: Job): Runs {
       setRuns(found);
     };
     // oxlint-disable-next-line react-hooks/exhaustive-deps -- a new run, or its end, is to be seen
-  }, [store, id, lastRun?.id, lastRun?.state]);
+  }, [store, id, last_run?.id, last_run?.state]);
   const goesOn = runs === null || !runs.every(isOver);
   return { runs, failure: useRepeated(store, look, goesOn) };
 }

@@ -27,7 +27,7 @@ function overTime(
   valueOf: (run: JobRun) => number
 ): Picture[] {
   const points = runs
-    .map(run => ({ at: new Date(run.started * 1000).toISOString(), value: valueOf(run) }))
+    .map(run => ({ at: new Date((run.started ?? 0) * 1000).toISOString(), value: valueOf(run) }))
     .filter(({ value }) => Number.isFinite(value));
   if (points.length === 0) return [];
   const x = points.map(({ at }) => at);

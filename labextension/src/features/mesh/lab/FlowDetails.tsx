@@ -1,7 +1,7 @@
 /** A deployment that was reached from a machine: as it is now, its log, and its file. */
 
 import { useCallback, useEffect, useMemo, useState, type JSX } from 'react';
-import { isObject, objectsOf, textOf } from '../../../model/entry.js';
+import type * as Rest from '../../../generated/rest.js';
 import {
   ClusterContext,
   ClusterStore,
@@ -31,12 +31,14 @@ export function FlowDetails({ name, store, open }: FlowProps): JSX.Element {
   }, [cluster, seen]);
   const [files, setFiles] = useState<readonly string[]>([]);
   const findFiles = useCallback(async () => {
-    const answer = await store.api.request('GET', ['flows']);
-    const paths = objectsOf(isObject(answer) ? answer['flows'] : null).map(f => textOf(f['path']));
-    const all = await store.api.request('GET', ['deployments']);
-    const listed = objectsOf(isObject(all) ? all['deployments'] : null);
+    const { flows } = (await store.api.request('GET', ['flows'])) as Rest.Responses['listFlows'];
+    const all = (await store.api.request('GET', [
+      'deployments'
+    ])) as Rest.Responses['listDeployments'];
     return () => {
-      setFiles(paths.filter(path => deploymentOf(path, listed) === name));
+      setFiles(
+        flows.map(({ path }) => path).filter(path => deploymentOf(path, all.deployments) === name)
+      );
     };
   }, [store, name]);
   useRepeated(store, findFiles, false);

@@ -16,14 +16,14 @@ interface DetailsProps {
 
 export function MachineDetails(props: DetailsProps): JSX.Element {
   const { machine, showFlow } = props;
-  const { name, state, reason, since, load, memoryBytes, parts } = machine;
+  const { name, state, reason, since, load, memory_bytes, parts } = machine;
   const labels = Object.entries(machine.labels).map(([key, value]) => `${key}=${value}`);
   const facts = [
     ['Role', roleText(machine)],
     ['State', `${state} since ${clockText(since)}`],
     ['Gossip', machine.gossip],
     ['Load', load === null ? '' : `${load.toFixed(2)} cores`],
-    ['Memory', memoryBytes === null ? '' : `${Math.round(memoryBytes / 1e6)} MB`],
+    ['Memory', memory_bytes === null ? '' : `${Math.round(memory_bytes / 1e6)} MB`],
     ['Labels', labels.join(', ')],
     ['Version', machine.version],
     ['Address', machine.address]

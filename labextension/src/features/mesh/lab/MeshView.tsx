@@ -78,7 +78,7 @@ export function MeshView({ store, openFile }: MeshProps): JSX.Element {
           </button>
         ) : null}
         {details}
-        {known && !picture.hasGossip && !past && !machine ? <OneMachine /> : null}
+        {known && !picture.has_gossip && !past && !machine ? <OneMachine /> : null}
       </aside>
       <Timeline history={history} now={live.time} at={at} turnTo={turnTo} />
     </div>

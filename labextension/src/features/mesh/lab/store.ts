@@ -1,6 +1,6 @@
 /** What the Mesh panel shows: the live picture, or one of the last day. */
 
-import { parseHistory, parsePicture, type MeshHistory, type MeshPicture } from '../model/mesh.js';
+import { emptyPicture, type MeshHistory, type MeshPicture } from '../model/mesh.js';
 import { reasonOf } from '../../../model/reason.js';
 import { SideStore, type Requests } from '../../../lab/sidebar/store.js';
 
@@ -19,10 +19,10 @@ export class MeshStore extends SideStore<MeshFacts> {
   private fetching = false;
 
   constructor(api: Requests) {
-    const nothing = { live: parsePicture(null), history: parseHistory(null) };
+    const nothing = { live: emptyPicture(), history: { since: null, events: [] } };
     super(api, { ...nothing, at: null, past: null, failure: '' }, async glance => {
-      const live = parsePicture(await glance(['mesh']));
-      return { live, history: parseHistory(await glance(['mesh', 'history'])) };
+      const live = (await glance(['mesh'])) as MeshPicture;
+      return { live, history: (await glance(['mesh', 'history'])) as MeshHistory };
     });
   }
 
@@ -38,8 +38,8 @@ export class MeshStore extends SideStore<MeshFacts> {
     if (at === null || this.fetching) return;
     this.fetching = true;
     const outcome = await this.api.request('GET', ['mesh'], undefined, { at: String(at) }).then(
-      data => ({ past: parsePicture(data), failure: '' }),
-      (error: unknown) => ({ past: parsePicture({ time: at }), failure: reasonOf(error) })
+      data => ({ past: data as MeshPicture, failure: '' }),
+      (error: unknown) => ({ past: emptyPicture(at), failure: reasonOf(error) })
     );
     this.fetching = false;
     if (this.getSnapshot().at !== null) this.keep(outcome);

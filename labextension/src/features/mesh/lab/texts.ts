@@ -3,8 +3,8 @@
 import { durationText, percentText, rateText } from '../../../canvas/overlay/figures.js';
 import type { Machine, MeshLink } from '../model/mesh.js';
 
-export function latencyText({ latencyS }: MeshLink): string {
-  return latencyS === null ? '' : durationText(latencyS * 1e6);
+export function latencyText({ latency_s }: MeshLink): string {
+  return latency_s === null ? '' : durationText(latency_s * 1e6);
 }
 
 export function lossText({ loss }: MeshLink): string {

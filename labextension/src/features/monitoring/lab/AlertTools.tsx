@@ -1,19 +1,24 @@
 /** What a person does with an alert that fires: read its runbook, acknowledge it, silence it. */
 
 import type { JSX } from 'react';
-import type { Alert } from '../model/happenings.js';
+import type * as Rest from '../../../generated/rest.js';
 import { Refused } from '../../../lab/sidebar/Refused.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
 import { Ask } from './Ask.js';
 import { useOperationsStore } from './store.js';
+import { ownerOf } from '../../../model/spaces.js';
 
 const SILENCES = [
   [3600, 'Silence 1 h'],
   [86_400, 'Silence 1 day']
 ] as const;
 
-export function AlertTools(props: { readonly alert: Alert; readonly flow: string }): JSX.Element {
-  const { id, name, runbook, isSilenced, acknowledgedBy } = props.alert;
+export function AlertTools(props: {
+  readonly alert: Rest.Alert;
+  readonly flow: string;
+}): JSX.Element {
+  const { id, name, runbook, silenced, acknowledged } = props.alert;
+  const acknowledgedBy = acknowledged && ownerOf(acknowledged.by);
   const change = useChange(useOperationsStore());
   const how = { needs: 'deployments:change', change } as const;
   const matchers = { alertname: name, ...(props.flow ? { flow: props.flow } : {}) };
@@ -31,7 +36,7 @@ export function AlertTools(props: { readonly alert: Alert; readonly flow: string
         ) : (
           <em>acknowledged{acknowledgedBy ? ` by ${acknowledgedBy}` : ''}</em>
         )}
-        {isSilenced ? (
+        {silenced ? (
           <em>silenced</em>
         ) : (
           SILENCES.map(([duration_s, label]) => (

@@ -3,7 +3,14 @@
 import { useState, type JSX } from 'react';
 import { Icon } from '../../../canvas/icons.js';
 import { bytesText, countText, latencyText } from '../../../model/quantities.js';
-import { SERIES, sinceFirst, type FlowRow, type Level, type Recording } from '../model/levels.js';
+import {
+  healthLabel,
+  SERIES,
+  sinceFirst,
+  type FlowRow,
+  type Level,
+  type Recording
+} from '../model/levels.js';
 import { stretchOf, useOperations, useOperationsStore } from './store.js';
 import { useRecording } from './useRecording.js';
 
@@ -25,7 +32,7 @@ export function Flows(): JSX.Element {
   const [turned, setTurned] = useState(0);
   const words = search.trim().toLowerCase();
   const matches = flows.filter(
-    it => it.name.toLowerCase().includes(words) || it.label === words || it.health === words
+    it => it.name.toLowerCase().includes(words) || healthLabel(it) === words || it.health === words
   );
   if (order) matches.sort((a, b) => (b[order] ?? -1) - (a[order] ?? -1));
   const first = PAGE * Math.max(Math.min(turned, Math.ceil(matches.length / PAGE) - 1), 0);
@@ -109,7 +116,7 @@ function Squares({ flows }: { readonly flows: readonly FlowRow[] }): JSX.Element
   const { sight } = useOperations();
   return (
     <div className="vgd-ops-squares" aria-hidden="true" data-testid="squares">
-      {flows.map(({ name, health, label, reason }) => (
+      {flows.map(({ name, health, label = health, reason }) => (
         <i
           key={name}
           data-health={health}
@@ -145,7 +152,7 @@ function Rows({ rows }: { readonly rows: readonly FlowRow[] }): JSX.Element {
               <i className="vgd-side-dot" />
               <b>{row.name}</b>
               <span>
-                {row.label}, revision {row.revision}
+                {healthLabel(row)}, revision {row.revision}
               </span>
               {row.reason ? <span className="vgd-ops-why">{row.reason}</span> : null}
             </button>
@@ -154,7 +161,7 @@ function Rows({ rows }: { readonly rows: readonly FlowRow[] }): JSX.Element {
             <Trend recording={sinceFirst(trends)} flow={row.name} />
           </td>
           {COLUMNS.map(([level, , text]) => (
-            <td key={level}>{text(row[level])}</td>
+            <td key={level}>{text(row[level] ?? null)}</td>
           ))}
         </tr>
       ))}

@@ -1,8 +1,8 @@
 /** What lies ahead: the capacity of the cluster, and limits that are coming closer. */
 
 import { useMemo, type JSX } from 'react';
+import type * as Rest from '../../../generated/rest.js';
 import { outlook } from '../model/charts.js';
-import type { Forecast } from '../model/happenings.js';
 import { Plot } from './Plot.js';
 import { useOperations } from './store.js';
 import { useRecording } from './useRecording.js';
@@ -16,7 +16,7 @@ const MODES: Readonly<Record<string, string>> = {
 };
 
 export function Outlook(): JSX.Element {
-  const { capacity, forecasts, mode } = useOperations().healing;
+  const { capacity, forecasts = [], mode = '' } = useOperations().healing;
   const soonest = forecasts.toSorted(
     (a, b) => (a.reached ?? Number.MAX_VALUE) - (b.reached ?? Number.MAX_VALUE)
   );
@@ -26,7 +26,8 @@ export function Outlook(): JSX.Element {
         <h2>Outlook</h2>
       </header>
       <p className="vgd-side-empty">
-        {capacity} {forecasts.length === 0 ? 'No limit is coming closer.' : ''} {MODES[mode]}
+        {capacity?.sentence} {forecasts.length === 0 ? 'No limit is coming closer.' : ''}{' '}
+        {MODES[mode]}
       </p>
       {soonest.map((forecast, at) => (
         <div key={`${forecast.kind} ${forecast.worker}`} className="vgd-ops-forecast">
@@ -38,7 +39,7 @@ export function Outlook(): JSX.Element {
   );
 }
 
-function Drawing({ forecast }: { readonly forecast: Forecast }): JSX.Element {
+function Drawing({ forecast }: { readonly forecast: Rest.Forecast }): JSX.Element {
   const { series, worker, kind } = forecast;
   const past = useRecording({ name: series, worker, span: '21600', points: '120' });
   const figure = useMemo(() => outlook(forecast, past), [forecast, past]);

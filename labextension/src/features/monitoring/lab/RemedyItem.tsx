@@ -1,8 +1,7 @@
 /** What healing did, or would do, in its own sentence; and the person's say in it. */
 
 import { useState, type JSX } from 'react';
-import { fieldsOf, textOf } from '../../../model/entry.js';
-import type { Remedy } from '../model/happenings.js';
+import type * as Rest from '../../../generated/rest.js';
 import { Refused } from '../../../lab/sidebar/Refused.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
 import { Ask } from './Ask.js';
@@ -15,18 +14,21 @@ const STATES: Readonly<Record<string, string>> = {
   no_help: 'did not help'
 };
 
-export function RemedyItem(props: { readonly remedy: Remedy; readonly flow: string }): JSX.Element {
+export function RemedyItem(props: {
+  readonly remedy: Rest.HealingAction;
+  readonly flow: string;
+}): JSX.Element {
   const { flow } = props;
-  const { id, remedy, target, sentence, state, outcome, canApply, canUndo } = props.remedy;
-  const { rules } = useOperations().healing;
+  const { id, remedy, target, sentence, state, outcome, can_apply, can_undo } = props.remedy;
+  const { rules = [] } = useOperations().healing;
   const store = useOperationsStore();
   /** The server stores no rehearsal: its answer is all there is of it. */
   const [rehearsal, setRehearsal] = useState('');
   const change = useChange({
     async change(method, path, body) {
       setRehearsal('');
-      const action = fieldsOf(await store.change(method, path, body));
-      if (action['state'] === 'rehearsed') setRehearsal(textOf(action['sentence']));
+      const action = (await store.change(method, path, body)) as Partial<Rest.HealingAction> | null;
+      if (action?.state === 'rehearsed') setRehearsal(action.sentence ?? '');
     }
   });
   const run = { needs: 'deployments:run', change } as const;
@@ -42,14 +44,14 @@ export function RemedyItem(props: { readonly remedy: Remedy; readonly flow: stri
       <p>{sentence}</p>
       <div className="vgd-side-actions">
         <em>{STATES[state === 'done' ? outcome : state] ?? state}</em>
-        {canApply ? (
+        {can_apply ? (
           <Ask
             {...run}
             label="Do it now"
             request={['POST', ['healing', 'actions', id, 'apply'], {}]}
           />
         ) : null}
-        {canUndo ? (
+        {can_undo ? (
           <Ask {...run} label="Undo" request={['POST', ['healing', 'actions', id, 'undo'], {}]} />
         ) : null}
         {state === 'rehearsed' ? null : (

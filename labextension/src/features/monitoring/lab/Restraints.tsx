@@ -17,22 +17,23 @@ const MODES: Readonly<Record<string, string>> = {
 
 export function Restraints(): JSX.Element | null {
   const { alerts, healing } = useOperations();
+  const { rules = [] } = healing;
   const change = useChange(useOperationsStore());
   const lift = { label: 'Lift', needs: 'deployments:change', change } as const;
-  const count = alerts.silences.length + healing.rules.length;
+  const count = alerts.silences.length + rules.length;
   if (count === 0) return null;
   return (
     <>
       <Section title="Silences and rules" count={count} empty={null}>
-        {alerts.silences.map(({ id, about, until }) => (
+        {alerts.silences.map(({ id, matchers, until }) => (
           <li key={id} className="vgd-ops-rule vgd-side-actions" data-testid="silence">
             <p>
-              Silent until {momentOfDay(until * 1000)}: {about}
+              Silent until {momentOfDay(until * 1000)}: {Object.values(matchers).join(', ')}
             </p>
             <Ask {...lift} request={['DELETE', ['silences', id]]} />
           </li>
         ))}
-        {healing.rules.map(({ flow, remedy, mode }) => (
+        {rules.map(({ flow, remedy, mode }) => (
           <li
             key={`${flow} ${remedy}`}
             className="vgd-ops-rule vgd-side-actions"

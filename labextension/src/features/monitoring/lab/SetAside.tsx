@@ -1,7 +1,8 @@
 /** Messages that were set aside as poison: a person reads, mends and sends them again. */
 
 import { useCallback, useState, type JSX } from 'react';
-import { fieldsOf, isObject, numberOf, objectsOf, textOf } from '../../../model/entry.js';
+import type * as Rest from '../../../generated/rest.js';
+import { isObject } from '../../../model/entry.js';
 import { momentText } from '../../../model/moment.js';
 import { reasonOf } from '../../../model/reason.js';
 import { Item } from '../../../lab/sidebar/Item.js';
@@ -20,7 +21,9 @@ const MOST_SHOWN = 10;
 
 export function SetAside(): JSX.Element | null {
   const { healing, sight } = useOperations();
-  const flows = healing.setAside.filter(([flow]) => !sight.flow || flow === sight.flow);
+  const flows = Object.entries(healing.set_aside ?? {}).filter(
+    ([flow, count]) => count > 0 && (!sight.flow || flow === sight.flow)
+  );
   if (flows.length === 0) return null;
   const total = flows.reduce((sum, [, count]) => sum + count, 0);
   return (
@@ -44,11 +47,11 @@ export function SetAside(): JSX.Element | null {
 
 function Messages({ flow }: { readonly flow: string }): JSX.Element {
   const store = useOperationsStore();
-  const [messages, setMessages] = useState<readonly Fields[]>([]);
+  const [messages, setMessages] = useState<readonly Rest.SetAside[]>([]);
   const look = useCallback(async () => {
     const answer = await store.peek(['deployments', flow, 'set-aside']);
     return () => {
-      setMessages(objectsOf(fieldsOf(answer)['messages']));
+      setMessages((answer as Rest.Responses['listSetAside']).messages);
     };
   }, [store, flow]);
   const failure = useRepeated(store, look);
@@ -63,7 +66,7 @@ function Messages({ flow }: { readonly flow: string }): JSX.Element {
     <>
       <Refused refused={failure} />
       {messages.slice(0, MOST_SHOWN).map(message => (
-        <Letter key={String(message['id'])} flow={flow} message={message} store={dealing} />
+        <Letter key={String(message.id)} flow={flow} message={message} store={dealing} />
       ))}
     </>
   );
@@ -81,22 +84,22 @@ function mended(text: string): Fields | string {
 
 function Letter(props: {
   readonly flow: string;
-  readonly message: Fields;
+  readonly message: Rest.SetAside;
   readonly store: Dealing;
 }): JSX.Element {
   const { flow, message, store } = props;
-  const original = JSON.stringify(message['msg'], null, 2);
+  const original = JSON.stringify(message.msg, null, 2);
   const [text, setText] = useState(original);
   const change = useChange(store);
   const run = { needs: 'deployments:run', change } as const;
-  const path = ['deployments', flow, 'set-aside', String(message['id'])];
-  const node = textOf(message['node_name']) || textOf(message['node']);
-  const isPreview = message['is_whole'] === false && text === original;
+  const path = ['deployments', flow, 'set-aside', String(message.id)];
+  const node = message.node_name || message.node;
+  const isPreview = !message.is_whole && text === original;
   const msg = isPreview ? 'It was too large to keep. Write it anew, or discard it.' : mended(text);
   return (
     <div className="vgd-ops-letter" data-testid="letter">
       <p>
-        <b>{node}</b>, {momentText(numberOf(message['time']) * 1000)}: {textOf(message['reason'])}
+        <b>{node}</b>, {momentText(message.time * 1000)}: {message.reason}
       </p>
       <textarea
         aria-label={`The message for ${node}`}

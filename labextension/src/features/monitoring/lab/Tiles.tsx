@@ -3,15 +3,15 @@
 import type { JSX } from 'react';
 import { spanText } from '../../../model/moment.js';
 import { countText, latencyText, shareText, UNKNOWN } from '../../../model/quantities.js';
-import type { FlowRow, Health } from '../model/levels.js';
+import { healthLabel, type FlowRow, type Health } from '../model/levels.js';
 import { useOperations } from './store.js';
 
 type Tile = readonly [title: string, value: string, note: string, health?: Health | undefined];
 
 function healthTile(flows: readonly FlowRow[], own: FlowRow | undefined): Tile {
-  if (own) return ['Health', own.label, `revision ${own.revision ?? UNKNOWN}`, own.health];
+  if (own) return ['Health', healthLabel(own), `revision ${own.revision ?? UNKNOWN}`, own.health];
   const count = (health: Health): number => flows.filter(it => it.health === health).length;
-  const labels = flows.filter(it => it.health !== 'healthy').map(it => it.label);
+  const labels = flows.filter(it => it.health !== 'healthy').map(healthLabel);
   const others = [...new Set(labels)].map(
     label => `${labels.filter(it => it === label).length} ${label}`
   );
@@ -32,8 +32,11 @@ export function Tiles(): JSX.Element {
   const own = overview.flows.find(it => it.name === sight.flow);
   const levels = sight.flow ? own : overview.total;
   const { inputs = null, errors = null, p50_s = null, p99_s = null, queued = null } = levels ?? {};
-  const figures = history.figures.get(sight.flow);
-  const { availability = null, mttr = null, failureRate = null, perDay = null } = figures ?? {};
+  const figures = sight.flow ? history.flows?.[sight.flow] : history.figures;
+  const { availability = null, mttr_s: mttr = null } = figures ?? {};
+  const { change_failure_rate: failureRate = null, deployments_per_day: perDay = null } =
+    figures ?? {};
+  const days = history.figures?.days ?? 0;
   const { incidents = 0, failed = 0, deployments = 0 } = figures ?? {};
   const share = inputs && errors !== null ? Math.min(errors / inputs, 1) : null;
   const tiles: readonly Tile[] = [
@@ -49,14 +52,14 @@ export function Tiles(): JSX.Element {
       share === null ? '' : `${shareText(share, 1)} of messages`
     ],
     ['Latency, p99', latencyText(p99_s), p50_s === null ? '' : `median ${latencyText(p50_s)}`],
-    ['Availability', shareText(availability, 2), `last ${history.days} days`],
+    ['Availability', shareText(availability, 2), `last ${days} days`],
     [
       'Time to recover',
       mttr === null ? UNKNOWN : spanText(mttr),
       `MTTR of ${plural(incidents, 'incident')}`
     ],
     ['Failed changes', shareText(failureRate), `${failed} of ${plural(deployments, 'deployment')}`],
-    ['Deployments', `${countText(perDay)} /day`, `last ${history.days} days`]
+    ['Deployments', `${countText(perDay)} /day`, `last ${days} days`]
   ];
   return (
     <dl className="vgd-ops-tiles" data-testid="tiles">

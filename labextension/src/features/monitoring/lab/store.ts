@@ -1,6 +1,7 @@
 /** What the Operations panel shows: as many requests for 500 flows as for one. */
 
 import { createContext, useContext } from 'react';
+import type * as Rest from '../../../generated/rest.js';
 import {
   parseAlerts,
   parseHealing,
@@ -10,9 +11,8 @@ import {
   type History
 } from '../model/happenings.js';
 import {
+  NO_RECORDING,
   NODE_ERRORS,
-  parseOverview,
-  parseRecording,
   SERIES,
   type Overview,
   type Recording
@@ -60,11 +60,11 @@ export class OperationsStore extends SideStore<Facts> {
   constructor(api: Requests) {
     const nothing = {
       sight: { flow: '', span: 900, end: null },
-      overview: parseOverview(null),
-      recording: parseRecording(null),
-      alerts: parseAlerts(null),
-      healing: parseHealing(null),
-      history: parseHistory(null),
+      overview: { total: {}, flows: [], problems: [] },
+      recording: NO_RECORDING,
+      alerts: parseAlerts(),
+      healing: parseHealing(),
+      history: parseHistory(),
       historyMark: '',
       missing: []
     };
@@ -109,12 +109,12 @@ export class OperationsStore extends SideStore<Facts> {
     const isJudging = before.history.happenings.some(it => it.end === null);
     const isStale = isJudging || mark !== before.historyMark || before.missing.length > 0;
     const history = isStale
-      ? parseHistory(await part('history', { days: String(days) }))
+      ? parseHistory((await part('history', { days: String(days) })) as Rest.History | undefined)
       : before.history;
     return {
       ...levels,
-      alerts: parseAlerts(alerts),
-      healing: parseHealing(healing),
+      alerts: parseAlerts(alerts as Rest.Responses['listAlerts'] | undefined),
+      healing: parseHealing(healing as Rest.Healing | undefined),
       history,
       historyMark: mark,
       missing: missing.sort()
@@ -129,7 +129,7 @@ export class OperationsStore extends SideStore<Facts> {
       this.peek(['operations'], end === null ? {} : { at: String(end) }),
       this.peek(['series'], { ...stretchOf(sight), name, flow })
     ]);
-    const levels = { overview: parseOverview(overview), recording: parseRecording(recording) };
+    const levels = { overview, recording } as Measured;
     this.past = end === null ? null : { sight, levels };
     return levels;
   }

@@ -1,7 +1,7 @@
 /** Series that a part of the panel needs for itself, kept fresh while the panel is seen. */
 
 import { useCallback, useState } from 'react';
-import { parseRecording, type Recording } from '../model/levels.js';
+import { NO_RECORDING, type Recording } from '../model/levels.js';
 import type { Query } from '../../../lab/api.js';
 import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
 import { useOperationsStore } from './store.js';
@@ -9,12 +9,12 @@ import { useOperationsStore } from './store.js';
 /** @param query Of the route `series`; one with an `end` is asked once. */
 export function useRecording(query: Query): Recording {
   const store = useOperationsStore();
-  const [recording, setRecording] = useState(() => parseRecording(null));
+  const [recording, setRecording] = useState(NO_RECORDING);
   const text = JSON.stringify(query);
   const look = useCallback(async () => {
     const answer = await store.peek(['series'], JSON.parse(text) as Query);
     return () => {
-      setRecording(parseRecording(answer));
+      setRecording(answer as Recording);
     };
   }, [store, text]);
   useRepeated(store, look, !('end' in query));

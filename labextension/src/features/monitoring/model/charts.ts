@@ -1,6 +1,7 @@
 /** The Plotly figures of the panel. Text and grid get their colours from the style sheet. */
 
-import type { Forecast, Happening, Tone } from './happenings.js';
+import type * as Rest from '../../../generated/rest.js';
+import type { Happening, Tone } from './happenings.js';
 import { NODE_ERRORS, SERIES, type Recording, type Series } from './levels.js';
 
 type Part = Readonly<Record<string, unknown>>;
@@ -198,8 +199,9 @@ function across(happening: Happening, start: number, end: number): Part {
 const WEEK = 7 * 86_400;
 
 /** A series up to now, then where it is heading, with its range, towards its limit. */
-export function outlook(forecast: Forecast, past: Recording): Figure {
-  const { time, value, limit, slopes, reached, kind } = forecast;
+export function outlook(forecast: Rest.Forecast, past: Recording): Figure {
+  const { time, value, limit, reached, kind } = forecast;
+  const slopes = [forecast.slope_low, forecast.slope, forecast.slope_high];
   const ahead = Math.min(Math.max(((reached ?? Infinity) - time) * 1.3, 600), WEEK);
   const x = [localText(time), localText(time + ahead)];
   const [low, middle, high] = slopes.map(slope => [value, value + slope * ahead]);

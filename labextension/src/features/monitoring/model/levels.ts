@@ -1,16 +1,6 @@
 /** How flows do: the server's overview and its time series. Times are seconds since 1970. */
 
-import {
-  fieldsOf,
-  numberOf,
-  numberOrNull,
-  objectsOf,
-  textOf,
-  textsOf
-} from '../../../model/entry.js';
-
-export const HEALTHS = ['failing', 'degraded', 'healthy', 'stopped'] as const;
-export type Health = (typeof HEALTHS)[number];
+import type * as Rest from '../../../generated/rest.js';
 
 /** Short name to the name of its series. */
 export const SERIES = {
@@ -25,79 +15,19 @@ export const NODE_ERRORS = 'vgd_node_errors_per_second';
 
 export type Level = keyof typeof SERIES;
 
-/** Null is what is not known. */
-export type Levels = Readonly<Record<Level | 'revision', number | null>>;
+/** The worst flows come first. */
+export type Overview = Pick<Rest.Responses['getOperations'], 'total' | 'flows' | 'problems'>;
+export type FlowRow = Overview['flows'][number];
+export type Health = FlowRow['health'];
 
-export interface FlowRow extends Levels {
-  readonly name: string;
-  readonly health: Health;
-  /** What people read; it agrees with the state in the side bar. `health` gives the color. */
-  readonly label: string;
-  readonly reason: string;
-}
+export type Recording = Rest.Responses['listSeries'];
+export type Series = Recording['series'][number];
 
-export interface Overview {
-  readonly total: Levels;
-  /** The worst first. */
-  readonly flows: readonly FlowRow[];
-  readonly problems: readonly string[];
-}
+export const NO_RECORDING: Recording = { start: 0, end: 0, step: 0, series: [], names: [] };
 
-export interface Series {
-  readonly name: string;
-  readonly labels: Readonly<Record<string, unknown>>;
-  readonly times: readonly number[];
-  readonly values: readonly number[];
-}
-
-export interface Recording {
-  readonly start: number;
-  readonly end: number;
-  readonly step: number;
-  readonly series: readonly Series[];
-}
-
-export function parseOverview(data: unknown): Overview {
-  const { total, flows, problems } = fieldsOf(data);
-  return {
-    total: parseLevels(fieldsOf(total)),
-    flows: objectsOf(flows).map(flow => ({
-      ...parseLevels(flow),
-      name: textOf(flow['name']),
-      health: HEALTHS.find(health => health === flow['health']) ?? 'stopped',
-      label: textOf(flow['label'] ?? flow['health']),
-      reason: textOf(flow['reason'])
-    })),
-    problems: textsOf(problems)
-  };
-}
-
-function parseLevels(item: Readonly<Record<string, unknown>>): Levels {
-  return {
-    inputs: numberOrNull(item['inputs']),
-    errors: numberOrNull(item['errors']),
-    p50_s: numberOrNull(item['p50_s']),
-    p99_s: numberOrNull(item['p99_s']),
-    queued: numberOrNull(item['queued']),
-    memory_bytes: numberOrNull(item['memory_bytes']),
-    revision: numberOrNull(item['revision'])
-  };
-}
-
-export function parseRecording(data: unknown): Recording {
-  const { start, end, step, series } = fieldsOf(data);
-  const numbers = (list: unknown): number[] => (Array.isArray(list) ? list.map(numberOf) : []);
-  return {
-    start: numberOf(start),
-    end: numberOf(end),
-    step: numberOf(step),
-    series: objectsOf(series).map(item => ({
-      name: textOf(item['name']),
-      labels: fieldsOf(item['labels']),
-      times: numbers(item['times']),
-      values: numbers(item['values'])
-    }))
-  };
+/** What people read; it agrees with the state in the side bar. `health` gives the color. */
+export function healthLabel({ label, health }: FlowRow): string {
+  return label ?? health;
 }
 
 /** A short recording without the empty time before its first value, so that a new flow fills it. */

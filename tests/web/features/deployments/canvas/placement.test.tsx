@@ -5,12 +5,13 @@ import {
   type CommandRunner
 } from '../../../../../labextension/src/canvas/FlowEditor.js';
 import type { Placing } from '../../../../../labextension/src/canvas/host.js';
-import { parseDeployments } from '../../../../../labextension/src/features/deployments/model/cluster.js';
 import { FlowDoc } from '../../../../../labextension/src/model/flow.js';
 import { IDLE, Live } from '../../../../../labextension/src/model/live.js';
 import { placesOf } from '../../../../../labextension/src/features/deployments/model/places.js';
 import { fakeHost } from '../../../fakeHost.js';
 import { ENTRIES, PALETTE } from '../../../samples.js';
+import { DEPLOYMENT, PARTITION } from '../../../restSamples.js';
+import { parseDeployment } from '../../../../../labextension/src/features/deployments/model/cluster.js';
 
 const doc = new FlowDoc();
 let live: Live;
@@ -143,9 +144,8 @@ describe('a deployment in parts', () => {
       { name: 'main', replica: 0, worker: 'local-1' },
       { name: 'b', replica: 0, worker: 'local-1' },
       { name: 'b', replica: 1, worker: 'edge-1' }
-    ];
-    const [deployment] = parseDeployments({ deployments: [{ name: 'plant', partitions }] });
-    if (!deployment) throw new Error('it is there');
+    ].map(each => ({ ...PARTITION, ...each }));
+    const deployment = parseDeployment({ ...DEPLOYMENT, partitions });
     act(() => {
       live.take({ ...IDLE, running: true, where: 'deployment' });
       live.setPlaces(placesOf(deployment, { a: ['main'], b: ['b'] }));

@@ -6,6 +6,7 @@ import {
   EVERY_MS
 } from '../../../../../labextension/src/lab/sidebar/repeated.js';
 import { ClusterStore } from '../../../../../labextension/src/features/deployments/lab/store.js';
+import { FIGURES } from '../../../restSamples.js';
 
 const COPY = {
   replica: 0,
@@ -66,7 +67,13 @@ const BUSY: Answers = {
     next: 4
   },
   'GET deployments/plant/history': {
-    revisions: [1, 2].map(number => ({ revision: number, owner: 'ada', created: number }))
+    revisions: [1, 2].map(number => ({
+      revision: number,
+      owner: 'ada',
+      created: number,
+      availability: null
+    })),
+    figures: FIGURES
   }
 };
 

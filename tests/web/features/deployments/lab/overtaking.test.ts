@@ -3,6 +3,7 @@ import type { Api } from '../../../../../labextension/src/lab/api.js';
 import { DeploymentHost } from '../../../../../labextension/src/features/deployments/lab/deployment.js';
 import { FileWatch } from '../../../../../labextension/src/lab/fileWatch.js';
 import { Live } from '../../../../../labextension/src/model/live.js';
+import { DEPLOYMENT } from '../../../restSamples.js';
 
 type Answer = (value: unknown) => Promise<void>;
 
@@ -25,7 +26,7 @@ const newLive = (): Live =>
     callback();
   });
 
-const plant = (state: string): object => ({ name: 'plant', state, revision: 1 });
+const plant = (state: string): object => ({ ...DEPLOYMENT, state });
 const listing = (state: string): object => ({ deployments: [plant(state)] });
 
 async function deployed(): Promise<{ host: DeploymentHost; live: Live; answers: Answer[] }> {

@@ -9,9 +9,17 @@ import { Hub, HubContext, type Shareable } from '../../../../../labextension/src
 import { SpacesView } from '../../../../../labextension/src/features/hub/lab/SpacesView.js';
 import { Live } from '../../../../../labextension/src/model/live.js';
 import { ShareForm } from '../../../../../labextension/src/features/hub/lab/ShareForm.js';
+import { DEPLOYMENT } from '../../../restSamples.js';
 
 const OPERATOR = ['jobs:read', 'jobs:run', 'jobs:change', 'spaces:read', 'spaces:share'];
-const JOB = { id: 'j1', name: 'weekly', target: 'weekly.ipynb', trigger: { kind: 'none' } };
+const JOB = {
+  when: '',
+  last_run: null,
+  id: 'j1',
+  name: 'weekly',
+  target: 'weekly.ipynb',
+  trigger: { kind: 'none' }
+};
 const FROM_ADA = { space: 'ada', to: 'ben', by: 'ada', may: 'look' };
 
 /** By space, method and path. */
@@ -29,7 +37,7 @@ const ANSWERS: Record<string, unknown> = {
     ]
   },
   'ada GET jobs': { jobs: [JOB] },
-  'ada GET deployments': { deployments: [{ name: 'pumps', state: 'running' }] },
+  'ada GET deployments': { deployments: [{ ...DEPLOYMENT, name: 'pumps' }] },
   '@plant GET me': { permissions: OPERATOR },
   '@plant GET jobs': { jobs: [{ ...JOB, id: 'j2', name: 'nightly' }] },
   '@plant GET shares': { shares: [{ id: 's1', kind: 'report', name: 'j2', to: 'eve' }] }
@@ -48,10 +56,18 @@ function apiOf(space: string, answers = ANSWERS): Api {
   const request = (method: string, path: readonly string[], body: unknown): Promise<unknown> => {
     const route = `${space} ${method} ${path.join('/')}`;
     if (method !== 'GET' && !path.includes('check')) changes.push([route, body]);
-    return Promise.resolve(answers[route]);
+    if (route.endsWith('PUT deployments/pumps')) return Promise.resolve(DEPLOYMENT);
+    const empty = route.endsWith('GET deployments') ? { deployments: [] } : undefined;
+    return Promise.resolve(answers[route] ?? empty);
   };
   const inSpace = (other: string): Api => apiOf(other, answers);
-  return { space, request, inSpace, address: (path: string) => path } as unknown as Api;
+  return {
+    space,
+    request,
+    inSpace,
+    socket: () => ({}),
+    address: (path: string) => path
+  } as unknown as Api;
 }
 
 const settle = (): Promise<void> =>

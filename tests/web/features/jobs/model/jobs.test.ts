@@ -8,9 +8,10 @@ import { daysOf, spanOf } from '../../../../../labextension/src/features/jobs/mo
 import { compareRuns } from '../../../../../labextension/src/features/jobs/model/comparison.js';
 import { fieldAt, withField } from '../../../../../labextension/src/features/jobs/model/plan.js';
 import { picturesOf } from '../../../../../labextension/src/features/jobs/model/results.js';
+import { JOB_RUN } from '../../../restSamples.js';
 
 function run(fields: Readonly<Record<string, unknown>>): JobRun {
-  const [made] = parseRuns({ runs: [{ id: 'r', state: 'succeeded', ...fields }] });
+  const [made] = parseRuns({ runs: [{ ...JOB_RUN, ...fields }] });
   if (!made) throw new Error('no run');
   return made;
 }

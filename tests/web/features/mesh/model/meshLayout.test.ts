@@ -1,17 +1,18 @@
 import { expect, test } from 'vitest';
-import { parsePicture } from '../../../../../labextension/src/features/mesh/model/mesh.js';
 import {
   layOutMesh,
   spread
 } from '../../../../../labextension/src/features/mesh/model/meshLayout.js';
+import { MACHINE } from '../../../restSamples.js';
+import type { Machine } from '../../../../../labextension/src/features/mesh/model/mesh.js';
 
-function workers(count: number) {
-  const machines = Array.from({ length: count }, (_, index) => ({
+function workers(count: number): Machine[] {
+  return Array.from({ length: count }, (_, index) => ({
+    ...MACHINE,
     id: `worker/${index}`,
     name: `edge-${index}`,
     state: index === count - 1 ? 'apart' : 'alive'
   }));
-  return parsePicture({ machines }).machines;
 }
 
 test('no machine covers another or leaves the stage, however many there are', () => {

@@ -10,35 +10,73 @@ import {
   secondsOf,
   timeline
 } from '../../../../../labextension/src/features/monitoring/model/charts.js';
-import { parseHealing } from '../../../../../labextension/src/features/monitoring/model/happenings.js';
 import {
-  parseRecording,
+  NO_RECORDING,
   SERIES
 } from '../../../../../labextension/src/features/monitoring/model/levels.js';
 import { shareText } from '../../../../../labextension/src/model/quantities.js';
+import { FIGURES } from '../../../restSamples.js';
+import type * as Rest from '../../../../../labextension/src/generated/rest.js';
 
 const NOW = 1_800_000_000;
 const FLOWS = [
   { name: 'plant', health: 'failing', reason: '31 % of its messages fail.', revision: 7 },
   ...Array.from({ length: 499 }, (_, at) => ({ name: `f${at}`, health: 'healthy', queued: at }))
 ];
-const ALERT = { id: 'a1', name: 'Slow', state: 'firing', labels: { flow: 'plant' }, since: NOW };
-const REMEDY = { id: 4, remedy: 'roll_back', target: '', state: 'done', can_undo: true };
+const ALERT = {
+  id: 'a1',
+  name: 'Slow',
+  state: 'firing',
+  labels: { flow: 'plant' },
+  since: NOW,
+  resolved: null,
+  summary: '',
+  description: '',
+  acknowledged: null
+};
+const REMEDY = { id: '4', remedy: 'roll_back', target: '', state: 'done', can_undo: true };
+const FORECAST: Rest.Forecast = {
+  kind: 'disk',
+  worker: 'edge',
+  series: '',
+  labels: {},
+  time: NOW,
+  value: 10,
+  limit: 20,
+  slope_low: 1,
+  slope: 2,
+  slope_high: 3,
+  reached: NOW + 5,
+  earliest: null,
+  latest: null,
+  is_urgent: false,
+  sentence: ''
+};
 const HEALING = {
-  incidents: [{ id: 1, flow: 'plant', opened: NOW - 60, closed: NOW - 50, actions: [REMEDY] }],
-  forecasts: [
-    { time: NOW, value: 10, limit: 20, slope_low: 1, slope: 2, slope_high: 3, reached: NOW + 5 }
+  incidents: [
+    {
+      id: 1,
+      flow: 'plant',
+      sentence: '',
+      needs_person: '',
+      opened: NOW - 60,
+      closed: NOW - 50,
+      actions: [REMEDY]
+    }
   ],
+  forecasts: [FORECAST],
   set_aside: { plant: 1 }
 };
 const ANSWERS: Record<string, unknown> = {
   me: { permissions: ['deployments:read', 'deployments:run', 'deployments:change'] },
-  operations: { flows: FLOWS },
-  series: { start: NOW - 900, end: NOW, step: 5 },
+  operations: { total: {}, flows: FLOWS, problems: [] },
+  series: { start: NOW - 900, end: NOW, step: 5, series: [] },
   alerts: { alerts: [ALERT], silences: [{ id: 's1', matchers: { flow: 'f1' }, until: NOW }] },
   healing: HEALING,
-  history: { figures: { days: 30, availability: 0.99996 } },
-  'deployments/plant/set-aside': { messages: [{ id: 9, node: 'parse', msg: { payload: '{' } }] }
+  history: { revisions: [], figures: { ...FIGURES, availability: 0.99996 } },
+  'deployments/plant/set-aside': {
+    messages: [{ id: 9, node: 'parse', time: NOW, is_whole: true, msg: { payload: '{' } }]
+  }
 };
 
 let answers = ANSWERS;
@@ -153,14 +191,16 @@ describe('the Operations panel', () => {
 
 describe('its charts', () => {
   it('break a line where nothing was recorded', () => {
-    const series = [{ name: SERIES.inputs, times: [NOW, NOW + 5, NOW + 600], values: [1, 2, 3] }];
-    const { data } = timeline(parseRecording({ step: 5, series }), []);
+    const series = [
+      { name: SERIES.inputs, labels: {}, times: [NOW, NOW + 5, NOW + 600], values: [1, 2, 3] }
+    ];
+    const { data } = timeline({ ...NO_RECORDING, step: 5, series }, []);
     expect(data[1]?.['y']).toEqual([1, 2, null, 3]);
   });
 
   it('draw a forecast between its least and its greatest slope', () => {
-    const figures = parseHealing(HEALING).forecasts.map(it => outlook(it, parseRecording(null)));
-    expect(figures[0]?.data.slice(1).map(trace => trace['y'])).toEqual([
+    const { data } = outlook(FORECAST, NO_RECORDING);
+    expect(data.slice(1).map(trace => trace['y'])).toEqual([
       [10, 610],
       [10, 1810],
       [10, 1210]

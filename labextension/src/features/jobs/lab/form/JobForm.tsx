@@ -52,7 +52,9 @@ export function JobForm({ draft }: { readonly draft: Draft }): JSX.Element {
   const { checked, failure } = useChecked(typed);
   const writing = useMemo<Writing>(() => {
     // nobody is told that a file is missing before one could be named
-    const findings = new Map(plan['target'] === '' && !refused ? [] : checked?.findings);
+    const findings = new Map(
+      plan['target'] === '' && !refused ? [] : findingsOf(checked?.problems)
+    );
     return {
       plan: { ...checked?.defaults, ...plan },
       parameters,

@@ -4,10 +4,11 @@ import { useEffect, useState, type JSX } from 'react';
 import { CheckRow, PairsRow, TextRow } from '../../../../canvas/form/rows.js';
 import { textOf, typedText } from '../../../../model/entry.js';
 import { objectOf } from '../../model/jobs.js';
-import { parseParameters, type Parameter } from '../../model/check.js';
+import type { Parameter } from '../../model/check.js';
 import { fieldAt } from '../../model/plan.js';
 import { useJobsStore } from '../store.js';
 import { useField, usePlan } from './plan.js';
+import type * as Rest from '../../../../generated/rest.js';
 
 const KINDS: Readonly<Record<string, string>> = {
   int: 'a whole number',
@@ -47,7 +48,7 @@ export function ParameterFields(): JSX.Element | null {
 }
 
 function Row({ parameter }: { readonly parameter: Parameter }): JSX.Element {
-  const { name, kind, initial, help } = parameter;
+  const { name, kind, default: initial, help } = parameter;
   const { plan, set } = usePlan();
   const path = `parameters.${name}`;
   const field = useField(path);
@@ -94,7 +95,7 @@ export function useParameters(target: string): readonly Parameter[] {
     };
     api.request('GET', ['jobs', 'form'], undefined, { target }).then(
       found => {
-        take(parseParameters(found));
+        take((found as Rest.Responses['getJobForm']).parameters ?? []);
       },
       () => {
         take([]); // what is wrong with the file stands at its field

@@ -3,7 +3,7 @@
 import { useEffect, useState } from 'react';
 import type { JsonObject } from '../../../../model/entry.js';
 import { reasonOf } from '../../../../model/reason.js';
-import { parseChecked, type Checked } from '../../model/check.js';
+import type { Checked } from '../../model/check.js';
 import { useJobsStore } from '../store.js';
 
 /** A person who types is not interrupted. */
@@ -20,7 +20,7 @@ export function useChecked(plan: JsonObject): { checked: Checked | null; failure
       api.request('POST', ['jobs', 'check'], plan).then(
         answer => {
           if (over) return;
-          setChecked(parseChecked(answer));
+          setChecked(answer as Checked);
           setFailure('');
         },
         (error: unknown) => {
