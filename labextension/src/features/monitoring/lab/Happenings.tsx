@@ -5,8 +5,7 @@ import { momentText, spanText } from '../../../model/moment.js';
 import type { Happening } from '../model/happenings.js';
 import { Section } from '../../../lab/sidebar/Section.js';
 import { AlertTools } from './AlertTools.js';
-import { RemedyItem } from './RemedyItem.js';
-import { useOperationsStore } from './store.js';
+import { EXTENSIONS, useOperationsStore } from './store.js';
 
 const AT_FIRST = 6;
 
@@ -45,7 +44,7 @@ export function Happenings(props: {
 
 function Entry(props: { readonly happening: Happening; readonly isPicked: boolean }): JSX.Element {
   const { happening, isPicked } = props;
-  const { kind, flow, title, sentence, detail, tone, start, end, alert, remedies } = happening;
+  const { kind, flow, title, sentence, detail, tone, start, end, alert } = happening;
   const store = useOperationsStore();
   const item = useRef<HTMLLIElement>(null);
   useEffect(() => {
@@ -84,8 +83,8 @@ function Entry(props: { readonly happening: Happening; readonly isPicked: boolea
       {sentence ? <p>{sentence}</p> : null}
       {detail ? <p>{detail}</p> : null}
       {alert && end === null ? <AlertTools alert={alert} flow={flow} /> : null}
-      {remedies?.map(remedy => (
-        <RemedyItem key={remedy.id} remedy={remedy} flow={flow} />
+      {EXTENSIONS.map(({ route, Details }) => (
+        <Details key={route} happening={happening} />
       ))}
     </li>
   );

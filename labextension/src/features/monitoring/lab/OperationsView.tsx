@@ -7,11 +7,10 @@ import { sinceFirst } from '../model/levels.js';
 import { Answering } from '../../../lab/sidebar/Section.js';
 import { Flows } from './Flows.js';
 import { Happenings } from './Happenings.js';
-import { Outlook } from './Outlook.js';
 import { Plot } from './Plot.js';
 import { Restraints } from './Restraints.js';
-import { SetAside } from './SetAside.js';
 import {
+  EXTENSIONS,
   OperationsContext,
   useOperations,
   useOperationsStore,
@@ -59,12 +58,13 @@ function Welcome(): JSX.Element {
 
 function Board(): JSX.Element {
   const store = useOperationsStore();
-  const { sight, recording, alerts, healing, history } = useOperations();
+  const { sight, recording, alerts, answers, history } = useOperations();
   const [picked, setPicked] = useState('');
   const happenings = useMemo(() => {
-    const all = [...alerts.happenings, ...healing.happenings, ...history.happenings];
+    const added = EXTENSIONS.flatMap(each => each.happenings(answers[each.route]));
+    const all = [...alerts.happenings, ...added, ...history.happenings];
     return happeningsIn(all, sight.flow, recording.start, sight.end ?? Infinity);
-  }, [alerts, healing, history, sight, recording]);
+  }, [alerts, answers, history, sight, recording]);
   const figure = useMemo(
     () => timeline(sinceFirst(recording), happenings),
     [recording, happenings]
@@ -93,9 +93,13 @@ function Board(): JSX.Element {
           </section>
         </div>
         <div>
-          <SetAside />
+          {EXTENSIONS.map(({ route, Above }) => (
+            <Above key={route} />
+          ))}
           <Happenings happenings={happenings} picked={picked} />
-          <Outlook />
+          {EXTENSIONS.map(({ route, Below }) => (
+            <Below key={route} />
+          ))}
           <Restraints />
         </div>
       </div>

@@ -6,20 +6,13 @@ import { Refused } from '../../../lab/sidebar/Refused.js';
 import { Section } from '../../../lab/sidebar/Section.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
 import { Ask } from './Ask.js';
-import { useOperations, useOperationsStore } from './store.js';
-
-const MODES: Readonly<Record<string, string>> = {
-  forbid: 'Forbidden',
-  rehearse: 'Only rehearsed',
-  ask: 'Only after asking',
-  allow: 'Allowed'
-};
+import { EXTENSIONS, useOperations, useOperationsStore } from './store.js';
 
 export function Restraints(): JSX.Element | null {
-  const { alerts, healing } = useOperations();
-  const { rules = [] } = healing;
+  const { alerts, answers } = useOperations();
   const change = useChange(useOperationsStore());
   const lift = { label: 'Lift', needs: 'deployments:change', change } as const;
+  const rules = EXTENSIONS.flatMap(each => each.rules(answers[each.route], change));
   const count = alerts.silences.length + rules.length;
   if (count === 0) return null;
   return (
@@ -33,22 +26,7 @@ export function Restraints(): JSX.Element | null {
             <Ask {...lift} request={['DELETE', ['silences', id]]} />
           </li>
         ))}
-        {rules.map(({ flow, remedy, mode }) => (
-          <li
-            key={`${flow} ${remedy}`}
-            className="vgd-ops-rule vgd-side-actions"
-            data-testid="rule"
-          >
-            <p>
-              {MODES[mode] ?? mode}: {remedy === '*' ? 'every remedy' : remedy.replaceAll('_', ' ')}{' '}
-              for {flow === '*' ? 'all flows' : flow}
-            </p>
-            <Ask
-              {...lift}
-              request={['PUT', ['healing', 'rules'], { flow, remedy, mode: 'default' }]}
-            />
-          </li>
-        ))}
+        {rules}
       </Section>
       <Refused refused={change.refused} />
     </>

@@ -1,13 +1,11 @@
 /** What the Operations panel shows: as many requests for 500 flows as for one. */
 
-import { createContext, useContext } from 'react';
-import type * as Rest from '../../../generated/rest.js';
+import { createContext, useContext, type ComponentType, type ReactNode } from 'react';
 import {
   parseAlerts,
-  parseHealing,
   parseHistory,
   type Alerts,
-  type Healing,
+  type Happening,
   type History
 } from '../model/happenings.js';
 import {
@@ -20,6 +18,24 @@ import {
 import { reasonOf } from '../../../model/reason.js';
 import type { Query } from '../../../lab/api.js';
 import { SideStore, useSide, type Requests, type Side } from '../../../lab/sidebar/store.js';
+import type { Change } from '../../../lab/sidebar/useChange.js';
+import type * as Rest from '../../../generated/rest.js';
+
+/** What another feature adds to the panel. Its components read their data from `Facts.answers`. */
+export interface OperationsExtension {
+  /** Polled together with the alerts, with the query parameter `since`. */
+  readonly route: string;
+  happenings(answer: unknown): readonly Happening[];
+  /** Rows for the section "Silences and rules". */
+  rules(answer: unknown, change: Change): readonly ReactNode[];
+  /** Rendered at the end of every entry in the list of happenings. */
+  readonly Details: ComponentType<{ readonly happening: Happening }>;
+  /** Sections above and below that list. */
+  readonly Above: ComponentType;
+  readonly Below: ComponentType;
+}
+
+export const EXTENSIONS: OperationsExtension[] = [];
 
 /** What the person looks at. */
 export interface Sight {
@@ -36,7 +52,8 @@ export interface Facts {
   readonly overview: Overview;
   readonly recording: Recording;
   readonly alerts: Alerts;
-  readonly healing: Healing;
+  /** The answers for the extensions, by route; undefined where the request has failed. */
+  readonly answers: Readonly<Record<string, unknown>>;
   readonly history: History;
   /** While it stays the same, the history is not asked for again. */
   readonly historyMark: string;
@@ -63,7 +80,7 @@ export class OperationsStore extends SideStore<Facts> {
       overview: { total: {}, flows: [], problems: [] },
       recording: NO_RECORDING,
       alerts: parseAlerts(),
-      healing: parseHealing(),
+      answers: {},
       history: parseHistory(),
       historyMark: '',
       missing: []
@@ -98,10 +115,10 @@ export class OperationsStore extends SideStore<Facts> {
       this.peek([path], query).catch((error: unknown) => {
         missing.push(`Cannot show ${path}: ${reasonOf(error)}`);
       });
-    const [levels, alerts, healing] = await Promise.all([
+    const [levels, alerts, ...answers] = await Promise.all([
       this.levels(sight),
       part('alerts', { since: String(since) }),
-      part('healing', { since: String(since) })
+      ...EXTENSIONS.map(({ route }) => part(route, { since: String(since) }))
     ]);
     // the revisions of a month are many, and seldom change
     const revisions = levels.overview.flows.reduce((sum, it) => sum + (it.revision ?? 0), 0);
@@ -114,7 +131,7 @@ export class OperationsStore extends SideStore<Facts> {
     return {
       ...levels,
       alerts: parseAlerts(alerts as Rest.Responses['listAlerts'] | undefined),
-      healing: parseHealing(healing as Rest.Healing | undefined),
+      answers: Object.fromEntries(EXTENSIONS.map(({ route }, index) => [route, answers[index]])),
       history,
       historyMark: mark,
       missing: missing.sort()

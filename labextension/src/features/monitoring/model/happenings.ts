@@ -1,4 +1,4 @@
-/** Alerts, incidents and revisions as one list, and what else healing and history tell. */
+/** Alerts, incidents and revisions as one list. */
 
 import type * as Rest from '../../../generated/rest.js';
 import { ownerOf } from '../../../model/spaces.js';
@@ -18,7 +18,6 @@ export interface Happening {
   /** Null while it goes on. */
   readonly end: number | null;
   readonly alert?: Rest.Alert;
-  readonly remedies?: readonly Rest.HealingAction[];
 }
 
 interface WithHappenings {
@@ -26,7 +25,6 @@ interface WithHappenings {
 }
 
 export type Alerts = Pick<Rest.Responses['listAlerts'], 'silences' | 'problems'> & WithHappenings;
-export type Healing = Partial<Rest.Healing> & WithHappenings;
 export type History = Partial<Rest.History> & WithHappenings;
 
 /** Here and below, the answer is absent when its request has failed or has not been made. */
@@ -49,27 +47,6 @@ function parseAlert(alert: Rest.Alert): Happening {
     start: since,
     end: alert.resolved,
     alert
-  };
-}
-
-export function parseHealing(answer?: Rest.Healing): Healing {
-  return { ...answer, happenings: answer?.incidents.map(parseIncident) ?? [] };
-}
-
-function parseIncident(incident: Rest.Incident): Happening {
-  const { id, flow, worker, sentence, needs_person } = incident;
-  const isManual = incident.kind === 'manual';
-  return {
-    key: `incident ${id}`,
-    kind: 'incident',
-    flow,
-    title: isManual ? 'By hand' : worker ? `Incident on ${worker}` : 'Incident',
-    sentence,
-    detail: needs_person,
-    tone: isManual ? 'plain' : needs_person ? 'bad' : 'warn',
-    start: incident.opened,
-    end: incident.closed,
-    remedies: incident.actions
   };
 }
 

@@ -17,6 +17,7 @@ import {
 import { shareText } from '../../../../../labextension/src/model/quantities.js';
 import { FIGURES } from '../../../restSamples.js';
 import type * as Rest from '../../../../../labextension/src/generated/rest.js';
+import '../../../../../labextension/src/features/healing/lab/index.js';
 
 const NOW = 1_800_000_000;
 const FLOWS = [

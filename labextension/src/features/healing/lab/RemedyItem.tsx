@@ -1,11 +1,11 @@
 /** What healing did, or would do, in its own sentence; and the person's say in it. */
 
 import { useState, type JSX } from 'react';
-import type * as Rest from '../../../generated/rest.js';
 import { Refused } from '../../../lab/sidebar/Refused.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
-import { Ask } from './Ask.js';
-import { useOperations, useOperationsStore } from './store.js';
+import { Ask, useOperationsStore } from '../../monitoring/lab/api.js';
+import { useHealing } from './answer.js';
+import type * as Rest from '../../../generated/rest.js';
 
 const STATES: Readonly<Record<string, string>> = {
   proposed: 'waits for you',
@@ -20,7 +20,7 @@ export function RemedyItem(props: {
 }): JSX.Element {
   const { flow } = props;
   const { id, remedy, target, sentence, state, outcome, can_apply, can_undo } = props.remedy;
-  const { rules = [] } = useOperations().healing;
+  const { rules = [] } = useHealing();
   const store = useOperationsStore();
   /** The server stores no rehearsal: its answer is all there is of it. */
   const [rehearsal, setRehearsal] = useState('');

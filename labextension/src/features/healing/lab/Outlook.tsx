@@ -1,11 +1,9 @@
 /** What lies ahead: the capacity of the cluster, and limits that are coming closer. */
 
 import { useMemo, type JSX } from 'react';
+import { outlook, Plot, useRecording } from '../../monitoring/lab/api.js';
+import { useHealing } from './answer.js';
 import type * as Rest from '../../../generated/rest.js';
-import { outlook } from '../model/charts.js';
-import { Plot } from './Plot.js';
-import { useOperations } from './store.js';
-import { useRecording } from './useRecording.js';
 
 /** Of the others there is only the sentence. */
 const MOST_DRAWN = 3;
@@ -16,7 +14,7 @@ const MODES: Readonly<Record<string, string>> = {
 };
 
 export function Outlook(): JSX.Element {
-  const { capacity, forecasts = [], mode = '' } = useOperations().healing;
+  const { capacity, forecasts = [], mode = '' } = useHealing();
   const soonest = forecasts.toSorted(
     (a, b) => (a.reached ?? Number.MAX_VALUE) - (b.reached ?? Number.MAX_VALUE)
   );

@@ -1,7 +1,6 @@
 /** Messages that were set aside as poison: a person reads, mends and sends them again. */
 
 import { useCallback, useState, type JSX } from 'react';
-import type * as Rest from '../../../generated/rest.js';
 import { isObject } from '../../../model/entry.js';
 import { momentText } from '../../../model/moment.js';
 import { reasonOf } from '../../../model/reason.js';
@@ -10,8 +9,9 @@ import { Refused } from '../../../lab/sidebar/Refused.js';
 import { Section } from '../../../lab/sidebar/Section.js';
 import { useChange } from '../../../lab/sidebar/useChange.js';
 import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
-import { Ask } from './Ask.js';
-import { useOperations, useOperationsStore } from './store.js';
+import { Ask, useOperations, useOperationsStore } from '../../monitoring/lab/api.js';
+import { useHealing } from './answer.js';
+import type * as Rest from '../../../generated/rest.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 type Dealing = Parameters<typeof useChange>[0];
@@ -20,7 +20,8 @@ type Dealing = Parameters<typeof useChange>[0];
 const MOST_SHOWN = 10;
 
 export function SetAside(): JSX.Element | null {
-  const { healing, sight } = useOperations();
+  const { sight } = useOperations();
+  const healing = useHealing();
   const flows = Object.entries(healing.set_aside ?? {}).filter(
     ([flow, count]) => count > 0 && (!sight.flow || flow === sight.flow)
   );

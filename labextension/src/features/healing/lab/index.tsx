@@ -1,0 +1,71 @@
+/** Adds incidents, remedies, rules, forecasts and failed messages to the Operations panel. */
+
+import type { ReactNode } from 'react';
+import type { LabFeature } from '../../../lab/features.js';
+import type { Change } from '../../../lab/sidebar/useChange.js';
+import { Ask, EXTENSIONS, type Happening } from '../../monitoring/lab/api.js';
+import { healingOf, ROUTE, useHealing } from './answer.js';
+import { Outlook } from './Outlook.js';
+import { RemedyItem } from './RemedyItem.js';
+import { SetAside } from './SetAside.js';
+
+import type * as Rest from '../../../generated/rest.js';
+
+const MODES: Readonly<Record<string, string>> = {
+  forbid: 'Forbidden',
+  rehearse: 'Only rehearsed',
+  ask: 'Only after asking',
+  allow: 'Allowed'
+};
+
+function keyOf({ id }: Rest.Incident): string {
+  return `incident ${id}`;
+}
+
+function parseIncident(incident: Rest.Incident): Happening {
+  const { flow, worker, sentence, needs_person } = incident;
+  const isManual = incident.kind === 'manual';
+  return {
+    key: keyOf(incident),
+    kind: 'incident',
+    flow,
+    title: isManual ? 'By hand' : worker ? `Incident on ${worker}` : 'Incident',
+    sentence,
+    detail: needs_person,
+    tone: isManual ? 'plain' : needs_person ? 'bad' : 'warn',
+    start: incident.opened,
+    end: incident.closed
+  };
+}
+
+function Remedies({ happening }: { readonly happening: Happening }): ReactNode {
+  const incident = useHealing().incidents?.find(each => keyOf(each) === happening.key);
+  return incident?.actions.map(remedy => (
+    <RemedyItem key={remedy.id} remedy={remedy} flow={incident.flow} />
+  ));
+}
+
+function ruleRows(answer: unknown, change: Change): ReactNode[] {
+  const { rules = [] } = healingOf(answer);
+  const lift = { label: 'Lift', needs: 'deployments:change', change } as const;
+  return rules.map(({ flow, remedy, mode }) => (
+    <li key={`${flow} ${remedy}`} className="vgd-ops-rule vgd-side-actions" data-testid="rule">
+      <p>
+        {MODES[mode] ?? mode}: {remedy === '*' ? 'every remedy' : remedy.replaceAll('_', ' ')} for{' '}
+        {flow === '*' ? 'all flows' : flow}
+      </p>
+      <Ask {...lift} request={['PUT', ['healing', 'rules'], { flow, remedy, mode: 'default' }]} />
+    </li>
+  ));
+}
+
+EXTENSIONS.push({
+  route: ROUTE,
+  happenings: answer => healingOf(answer).incidents?.map(parseIncident) ?? [],
+  rules: ruleRows,
+  Details: Remedies,
+  Above: SetAside,
+  Below: Outlook
+});
+
+export default { plugins: [] } satisfies LabFeature;
