@@ -36,6 +36,8 @@ const ANSWERS: Record<string, unknown> = {
       { ...FROM_ADA, kind: 'deployment', name: 'pumps', permissions: ['deployments:read'] }
     ]
   },
+  ' GET jobs': { jobs: [] },
+  ' GET jobs/form': { parameters: [] },
   'ada GET jobs': { jobs: [JOB] },
   'ada GET deployments': { deployments: [{ ...DEPLOYMENT, name: 'pumps' }] },
   '@plant GET me': { permissions: OPERATOR },
