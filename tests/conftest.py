@@ -3,18 +3,26 @@
 import gc
 import os
 from collections.abc import Iterator
+from functools import cache
 
+import dialing
 import httpx
+import httpx2
+import patience
 import pytest
 from hypothesis import HealthCheck, settings
 
 from vgd_kernel.model.address_grammar import load_addresses_later
+
+pytest_plugins = ["skips"]
 
 # no process of a test announces itself on a real network, or takes a port that another may want
 os.environ.update(VGD_MDNS="false", VGD_MESH_PORT="0")
 
 # else each of hundreds of processes starts threads for NumPy, which spin for a while
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+
+dialing.guard()
 
 load_addresses_later()  # nbformat compiles it at once: 2 s of each of the runs side by side
 
@@ -30,9 +38,36 @@ settings.load_profile("busy")
 # nor is an answer that takes longer than the 5 s for which httpx waits unless it is told otherwise
 vars(httpx._config.DEFAULT_TIMEOUT_CONFIG).update(connect=60, read=60, write=60, pool=60)
 
+# else each client, and each call of httpx.get, reads all trusted certificates again: 50 ms
+for transports in (httpx._transports.default, httpx2._transports.default):
+    transports.create_ssl_context = cache(transports.create_ssl_context)
+
+gc.disable()  # until the tests are collected: imports make little garbage
+
 
 def pytest_collection_finish() -> None:
+    gc.enable()
     gc.freeze()  # else each full collection looks through all modules and tests again
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    patience.is_raised = item.get_closest_marker("defaults") is None
+
+
+@pytest.fixture(autouse=True)
+def _raised_limits(request: pytest.FixtureRequest) -> Iterator[None]:
+    with pytest.MonkeyPatch.context() as patch:
+        if patience.is_raised:
+            patience.raise_limits(patch, request.node.nodeid.split("/"))
+        yield
+
+
+@pytest.fixture(autouse=True)
+def _only_own_addresses() -> Iterator[None]:
+    yield
+    refused, dialing.refused[:] = set(dialing.refused), []
+    assert not refused, "dialed what no test has set up; use ports.closed_port()"
 
 
 @pytest.fixture(autouse=True, scope="module")

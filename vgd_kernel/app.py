@@ -32,7 +32,7 @@ from vgd_kernel.settings import (
 
 if TYPE_CHECKING:
     from vgd_kernel.services.moves import Move
-    from vgd_kernel.services.store.recording import Sequencer
+    from vgd_kernel.system.sqlite import Sequencer
 
 ServiceT = TypeVar("ServiceT")
 

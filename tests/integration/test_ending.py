@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 import pytest
-from steady import PATIENCE_S
+from patience import PATIENCE_S
 
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running.parameters import TargetError

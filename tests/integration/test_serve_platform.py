@@ -3,12 +3,11 @@
 import getpass
 import io
 import json
-import signal
 from urllib.parse import urlsplit
 
 import pytest
-from served_folder import always_up
-from steady import PATIENCE_S
+from patience import PATIENCE_S
+from servers import TOKEN, always_up
 from websockets.sync.client import connect
 
 from vgd_kernel.cli.main import main
@@ -41,7 +40,7 @@ def folder(tmp_path_factory):
 def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_always_up(
     folder, monkeypatch, capsys
 ):
-    with always_up(folder) as (process, url), Client(url, "t") as standing:
+    with always_up(folder) as served, Client(served.api, TOKEN) as standing:
         # 1. a server with the folder, say JupyterLab's, starts later and asks that process
         lab = HeadlessServer(Order(str(folder), state=""))
         with Client(lab.place.url, lab.place.token) as client:
@@ -62,8 +61,8 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
                 assert next(event["value"] for event in events if "value" in event) == "pressed"
 
             # 3. files, secrets and the audit log are there on the command line, too
-            monkeypatch.setenv("VGD_SERVER_URL", url)
-            monkeypatch.setenv("VGD_SERVER_TOKEN", "t")
+            monkeypatch.setenv("VGD_SERVER_URL", served.api)
+            monkeypatch.setenv("VGD_SERVER_TOKEN", TOKEN)
             monkeypatch.setattr("sys.stdin", io.StringIO("Bl\u00e5haj#2026\n"))
             assert main(["secret", "set", "n1", "password"]) == 0
             assert main(["secret", "rm", "n1", "--json"]) == 0
@@ -77,11 +76,11 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
             assert f'"who": "{getpass.getuser()}"' in printed
 
             # 4. users with a password have the roles of the settings
-            with Client(url.replace("://", "://eve:tulip@")) as eve:
+            with Client(served.api.replace("://", "://eve:tulip@")) as eve:
                 assert "deployments:read" in eve.me()["permissions"]
                 with pytest.raises(ServerError, match="deployments:change"):
                     eve.remove("plant")
-            with Client(url.replace("://", "://eve:rose@")) as stranger:
+            with Client(served.api.replace("://", "://eve:rose@")) as stranger:
                 assert not stranger.answers()
 
             # 5. its log tells how jobs ended
@@ -90,10 +89,8 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
             for last in (failing, ECHO[-1]):
                 (folder / "echo.flow.json").write_text(json.dumps([*ECHO[:-1], last]))
                 client.wait_run(job, client.run_job(job)["id"], timeout_s=PATIENCE_S)
-            printed = ""
-            while "[info] The job echo succeeds again; " not in printed:
-                printed += next(process.stdout)
-            assert "[error] The job echo failed; " in printed
+            served.next_line("[error] The job echo failed; ")
+            served.next_line("[info] The job echo succeeds again; ")
 
             with pytest.raises(ServerError, match="cannot be read"):
                 client.create_job("echo.flow.json", trigger={"kind": "cron", "cron": "99 * * * *"})
@@ -114,9 +111,7 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
 
             # 7. when the process ends, the other server takes over what it kept
             client.stop("plant")
-            process.send_signal(signal.SIGTERM)
-            printed += process.stdout.read()
-            process.wait(PATIENCE_S)
-            assert "POST" not in printed, "who asked was told"
+            served.end()
+            assert "POST" not in str(served.lines), "who asked was told"
             assert [found["name"] for found in client.deployments()] == ["plant"]
         lab.close()

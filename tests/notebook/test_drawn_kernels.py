@@ -10,11 +10,11 @@ from pathlib import Path
 import nbformat
 import pytest
 from jupyter_client.manager import start_new_kernel
-from processes import KERNEL_PORTS
+from ports import KERNEL_PORTS
 from pycrdt import Doc
 
 from vgd_kernel.features.jobs.running.runner import Runner
-from vgd_kernel.notebook.output import FLOW_MIME
+from vgd_kernel.notebook.drawn.record import FLOW_MIME
 from vgd_kernel.notebook.ysync import roots
 from vgd_kernel.settings import whole_environment
 
@@ -26,6 +26,9 @@ flow.add("inject", name="start") >> flow.add("function", name="one", func="retur
 flow"""
 
 SAY = 'print("code:", flow["one"].entry["func"])'
+
+NO_GRAMMAR = "import sys; sys.modules['rfc3987_syntax'] = None"
+"""Saves each process 2 s; see `vgd_kernel.model.address_grammar`."""
 
 API = "import papermill, sys; papermill.execute_notebook(*sys.argv[1:], cwd='notes')"
 
@@ -137,7 +140,7 @@ def test_the_second_day_of_a_notebook(notebook, tmp_path):
         ["-c", API, "elsewhere/b.ipynb", done[2]],
         ["-c", NBCLIENT, moved],
     ]
-    (tmp_path / "sitecustomize.py").write_text(KERNEL_PORTS, "utf-8")
+    (tmp_path / "sitecustomize.py").write_text(NO_GRAMMAR + KERNEL_PORTS, "utf-8")
     environment = {**whole_environment(), "PYTHONPATH": str(tmp_path)}
     with (tmp_path / "log").open("w") as log:
         others = [

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import queue
 
+from patience import PATIENCE_S
+
 from vgd_kernel import Flow
 from vgd_kernel.model.events import StatusChanged
 from vgd_kernel.notebook.loop import engine_loop
 
-PATIENCE_S = 120
 """The first question of a process waits for LangChain's import, on a machine that may be busy."""
 
 
@@ -58,7 +59,7 @@ class ModelFlow(Flow):
         return [change.text for change in changes if change.node == "node"]
 
 
-def until(pieces, kind):
+def pieces_up_to(pieces, kind):
     """Return the pieces of a queue up to the next one of a kind."""
     taken = [pieces.get(timeout=PATIENCE_S)]
     while taken[-1][0] not in (kind, "error"):

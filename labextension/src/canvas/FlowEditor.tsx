@@ -20,14 +20,9 @@ import { BrokenFlow } from './BrokenFlow.js';
 import { Chooser } from './Chooser.js';
 import { isEnabled, labelOf, type Scope } from './commands/command.js';
 import { commandOf } from './commands/index.js';
-import { MissingPackages } from './community/MissingPackages.js';
-import { OriginalForm } from './community/OriginalForm.js';
-import { PackagesDialog } from './community/PackagesDialog.js';
 import { EditorContext, useSnapshot } from './context.js';
-import { DeployDialog } from './dialog/DeployDialog.js';
 import { ExportDialog } from './dialog/ExportDialog.js';
 import { ImportDialog } from './dialog/ImportDialog.js';
-import { ScheduleDialog } from './dialog/ScheduleDialog.js';
 import { FlowTabs } from './FlowTabs.js';
 import { useGraph } from './graph.js';
 import type { Host } from './host.js';
@@ -48,13 +43,12 @@ import { Still } from './stable.js';
 import { Stage } from './Stage.js';
 import { SubflowBar } from './subflow/SubflowBar.js';
 import { useFullPalette } from './subflow/usePalette.js';
-import { RolloutBar } from './RolloutBar.js';
 import { Toolbar } from './Toolbar.js';
-import { UrlBar } from './UrlList.js';
 import { ViewTools } from './ViewTools.js';
 import { clipboardHandlers } from './useClipboard.js';
 import { useUi, type UiState } from './ui.js';
 import { offerKey } from './unusedKeys.js';
+import { renderSlot, SLOTS } from './slots.js';
 
 export interface FlowEditorProps {
   readonly store: FlowStore;
@@ -176,8 +170,8 @@ function Inner(props: FlowEditorProps): JSX.Element {
       >
         <Still when={settled}>
           <Toolbar />
-          <RolloutBar />
-          <UrlBar />
+
+          {renderSlot(SLOTS.bars, {})}
         </Still>
         <div className="vgd-body">
           <Still when={settled}>{view.paletteOpen ? <PalettePanel /> : null}</Still>
@@ -198,7 +192,8 @@ function Inner(props: FlowEditorProps): JSX.Element {
             <Conflicts />
             <div className="vgd-messages">
               <PausedBanner />
-              <MissingPackages />
+
+              {renderSlot(SLOTS.banners, {})}
               <Messages />
             </div>
             {view.giving ? <GiveMessage giving={view.giving} /> : null}
@@ -212,12 +207,7 @@ function Inner(props: FlowEditorProps): JSX.Element {
         {view.dialog?.kind === 'import' ? <ImportDialog initial={view.dialog.text} /> : null}
         {view.dialog?.kind === 'export' ? <ExportDialog /> : null}
         {view.dialog?.kind === 'cell' ? <CellDialog source={view.dialog.source} /> : null}
-        {view.dialog?.kind === 'deploy' && host.placing ? (
-          <DeployDialog placing={host.placing} />
-        ) : null}
-        {view.dialog?.kind === 'schedule' ? <ScheduleDialog /> : null}
-        {view.dialog?.kind === 'packages' ? <PackagesDialog /> : null}
-        {view.dialog?.kind === 'original' ? <OriginalForm {...view.dialog} dark={dark} /> : null}
+        {view.dialog?.kind === 'feature' ? view.dialog.render(dark) : null}
       </div>
     </EditorContext.Provider>
   );

@@ -1,28 +1,19 @@
 /**
  * The heavy parts of the editor, which a host loads when they are first used: code editors, layout.
  *
- * The canvas knows only these types. `extras/index.ts` is the other side; the notebook gets it from
- * the kernel over the comm, the JupyterLab document as a chunk of its own.
+ * The canvas knows only these types; features add members of their own. `extras/index.ts` is the
+ * other side; the notebook gets it from the kernel over the comm, the JupyterLab document as a chunk
+ * of its own.
  */
 
-import { useEffect, useState } from 'react';
 import type { Completions } from '../model/completion.js';
 import type { Arrange } from '../model/layout.js';
-import { useEditor } from './context.js';
-import { reasonOf } from '../model/reason.js';
 
 export interface Extras {
   /** Puts a code editor into an element, at its end. */
   codeEditor(parent: HTMLElement, options: CodeOptions): CodeEditor;
   /** Places nodes by their wires (dagre). */
   readonly arrange: Arrange;
-  /** Fills an element with what shows the tables and rows of a database. */
-  databaseView(parent: HTMLElement, options: DatabaseOptions): void;
-}
-
-export interface DatabaseOptions {
-  /** Returns the node's `tables` or `preview`, as JSON. */
-  readonly ask: (field: string) => Promise<string>;
 }
 
 /** Something is wrong with a line of the code, counted from 1. */
@@ -57,31 +48,4 @@ export interface CodeEditor {
   setProblems(problems: readonly CodeProblem[]): void;
   focus(): void;
   destroy(): void;
-}
-
-/** The extras once they have come; null before, and where they cannot come (`failed` says why). */
-export function useExtras(): { readonly extras: Extras | null; readonly failed: string } {
-  const { host } = useEditor();
-  const [state, setState] = useState<{ extras: Extras | null; failed: string }>({
-    extras: null,
-    failed: ''
-  });
-  useEffect(() => {
-    let over = false;
-    const take = (extras: Extras | null, failed: string): void => {
-      if (!over) setState({ extras, failed });
-    };
-    host.extras().then(
-      extras => {
-        take(extras, '');
-      },
-      (error: unknown) => {
-        take(null, reasonOf(error));
-      }
-    );
-    return () => {
-      over = true;
-    };
-  }, [host]);
-  return state;
 }

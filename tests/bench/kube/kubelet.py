@@ -9,9 +9,11 @@ import threading
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+import dialing
 import httpx
+from waiting import wait_until
 
-from kube.control_plane import ControlPlane, control_plane, wait_for
+from kube.control_plane import ControlPlane, control_plane
 from kube.pod import Json, Pod
 
 
@@ -88,12 +90,13 @@ class Kubelet:
         name = metadata["labels"].get("statefulset.kubernetes.io/pod-name", "deployment")
         if name.endswith("-0"):
             own = pod["spec"]["subdomain"]
-            service = wait_for(lambda: self.plane.get("services", own), f"the Service {own}")
+            service = wait_until(lambda: self.plane.get("services", own), f"the Service {own}")
             assert service["spec"]["selector"].items() <= metadata["labels"].items()
             return str(service["spec"]["clusterIP"])
         if name not in self._addresses:
             first, second, third, _ = self.plane.services.split(".")
             self._addresses[name] = f"{first}.{second}.{int(third) + 1}.{next(self._numbers)}"
+            dialing.set_up(self._addresses[name])
         return self._addresses[name]
 
 

@@ -5,7 +5,8 @@ import json
 from contextlib import asynccontextmanager
 
 import pytest
-from processes import a_free_port
+from ports import free_port
+from waiting import until
 
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.equipment import make_services
@@ -34,7 +35,7 @@ class Palette:
     """A folder of packages."""
 
     def __init__(self, folder, **nodejs):
-        self.port = a_free_port()
+        self.port = free_port()
         self.folder = folder
         self.settings = Settings(
             nodejs={"palette_dir": folder, **nodejs}, network={"http_port": self.port}
@@ -113,10 +114,7 @@ class Watched:
         self._changed.set()
 
     async def until(self, holds):
-        async with asyncio.timeout(120):
-            while not holds():
-                self._changed.clear()
-                await self._changed.wait()
+        await until(holds, woken_by=self._changed)
 
     async def idle(self):
         assert await self.run.idle(120)

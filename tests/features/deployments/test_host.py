@@ -8,7 +8,9 @@ from dataclasses import replace
 import pytest
 import pytest_asyncio
 import zmq
-from processes import until
+from patience import PATIENCE_S
+from ports import closed_port
+from waiting import until
 
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.pulse import Pulse
@@ -256,7 +258,7 @@ async def served(host, *, token="secret"):
 
 
 @contextlib.asynccontextmanager
-async def linked(card, pushed=None, silent_after_s=60):
+async def linked(card, pushed=None, silent_after_s=PATIENCE_S):
     link = await Link.connect(card)
     on_push = pushed.append if pushed is not None else lambda _: None
     running = asyncio.ensure_future(link.run(on_push, silent_after_s=silent_after_s))
@@ -318,7 +320,9 @@ async def test_errors_of_the_worker_come_back_as_themselves(host):
 
 async def test_a_wrong_token_opens_nothing(host):
     async with served(host) as (endpoint, _):
-        card = WorkerCard("w", "127.0.0.1", endpoint.card.port, 1, "guessed", protocol=PROTOCOL)
+        card = WorkerCard(
+            "w", "127.0.0.1", endpoint.card.port, closed_port(), "guessed", protocol=PROTOCOL
+        )
         with pytest.raises(WorkerLostError, match="closed the connection"):
             await Link.connect(card)
 
@@ -358,4 +362,6 @@ async def test_a_pulse_that_is_silent_ends_the_link(host):
 
 async def test_nobody_listening_is_said(host):
     with pytest.raises(WorkerLostError, match="does not answer"):
-        await Link.connect(WorkerCard("w", "127.0.0.1", 1, 1, "", protocol=PROTOCOL))
+        await Link.connect(
+            WorkerCard("w", "127.0.0.1", closed_port(), closed_port(), "", protocol=PROTOCOL)
+        )

@@ -5,7 +5,9 @@ import contextlib
 from typing import ClassVar
 
 import pytest
-from processes import until
+from patience import PATIENCE_S
+from ports import closed_port
+from waiting import until
 
 from vgd_kernel.features.deployments import lease, vitals
 from vgd_kernel.features.deployments.lease import LEASE_S, Lease
@@ -152,7 +154,7 @@ async def test_a_worker_behind_a_cut_cable_pauses_what_must_run_once(monkeypatch
 
     ready, stop = asyncio.get_running_loop().create_future(), asyncio.Event()
     registry = Registry({**installed().classes, "seen": Seen})
-    options = WorkerOptions("tcp://127.0.0.1:9", name="w")
+    options = WorkerOptions(f"tcp://127.0.0.1:{closed_port()}", name="w")
     worker = asyncio.ensure_future(
         serve(options, registry, {}, {}, stop=stop, on_ready=ready.set_result)
     )
@@ -164,7 +166,7 @@ async def test_a_worker_behind_a_cut_cable_pauses_what_must_run_once(monkeypatch
             link = await Link.connect(type(card)(**{**card.to_json(), "port": port}))
             link.card = card  # the pulse is heard directly
             tasks = [
-                asyncio.ensure_future(link.run(lambda _: None, silent_after_s=60)),
+                asyncio.ensure_future(link.run(lambda _: None, silent_after_s=PATIENCE_S)),
             ]
             if beats:
                 tasks.append(asyncio.ensure_future(keep_beating(link, list, told.append)))

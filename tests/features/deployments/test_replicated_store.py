@@ -5,7 +5,9 @@ import sqlite3
 
 import pytest
 import pytest_asyncio
-from processes import until
+from patience import PATIENCE_S
+from ports import closed_port
+from waiting import until
 
 import vgd_kernel as vgd
 from vgd_kernel.app import runtime_services, start_run
@@ -64,7 +66,7 @@ class OneWorker:
 
 @pytest_asyncio.fixture
 async def deployed(tmp_path):
-    options = WorkerOptions("tcp://127.0.0.1:1", host="127.0.0.1", scratch=tmp_path)
+    options = WorkerOptions(f"tcp://127.0.0.1:{closed_port()}", host="127.0.0.1", scratch=tmp_path)
     hosting = host_flows(
         options, installed(), runtime_services(), {}, on_shutdown=print, on_scheduler=print
     )
@@ -73,7 +75,7 @@ async def deployed(tmp_path):
         "count", flow=entries(**CODES), placement=Placement(), environment={}, owner="", now=1.0
     )
     async with hosting as endpoint:
-        settings = ClusterSettings(workers=0, silent_after_s=60)
+        settings = ClusterSettings(workers=0, silent_after_s=PATIENCE_S)
         service = Deployments(store, settings, OneWorker(endpoint.card), journal_size=100)
         await service.start()
         await until(lambda: service.describe("count")["state"] == "running")

@@ -6,6 +6,8 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
+from patience import PATIENCE_S
+from ports import closed_port
 
 from vgd_kernel.features.deployments.errors import WorkerRefusedError
 from vgd_kernel.features.deployments.link import Link
@@ -15,7 +17,7 @@ from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.cluster.card import WorkerCard, describe_labels
 from vgd_kernel.services.cluster.directory import dashboard_of, read_cards
 
-NOWHERE = "tcp://127.0.0.1:9"
+NOWHERE = f"tcp://127.0.0.1:{closed_port()}"
 
 
 @pytest.mark.asyncio
@@ -35,7 +37,7 @@ async def test_a_worker_with_a_server_stays_and_ends_when_it_is_told_to(monkeypa
         serve(options, Registry(), {}, {}, stop=asyncio.Event(), on_ready=ready.set_result)
     )
     link = await Link.connect(await ready)
-    running = asyncio.ensure_future(link.run(lambda _: None, silent_after_s=60))
+    running = asyncio.ensure_future(link.run(lambda _: None, silent_after_s=PATIENCE_S))
     assert (link.card.name, dict(link.card.labels)) == ("w", {"site": "x"})
     now_s += 3600
     done, _ = await asyncio.wait({working}, timeout=0.5)
@@ -48,7 +50,8 @@ async def test_a_worker_with_a_server_stays_and_ends_when_it_is_told_to(monkeypa
 
 @pytest.mark.parametrize(
     ("scheduler", "address"),
-    [("tcp://127.0.0.1:8786", "127.0.0.1"), ("tcp://no.such.host.invalid:1", "127.0.0.1")],
+    [(NOWHERE, "127.0.0.1"), ("tcp://unknown-to-the-stub-resolver:1", "127.0.0.1")],
+    ids=("known", "unknown"),
 )
 def test_a_worker_listens_where_it_reaches_its_scheduler(scheduler, address):
     assert local_address(scheduler) == address

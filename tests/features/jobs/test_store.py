@@ -5,8 +5,9 @@ import pytest
 from vgd_kernel.features.jobs.model import Job, JobRun, Keep
 from vgd_kernel.features.jobs.store.jobs import JobTable, Turn
 from vgd_kernel.features.jobs.store.runs import RunTable
-from vgd_kernel.services.store import Database, Store
-from vgd_kernel.services.store.database import MIGRATIONS
+from vgd_kernel.services.store import Store
+from vgd_kernel.services.store.migrations import MIGRATIONS
+from vgd_kernel.system.sqlite import Database
 
 
 @pytest.fixture

@@ -6,6 +6,7 @@ from contextlib import asynccontextmanager, closing
 from pathlib import Path
 
 import pytest
+from waiting import until
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine import RunOptions, start
@@ -66,12 +67,6 @@ class Watched:
         return (await self.ask(id, **msg))["error"]["message"]
 
 
-async def until(holds):
-    while not (value := holds()):
-        await asyncio.sleep(0.02)
-    return value
-
-
 @asynccontextmanager
 async def running(settings):
     watched = Watched()
@@ -107,6 +102,8 @@ def not_installed(monkeypatch, tmp_path):
 
 
 @pytest.mark.asyncio
+@pytest.mark.integration
+@pytest.mark.defaults("libp2p")
 async def test_a_flow_talks_to_a_plain_program_of_js_libp2p(settings):
     libp2p = js_libp2p(settings)
     await asyncio.to_thread(libp2p.install, service.JS_LIBP2P.shared)

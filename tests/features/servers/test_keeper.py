@@ -5,23 +5,26 @@ import contextlib
 import math
 import shutil
 import sqlite3
+from functools import partial
 from types import SimpleNamespace
 
 import httpx
 import pytest
 import pytest_asyncio
-from mesh.rig import HOST, LIMIT_S, four_free_ports
+from mesh.rig import HOST
+from ports import free_port
 from vgd_server import grouping, leading
 from vgd_server.forwarding import ElsewhereError
 from vgd_server.keeper import PlatformKeeper
+from waiting import until
 
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.servers.joining import join
 from vgd_kernel.features.servers.roster import Status
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.services.store import UnwritableError
 from vgd_kernel.settings import read_settings
+from vgd_kernel.system.sqlite import UnwritableError
 
 pytestmark = [
     pytest.mark.asyncio,
@@ -33,7 +36,6 @@ pytestmark = [
 async def make(tmp_path, monkeypatch):
     """Make keepers by name; the REST API of each answers every request with that name."""
     monkeypatch.setattr(leading, "import_distributed", lambda: None)  # no worker is started here
-    monkeypatch.setattr(grouping, "FOUNDING_LIMIT_S", LIMIT_S)
     made = []
 
     async def make(name, **variables):
@@ -49,8 +51,7 @@ async def make(tmp_path, monkeypatch):
             "VGD_LISTEN": HOST,
             "VGD_WORKERS": "0",
             "VGD_SERVER_NAME": name,
-            "VGD_SERVER_PORT": str(four_free_ports()),
-            "VGD_TAKEOVER_S": "3",
+            "VGD_SERVER_PORT": str(free_port(4)),
             **variables,
         }
         settings = read_settings(tmp_path / name, variables)
@@ -70,16 +71,7 @@ async def make(tmp_path, monkeypatch):
         api.close()
 
 
-async def eventually(call):
-    """Return what a call does, as soon as that is something and nobody refuses."""
-    async with asyncio.timeout(LIMIT_S):
-        while True:
-            try:
-                if answer := await call():
-                    return answer
-            except (ElsewhereError, UnwritableError, httpx.TransportError):
-                pass
-            await asyncio.sleep(0.05)
+eventually = partial(until, despite=(ElsewhereError, UnwritableError, httpx.TransportError))
 
 
 async def names(keeper):
@@ -97,6 +89,8 @@ async def save(keeper, name):
     return True
 
 
+@pytest.mark.integration
+@pytest.mark.defaults("servers")
 async def test_from_one_server_to_three_and_back_nothing_is_lost(make):
     a, b, c = [await make(name) for name in "abc"]
     await save(a, "alone")

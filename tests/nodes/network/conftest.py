@@ -9,6 +9,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 import pytest
+from ports import free_port
+from waiting import until
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, Message, clone, installed
@@ -17,7 +19,6 @@ from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.testing.engines import engines
-from vgd_kernel.testing.nodered.fixtures import free_port
 
 LIMIT_S = 60.0
 
@@ -33,10 +34,7 @@ class Flow:
     changed: asyncio.Event = field(default_factory=asyncio.Event)
 
     async def until(self, holds: Callable[[], bool]) -> None:
-        async with asyncio.timeout(LIMIT_S):
-            while not holds():
-                self.changed.clear()
-                await self.changed.wait()
+        await until(holds, woken_by=self.changed)
 
     async def received(self, count: int = 1) -> list[Message]:
         await self.until(lambda: len(self.messages) >= count)

@@ -21,8 +21,7 @@ from typing import Any, BinaryIO
 from vgd_kernel.features.audit.chain import Entry, link
 from vgd_kernel.features.audit.changes import Question, answer
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.durable import sync_folder
-from vgd_kernel.services.private_files import locked
+from vgd_kernel.system.files import locked, sync_folder
 
 FILE = "audit.jsonl"
 
@@ -145,7 +144,7 @@ def read_entries(file: Path, after: int = 0) -> Iterator[Entry]:
         raise PlatformError(
             f"the audit log {file} cannot be read: {error}; expected a JSON object per "
             "line. Move the file away, and look who changed it."
-        ) from None
+        ) from error
 
 
 def _last(file: BinaryIO) -> Entry | None:

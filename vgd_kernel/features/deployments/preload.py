@@ -35,9 +35,9 @@ from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_fl
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.services import HeavyWork
 from vgd_kernel.services.cluster.membership import CARD_KEY
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.security.identity import Identity
 from vgd_kernel.settings import identity_folder, process_environment, read_settings
+from vgd_kernel.system.tasks import TaskSet
 
 logger = logging.getLogger(__name__)
 

@@ -14,7 +14,6 @@ from vgd_kernel.features.mesh.opening import is_wanted
 from vgd_kernel.features.mesh.settings import MeshSettings
 from vgd_kernel.features.mesh.survey import Survey
 from vgd_kernel.features.serving.registry import Registry
-from vgd_kernel.services.cluster.addresses import is_local
 from vgd_kernel.services.confinement.entries import confined
 from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.settings import (
@@ -25,6 +24,7 @@ from vgd_kernel.settings import (
     security_folder,
     whole_environment,
 )
+from vgd_kernel.system.http import is_loopback
 
 WORKER_COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.cli.main", "worker")
 """Starts a worker of the own cluster; ``-P`` keeps its working directory from hiding modules."""
@@ -73,7 +73,9 @@ def setup(platform: Platform) -> Hooks:
     holders = PortHolders(ports_folder(settings))
     ports = Ports(settings.network, folder, root, holders, is_space=is_space)
     listen = settings.cluster.listen
-    accepts_other_machines = not is_local(listen) or (trust is not None and is_wanted(mesh, listen))
+    accepts_other_machines = not is_loopback(listen) or (
+        trust is not None and is_wanted(mesh, listen)
+    )
 
     async def start() -> None:
         await deployments.start()

@@ -19,7 +19,8 @@ from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.telling import notices
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.services.store import Store, UnwritableError
+from vgd_kernel.services.store import Store
+from vgd_kernel.system.sqlite import UnwritableError
 
 T = TypeVar("T")
 

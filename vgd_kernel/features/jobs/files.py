@@ -33,6 +33,7 @@ from vgd_kernel.features.jobs.store.job_files import JobFileTable, Marks
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.services.store import Store
+from vgd_kernel.system.tasks import cancel_and_wait
 
 LARGEST_SHARE = 0.1
 """Looks take at most so much of the time: 50,000 files are looked at every few seconds. Only
@@ -165,9 +166,7 @@ class Files:
 
     async def close(self) -> None:
         """Look no more."""
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.wait({self._task})
+        await cancel_and_wait(self._task)
         await self._events.close()
 
     async def _watch(self) -> None:

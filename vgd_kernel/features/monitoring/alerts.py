@@ -26,9 +26,9 @@ from vgd_kernel.features.monitoring.alerting.bulletins import Announcer
 from vgd_kernel.features.monitoring.rule_files import BUILTIN, RuleFiles
 from vgd_kernel.features.monitoring.store import AlertTable
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.services.cluster.tasks import TaskSet
 from vgd_kernel.services.telemetry.config import TelemetrySettings
 from vgd_kernel.services.telemetry.snapshot import Snapshot
+from vgd_kernel.system.tasks import TaskSet
 
 Json = dict[str, Any]
 

@@ -21,8 +21,8 @@ from vgd_kernel.features.servers import etcd as steps
 from vgd_kernel.features.servers.etcd import Etcd
 from vgd_kernel.features.servers.keys import Keys
 from vgd_kernel.features.servers.records import Records
-from vgd_kernel.services.private_files import write_private
 from vgd_kernel.services.shared_files import base_file, stamp_of
+from vgd_kernel.system.files import write_private
 
 SHARED = "shared"
 

@@ -6,9 +6,7 @@ import contextlib
 import getpass
 import hashlib
 import math
-import os
 import sqlite3
-import tempfile
 import time
 import uuid
 from collections.abc import Iterator, Mapping
@@ -26,7 +24,8 @@ from vgd_kernel.features.serving.versions import (
     shares,
 )
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.services.durable import put_in_place
+from vgd_kernel.system.files import write_private
+from vgd_kernel.system.sqlite import opened
 
 _SCHEMA = """
 CREATE TABLE IF NOT EXISTS registry (one INTEGER PRIMARY KEY CHECK (one = 1), id TEXT NOT NULL);
@@ -155,11 +154,7 @@ class Registry:
         file = self.file(sha256)
         with self._writing():
             file.parent.mkdir(exist_ok=True)
-            with tempfile.NamedTemporaryFile(dir=file.parent, delete=False) as beside:
-                beside.write(content)
-                beside.flush()
-                os.fsync(beside.fileno())
-            put_in_place(Path(beside.name), file)
+            write_private(file, content)
         return sha256
 
     def read(self, version: Version) -> bytes:
@@ -191,8 +186,7 @@ class Registry:
     @contextlib.contextmanager
     def _database(self) -> Iterator[sqlite3.Connection]:
         file = self.folder / "registry.sqlite"
-        with self._writing(), contextlib.closing(sqlite3.connect(file, 30)) as database, database:
-            database.executescript(_SCHEMA)
+        with self._writing(), opened(file, _SCHEMA, wait_s=30) as database:
             yield database
 
 

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import socket
 
 import pytest
-from model_flows import PATIENCE_S, ModelFlow, until
+from model_flows import ModelFlow, pieces_up_to
 from model_server import MODELS, ModelServer, Refuse, Say, Silence
+from patience import PATIENCE_S
+from ports import closed_port
 
 from vgd_kernel.app import secret_store
 from vgd_kernel.engine import RunOptions, start
@@ -23,10 +24,7 @@ KEY = {"credentials": {"key": "sesame-1234"}}
 
 @pytest.fixture
 def closed_url():
-    """The address of a port that this test holds, and on which nothing listens."""
-    with socket.socket() as held:
-        held.bind(("127.0.0.1", 0))
-        yield f"http://127.0.0.1:{held.getsockname()[1]}"
+    return f"http://127.0.0.1:{closed_port()}"
 
 
 def error_of(url, **model):
@@ -145,7 +143,7 @@ def test_failures_that_pass_are_retried_so_often(server):
 def test_half_an_answer_is_never_taken_for_a_whole_one(server, provider, cut):
     server.script(Say("one two", cut=cut))
     with (flow := ModelFlow(server.url, model={"provider": provider, **KEY})).run():
-        pieces = until(flow.follow("Count"), "end")
+        pieces = pieces_up_to(flow.follow("Count"), "end")
         [caught] = flow.settled()
     assert [kind for kind, _ in pieces] == ["text", "error"]
     assert (caught["error"]["code"], len(server.requests)) == ("cut", 1)

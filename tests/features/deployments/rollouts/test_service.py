@@ -7,7 +7,8 @@ import time
 import pytest
 import pytest_asyncio
 from operations.numbered import account, handled, numbered_flow
-from processes import until
+from patience import PATIENCE_S
+from waiting import until
 
 from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.errors import DeploymentStateError
@@ -48,7 +49,7 @@ class Site:
 
     async def start(self):
         self.store = Store(self.folder / "state")
-        settings = ClusterSettings(workers=0, silent_after_s=60)
+        settings = ClusterSettings(workers=0, silent_after_s=PATIENCE_S)
         self.service = Deployments(
             self.store, settings, self, journal_size=100, clock=lambda: time.time() + self.offset_s
         )
@@ -93,7 +94,7 @@ class Site:
             runs = (plant["state"], plant["running"]) == ("running", plant["revision"])
             return plant["rollout"] is None and runs
 
-        await until(is_over, within_s=90)
+        await until(is_over)
         return self.service.rollouts.history("plant")
 
     async def account(self):

@@ -8,17 +8,13 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.agents.offers import address_of_entry
-from vgd_kernel.model.errors import FlowError, UnknownNodeError
-from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.registry import has_type
-from vgd_kernel.notebook.server import connect
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.system.http import origin_of
 
 if TYPE_CHECKING:
     from langchain_core.tools import BaseTool
 
-    from vgd_kernel.features.deployments.notebook.deployment import Deployment
-    from vgd_kernel.notebook.flow import Flow
-    from vgd_kernel.notebook.live_run import LiveRun
+    from vgd_kernel.notebook.base_flow import BaseFlow
 
 
 class Offer:
@@ -97,47 +93,18 @@ class Offer:
         return f"<Offer /offers/{self.name}>"
 
 
-def offer_of_flow(flow: Flow, id: str) -> Offer:
+def offer_of_flow(flow: BaseFlow, id: str) -> Offer:
     """Return an offer of a flow in this process."""
 
-    def live() -> LiveRun:
-        if flow.live is None or flow.live.part is not None:
-            return flow.run()
-        if flow.live.document.revision() != flow.revision():
-            flow.live.deploy(flow)
-        return flow.live
-
     def base() -> str:
-        where = live()._inquire("run.http", node=id)
-        host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(where["host"], where["host"])  # noqa: S104
-        origin = f"http://{f'[{host}]' if ':' in host else host}:{where['port']}"
+        where = flow._current_run()._inquire("run.http", node=id)
+        origin = origin_of(where["host"], where["port"])
         return "/".join(filter(None, (origin, where["root"].strip("/"), "offers")))
 
     def ask(node: str, question: str, /, **args: Any) -> Any:
-        return live().ask(node, question, **args)
+        return flow._current_run().ask(node, question, **args)
 
     return Offer(id, address_of_entry(flow.entry(id)), ask, base)
 
 
-def offer_of_deployment(deployment: Deployment, name: str | None) -> Offer:
-    """Return an offer of a deployment, at the server's address.
-
-    Raises:
-        UnknownNodeError: There is none of this name, or no name and several.
-    """
-    client = connect(space=deployment.space)
-    flow = FlowDocument(client.revision(deployment.name, deployment.status()["revision"])["flow"])
-    offers = [entry for entry in flow if has_type(entry, "offer")]
-    named = [e for e in offers if name in (None, e["id"], e.get("name"), address_of_entry(e))]
-    if len(named) != 1:
-        names = ", ".join(repr(address_of_entry(entry)) for entry in offers) or "none"
-        raise UnknownNodeError(
-            f"the deployment's offers are: {names}; expected to know which is meant. Name one, or "
-            "call flow.offer() and deploy again."
-        )
-    deployment._require_node(named[0]["id"])
-    base = f"{client.url}vgd/api/offers/{deployment.name}"
-    return Offer(named[0]["id"], address_of_entry(named[0]), deployment.ask, lambda: base)
-
-
-__all__ = ("Offer", "offer_of_deployment", "offer_of_flow")
+__all__ = ("Offer", "offer_of_flow")

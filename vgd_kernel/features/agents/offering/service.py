@@ -16,9 +16,11 @@ from vgd_kernel.features.agents.offering.catalogue import Catalogue
 from vgd_kernel.features.agents.offering.gate import Gate, RefusalError
 from vgd_kernel.features.agents.offering.offering import BASE, CALLER, CARD, Offering
 from vgd_kernel.features.agents.offers import Terms, address_of_entry
+from vgd_kernel.model.address_grammar import load_addresses_later
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.network import AsgiApp, HttpServer
+from vgd_kernel.system.http import TooLargeError, read_all
 
 MOST_REQUEST_BYTES = 4 * 1024 * 1024
 """The limit of MCP's SDKs."""
@@ -74,6 +76,7 @@ class Front:
         offering = self._offering
         try:
             async with contextlib.AsyncExitStack() as stack:
+                load_addresses_later()
                 for name in ("jwt", "jsonschema"):
                     await asyncio.to_thread(import_module, name)
                 with contextlib.suppress(TimeoutError):  # another server that is slow to list
@@ -164,19 +167,14 @@ class Front:
 
 async def _whole_body(headers: Mapping[str, str], receive: Receive) -> Receive:
     """Read the body up to its limit; return what gives it once more, and then what follows."""
-    declared = headers.get("content-length", "")
-    body, message = bytearray(), {"type": "http.request", "more_body": True}
-    while message.get("more_body"):
-        if max(len(body), int(declared) if declared.isdecimal() else 0) > MOST_REQUEST_BYTES:
-            break
-        message = dict(await receive())
-        if message["type"] != "http.request":
-            raise RefusalError(400, "the caller left before its request was complete.")
-        body += message.get("body", b"")  # type: ignore[arg-type]
-    if message.get("more_body") or len(body) > MOST_REQUEST_BYTES:
+    try:
+        body = await read_all(receive, MOST_REQUEST_BYTES, headers.get("content-length"))
+    except TooLargeError:
         text = f"the request is too large; expected at most {MOST_REQUEST_BYTES // 2**20} MB."
-        raise RefusalError(413, text)
-    pending = [{"type": "http.request", "body": bytes(body), "more_body": False}]
+        raise RefusalError(413, text) from None
+    if body is None:
+        raise RefusalError(400, "the caller left before its request was complete.")
+    pending = [{"type": "http.request", "body": body, "more_body": False}]
 
     async def replay() -> Mapping[str, Any]:
         return pending.pop() if pending else await receive()

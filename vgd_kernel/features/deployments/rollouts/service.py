@@ -28,7 +28,7 @@ from vgd_kernel.features.deployments.store.deployments import DeploymentTable, R
 from vgd_kernel.features.deployments.store.outcomes import OutcomeTable
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.shifting import canary_partition
-from vgd_kernel.services.cluster.tasks import TaskSet
+from vgd_kernel.system.tasks import TaskSet
 
 LOOK_EVERY_S = 1.0
 """How often a rollout is judged."""

@@ -23,7 +23,7 @@ from vgd_kernel.features.edge.tables.replica import Replica
 from vgd_kernel.features.edge.tables.values import from_column, to_columns
 from vgd_kernel.features.edge.tables.versions import Version
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.services.store.database import Database
+from vgd_kernel.system.sqlite import Database
 
 logger = logging.getLogger(__name__)
 

@@ -7,7 +7,7 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, status_answer
-from vgd_kernel.model.javascript_values import truthy
+from vgd_kernel.model.js.values import truthy
 from vgd_kernel.services.network.asgi import Answer
 
 OWN_PROPERTIES = "__user_inject_props__"

@@ -1,4 +1,7 @@
-"""The plotly.js that comes with the Python package, able to draw maps without a network."""
+"""The plotly.js that comes with the Python package, able to draw maps without a network.
+
+The server serves it too, so this module does not import pandas, as `page` does.
+"""
 
 from __future__ import annotations
 

@@ -1,0 +1,54 @@
+/** The log of a deployment: what its nodes and the platform say, the newest at the end. */
+
+import { useCallback, useRef, useState, type JSX } from 'react';
+import type * as Rest from '../../../generated/rest.js';
+import { useFollowing } from '../../../lab/sidebar/useFollowing.js';
+import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
+import { useClusterStore, type PageProps } from './store.js';
+
+/** Lines that are shown; the server keeps more. */
+const MOST_LINES = 300;
+
+export function LogLines({ deployment: { name } }: PageProps): JSX.Element {
+  const store = useClusterStore();
+  const [lines, setLines] = useState<readonly Rest.LogLine[]>([]);
+  const next = useRef(0);
+  const look = useCallback(async () => {
+    const query = { after: String(next.current), wait_s: '0' };
+    const found = (await store.api.request(
+      'GET',
+      ['deployments', name, 'logs'],
+      undefined,
+      query
+    )) as Rest.Responses['listLogs'];
+    return () => {
+      const fresh = found.logs;
+      next.current = found.next;
+      if (fresh.length > 0) setLines(old => [...old, ...fresh].slice(-MOST_LINES));
+    };
+  }, [store, name]);
+  const failure = useRepeated(store, look);
+  const following = useFollowing<HTMLOListElement>(lines);
+  return (
+    <>
+      {failure ? <p className="vgd-side-reason">{failure}</p> : null}
+      <ol
+        {...following}
+        className="vgd-side-log"
+        aria-label={`Log of ${name}`}
+        tabIndex={0}
+        data-testid="log"
+      >
+        {lines.map(({ seq, level, text, time }) => (
+          <li key={seq} data-level={level}>
+            <time dateTime={new Date(time * 1000).toISOString()}>
+              {new Date(time * 1000).toLocaleTimeString([], { hour12: false })}
+            </time>{' '}
+            {level === 'info' ? '' : `${level}: `}
+            {text}
+          </li>
+        ))}
+      </ol>
+    </>
+  );
+}

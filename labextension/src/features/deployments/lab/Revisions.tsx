@@ -1,0 +1,104 @@
+/** How a deployment's revisions did, newest first; each older one can be deployed again. */
+
+import { useEffect, useState, type JSX } from 'react';
+import type * as Rest from '../../../generated/rest.js';
+import { momentText, spanText } from '../../../model/moment.js';
+import { countText, shareText, UNKNOWN } from '../../../model/quantities.js';
+import { reasonOf } from '../../../model/reason.js';
+import { useCluster, useClusterStore, type PageProps } from './store.js';
+import { ownerOf } from '../../../model/spaces.js';
+
+export function Revisions({ deployment, change }: PageProps): JSX.Element {
+  const { name, revision: newest, state } = deployment;
+  const { api } = useClusterStore();
+  const { mayChange } = useCluster();
+  const rolling = Boolean(deployment.rollout);
+  const [history, setHistory] = useState<Rest.History | null>(null);
+  const [failure, setFailure] = useState('');
+  useEffect(() => {
+    let over = false;
+    api.request('GET', ['deployments', name, 'history']).then(
+      answer => {
+        if (!over) setHistory(answer as Rest.History);
+      },
+      (error: unknown) => {
+        if (!over) setFailure(reasonOf(error));
+      }
+    );
+    return () => {
+      over = true;
+    };
+  }, [api, name, newest, state, rolling]);
+  if (failure) return <p className="vgd-side-reason">{failure}</p>;
+  return (
+    <>
+      {history ? <Figures figures={history.figures} /> : null}
+      <ol className="vgd-side-revisions" aria-label={`Revisions of ${name}, newest first`}>
+        {history?.revisions.toReversed().map(outcome => {
+          const {
+            revision: number,
+            owner,
+            created,
+            verdict,
+            failed,
+            text,
+            promoted_from: promotedFrom
+          } = outcome;
+          const up =
+            outcome.availability === null
+              ? ''
+              : ` Availability: ${shareText(outcome.availability, 2)}.`;
+          return (
+            <li key={number} data-failed={failed} data-testid={`revision-${number}`}>
+              <b>{number}</b>
+              <span>
+                {[ownerOf(owner), momentText(created * 1000)].filter(Boolean).join(' · ')}
+              </span>
+              {number === newest ? (
+                <em>newest</em>
+              ) : mayChange && !rolling ? (
+                <button
+                  type="button"
+                  aria-label={`Roll back to revision ${number}`}
+                  disabled={change.busy}
+                  data-testid={`rollback-${number}`}
+                  onClick={() => {
+                    change.ask('POST', ['deployments', name, 'rollback'], { revision: number });
+                  }}
+                >
+                  Roll back
+                </button>
+              ) : null}
+              <p>
+                {promotedFrom ? `Promoted from ${promotedFrom}. ` : ''}
+                {text ||
+                  (verdict === 'judging' ? 'Being judged.' : 'Deployed at once, not judged.')}
+                {up}
+              </p>
+            </li>
+          );
+        })}
+      </ol>
+    </>
+  );
+}
+
+function Figures({ figures }: { readonly figures: Rest.HistoryFigures }): JSX.Element {
+  const mttr = figures.mttr_s;
+  const rows = [
+    ['Availability', shareText(figures.availability, 2)],
+    ['Time to recover', mttr === null ? UNKNOWN : spanText(mttr)],
+    ['Failed changes', shareText(figures.change_failure_rate)],
+    ['Deployments', `${countText(figures.deployments_per_day)} a day`]
+  ];
+  return (
+    <dl className="vgd-side-figures" title={`The last ${figures.days} days`} data-testid="figures">
+      {rows.map(([title, text]) => (
+        <div key={title}>
+          <dt>{title}</dt>
+          <dd>{text}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}

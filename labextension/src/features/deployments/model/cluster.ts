@@ -1,0 +1,67 @@
+/** Workers and deployments, as the server tells of them (`openapi.yaml`: Worker, Deployment). */
+
+import type * as Rest from '../../../generated/rest.js';
+import { ownerOf } from '../../../model/spaces.js';
+
+/** The state of the `condition`: a running flow is degraded while a node of it does not work. */
+export type DeploymentState = Rest.Condition['state'];
+
+type WithCondition<Item> = Omit<Item, 'state'> & { readonly state: DeploymentState };
+
+/** A run of a partition; with replicas one of several. */
+export type Copy = WithCondition<Rest.Partition>;
+
+/** Its `owner` is empty for somebody without a name. */
+export interface Deployment extends WithCondition<Omit<Rest.Deployment, 'partitions'>> {
+  readonly partitions: readonly Copy[];
+}
+
+export type Workers = Rest.Responses['listWorkers'];
+
+export const NO_WORKERS: Workers = {
+  scheduler: '',
+  dashboard: '',
+  problem: '',
+  workers: [],
+  refused: []
+};
+
+export function parseDeployment(item: Rest.Deployment): Deployment {
+  return {
+    ...withCondition(item),
+    owner: ownerOf(item.owner),
+    partitions: item.partitions.map(withCondition)
+  };
+}
+
+/** A server of release 0.2.0 sends no condition. */
+function withCondition<Item extends Rest.Deployment | Rest.Partition>(
+  item: Item
+): WithCondition<Item> {
+  const { state, reason } = item.condition ?? item;
+  return { ...item, state, reason };
+}
+
+/** Whether messages flow, if not through all nodes. */
+export function isRunning(state: DeploymentState): boolean {
+  return state === 'running' || state === 'degraded';
+}
+
+/** The labels or resources of a worker, sorted by name. */
+export function sortedPairs<Value>(values: Readonly<Record<string, Value>>): [string, Value][] {
+  return Object.entries(values).sort(([one], [two]) => (one < two ? -1 : 1));
+}
+
+/** The copies by partition, in the order of the server. */
+export function partitionsOf(deployment: Deployment): ReadonlyMap<string, readonly Copy[]> {
+  const found = new Map<string, Copy[]>();
+  for (const copy of deployment.partitions) {
+    found.set(copy.name, [...(found.get(copy.name) ?? []), copy]);
+  }
+  return found;
+}
+
+/** Messages per second of the whole. */
+export function rateOf({ partitions }: Deployment): number {
+  return partitions.reduce((sum, { rate }) => sum + rate, 0);
+}

@@ -1,0 +1,55 @@
+/** How a new revision takes over (`openapi.yaml`: RolloutPlan, Rollout). */
+
+import type * as Rest from '../../../generated/rest.js';
+import type { JsonObject } from '../../../model/entry.js';
+
+/** What each strategy is called, what it does, and for how many minutes it judges by default. */
+export const STRATEGIES = {
+  'at-once': ['At once', 'The new revision replaces the running one.', 0],
+  judged: [
+    'In place, judged',
+    'It replaces the running one and is compared with the time before. If it is worse, it is rolled back.',
+    2
+  ],
+  canary: [
+    'Canary',
+    'It gets 10, 25, then 50 % of the messages beside the running one, and takes over unless it is worse.',
+    5
+  ],
+  ab: ['A/B test', 'Each gets half of the messages until the fitness nodes name a winner.', 60]
+} as const;
+export type Strategy = keyof typeof STRATEGIES;
+
+/** As typed into a form; empty texts mean the defaults. */
+export interface RolloutDraft {
+  readonly strategy: Strategy;
+  readonly minutes: string;
+  readonly key: string;
+}
+
+export const AT_ONCE: RolloutDraft = { strategy: 'at-once', minutes: '', key: '' };
+
+const MOST_MINUTES = 43_200;
+
+export function splits(strategy: Strategy): boolean {
+  return strategy === 'canary' || strategy === 'ab';
+}
+
+/** What is wrong with the duration; nothing else can be. */
+export function checkRollout({ strategy, minutes }: RolloutDraft): string | undefined {
+  const fits = minutes === '' || (Number(minutes) > 0 && Number(minutes) <= MOST_MINUTES);
+  return strategy === 'at-once' || fits ? undefined : `Expected up to ${MOST_MINUTES} minutes.`;
+}
+
+export function planOf({ strategy, minutes, key }: RolloutDraft): JsonObject {
+  return {
+    strategy,
+    ...(strategy !== 'at-once' && minutes ? { duration_s: Number(minutes) * 60 } : {}),
+    ...(splits(strategy) && key.trim() ? { key: key.trim() } : {})
+  };
+}
+
+/** What each fitness function says, and the note of the rollout. */
+export function rolloutDetails({ checks, note }: Rest.Rollout): string[] {
+  return [...checks.map(({ text, verdict }) => `${text} (${verdict})`), note].filter(Boolean);
+}

@@ -1,0 +1,81 @@
+/** What healing did, or would do, in its own sentence; and the person's say in it. */
+
+import { useState, type JSX } from 'react';
+import { Refused } from '../../../lab/sidebar/Refused.js';
+import { useChange } from '../../../lab/sidebar/useChange.js';
+import { Ask, useOperationsStore } from '../../monitoring/lab/api.js';
+import { useHealing } from './answer.js';
+import type * as Rest from '../../../generated/rest.js';
+
+const STATES: Readonly<Record<string, string>> = {
+  proposed: 'waits for you',
+  rehearsed: 'only rehearsed',
+  helped: 'helped',
+  no_help: 'did not help'
+};
+
+export function RemedyItem(props: {
+  readonly remedy: Rest.HealingAction;
+  readonly flow: string;
+}): JSX.Element {
+  const { flow } = props;
+  const { id, remedy, target, sentence, state, outcome, can_apply, can_undo } = props.remedy;
+  const { rules = [] } = useHealing();
+  const store = useOperationsStore();
+  /** The server stores no rehearsal: its answer is all there is of it. */
+  const [rehearsal, setRehearsal] = useState('');
+  const change = useChange({
+    async change(method, path, body) {
+      setRehearsal('');
+      const action = (await store.change(method, path, body)) as Partial<Rest.HealingAction> | null;
+      if (action?.state === 'rehearsed') setRehearsal(action.sentence ?? '');
+    }
+  });
+  const run = { needs: 'deployments:run', change } as const;
+  const scope = flow || '*';
+  const isForbidden = rules.some(
+    rule =>
+      rule.mode === 'forbid' &&
+      [scope, '*'].includes(rule.flow) &&
+      [remedy, '*'].includes(rule.remedy)
+  );
+  return (
+    <div className="vgd-ops-remedy" data-testid="remedy">
+      <p>{sentence}</p>
+      <div className="vgd-side-actions">
+        <em>{STATES[state === 'done' ? outcome : state] ?? state}</em>
+        {can_apply ? (
+          <Ask
+            {...run}
+            label="Do it now"
+            request={['POST', ['healing', 'actions', id, 'apply'], {}]}
+          />
+        ) : null}
+        {can_undo ? (
+          <Ask {...run} label="Undo" request={['POST', ['healing', 'actions', id, 'undo'], {}]} />
+        ) : null}
+        {state === 'rehearsed' ? null : (
+          <Ask
+            {...run}
+            label="Rehearse"
+            title="Say what this remedy would do now, and change nothing"
+            request={['POST', ['healing', 'actions'], { flow, remedy, target, dry_run: true }]}
+          />
+        )}
+        {isForbidden ? (
+          <em>forbidden</em>
+        ) : (
+          <Ask
+            label="Forbid"
+            title={`Never use this remedy by itself${flow ? ` for ${flow}` : ''}`}
+            needs="deployments:change"
+            change={change}
+            request={['PUT', ['healing', 'rules'], { flow: scope, remedy, mode: 'forbid' }]}
+          />
+        )}
+      </div>
+      {rehearsal ? <p role="status">{rehearsal}</p> : null}
+      <Refused refused={change.refused} />
+    </div>
+  );
+}

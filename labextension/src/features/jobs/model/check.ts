@@ -1,0 +1,15 @@
+/** What the server says of a job that is not kept yet. */
+
+import type * as Rest from '../../../generated/rest.js';
+import { objectsOf, textOf } from '../../../model/entry.js';
+import type { Findings } from '../../../model/validate.js';
+
+/** A parameter of a notebook or a flow. */
+export type Parameter = NonNullable<Rest.Responses['getJobForm']['parameters']>[number];
+
+export type Checked = Rest.Responses['checkJob'];
+
+/** The problems of an answer, by field. */
+export function findingsOf(problems: unknown): Findings {
+  return new Map(objectsOf(problems).map(item => [textOf(item['field']), textOf(item['text'])]));
+}

@@ -1,0 +1,34 @@
+/** What people have silenced or ruled, so that it is not forgotten and can be lifted. */
+
+import type { JSX } from 'react';
+import { momentOfDay } from '../../../model/moment.js';
+import { Refused } from '../../../lab/sidebar/Refused.js';
+import { Section } from '../../../lab/sidebar/Section.js';
+import { useChange } from '../../../lab/sidebar/useChange.js';
+import { Ask } from './Ask.js';
+import { EXTENSIONS, useOperations, useOperationsStore } from './store.js';
+
+export function Restraints(): JSX.Element | null {
+  const { alerts, answers } = useOperations();
+  const change = useChange(useOperationsStore());
+  const lift = { label: 'Lift', needs: 'deployments:change', change } as const;
+  const rules = EXTENSIONS.flatMap(each => each.rules(answers[each.route], change));
+  const count = alerts.silences.length + rules.length;
+  if (count === 0) return null;
+  return (
+    <>
+      <Section title="Silences and rules" count={count} empty={null}>
+        {alerts.silences.map(({ id, matchers, until }) => (
+          <li key={id} className="vgd-ops-rule vgd-side-actions" data-testid="silence">
+            <p>
+              Silent until {momentOfDay(until * 1000)}: {Object.values(matchers).join(', ')}
+            </p>
+            <Ask {...lift} request={['DELETE', ['silences', id]]} />
+          </li>
+        ))}
+        {rules}
+      </Section>
+      <Refused refused={change.refused} />
+    </>
+  );
+}

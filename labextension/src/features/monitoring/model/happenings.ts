@@ -1,0 +1,87 @@
+/** Alerts, incidents and revisions as one list. */
+
+import type * as Rest from '../../../generated/rest.js';
+import { ownerOf } from '../../../model/spaces.js';
+
+export type Tone = 'bad' | 'warn' | 'good' | 'plain';
+
+export interface Happening {
+  readonly key: string;
+  readonly kind: 'alert' | 'incident' | 'revision';
+  /** Empty: it is about a worker, or the platform. */
+  readonly flow: string;
+  readonly title: string;
+  readonly sentence: string;
+  readonly detail: string;
+  readonly tone: Tone;
+  readonly start: number;
+  /** Null while it goes on. */
+  readonly end: number | null;
+  readonly alert?: Rest.Alert;
+}
+
+interface WithHappenings {
+  readonly happenings: readonly Happening[];
+}
+
+export type Alerts = Pick<Rest.Responses['listAlerts'], 'silences' | 'problems'> & WithHappenings;
+export type History = Partial<Rest.History> & WithHappenings;
+
+/** Here and below, the answer is absent when its request has failed or has not been made. */
+export function parseAlerts(answer?: Rest.Responses['listAlerts']): Alerts {
+  const { alerts = [], resolved = [], silences = [], problems = [] } = answer ?? {};
+  const firing = alerts.filter(({ state }) => state === 'firing');
+  return { happenings: [...firing, ...resolved].map(parseAlert), silences, problems };
+}
+
+function parseAlert(alert: Rest.Alert): Happening {
+  const { id, name, severity, since } = alert;
+  return {
+    key: `alert ${id} ${since}`,
+    kind: 'alert',
+    flow: alert.labels['flow'] ?? '',
+    title: `Alert ${name}`,
+    sentence: alert.summary,
+    detail: alert.description,
+    tone: severity === 'critical' ? 'bad' : severity === 'info' ? 'plain' : 'warn',
+    start: since,
+    end: alert.resolved,
+    alert
+  };
+}
+
+export function parseHistory(answer?: Rest.History): History {
+  return { ...answer, happenings: answer?.revisions.map(parseRevision) ?? [] };
+}
+
+function parseRevision(item: Rest.History['revisions'][number]): Happening {
+  const { flow, revision, verdict, created, text: sentence } = item;
+  const owner = ownerOf(item.owner);
+  return {
+    key: `revision ${flow} ${revision}`,
+    kind: 'revision',
+    flow,
+    title: `Revision ${revision}${owner ? ` by ${owner}` : ''}${verdict === 'not judged' ? '' : `: ${verdict}`}`,
+    sentence,
+    detail: item.checks
+      .filter(check => check.verdict === 'worse')
+      .map(check => check.text)
+      .filter(text => !sentence.toLowerCase().includes(text.toLowerCase().replace(/\.$/, '')))
+      .join(' '),
+    tone: item.failed ? 'bad' : verdict === 'passed' ? 'good' : 'plain',
+    start: created,
+    end: verdict === 'judging' ? null : (item.ended ?? created)
+  };
+}
+
+/** Those of a flow (empty: of all) that touch a stretch of time: open ones first, then the newest. */
+export function happeningsIn(
+  all: readonly Happening[],
+  flow: string,
+  start: number,
+  end: number
+): Happening[] {
+  return all
+    .filter(it => (!flow || it.flow === flow) && it.start <= end && (it.end ?? end) >= start)
+    .sort((a, b) => Number(b.end === null) - Number(a.end === null) || b.start - a.start);
+}

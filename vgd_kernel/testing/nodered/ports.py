@@ -1,0 +1,76 @@
+"""The pool of ports for tests. It is shared by all processes of a user that run side by side."""
+
+from __future__ import annotations
+
+import atexit
+import contextlib
+import functools
+import itertools
+import os
+import random
+import socket
+import sys
+import tempfile
+from collections import deque
+
+PORTS = range(10_000, 28_000)
+"""Below those of gateways, and of outgoing connections and servers that ask for any port."""
+
+_ATTEMPTS = 1000
+_firsts = itertools.cycle(random.sample(PORTS, len(PORTS)))
+_handed_out: deque[int] = deque(maxlen=len(PORTS) // 4)
+"""A process's own locks do not stop it from claiming a port again."""
+
+
+def free_port(count: int = 1) -> int:
+    """Return a port that is free and stays so: no system gives those of `PORTS` away by itself.
+
+    Args:
+        count: How many consecutive ports are reserved; the first one is returned.
+
+    Raises:
+        OSError: None was found.
+    """
+    for _ in range(_ATTEMPTS):
+        first = next(_firsts)
+        ports = range(first, first + count)
+        if ports[-1] not in PORTS or any(port in _handed_out for port in ports):
+            continue
+        with contextlib.suppress(OSError):
+            for port in ports:
+                _claim(port)
+                with socket.socket() as probe:
+                    probe.bind(("127.0.0.1", port))
+            _handed_out.extend(ports)
+            return first
+    raise OSError(f"no free port from {PORTS.start} to {PORTS.stop - 1}; expected some")
+
+
+@functools.cache
+def closed_port() -> int:
+    """Return a port that refuses connections: this process binds it and never listens."""
+    held = socket.socket()
+    atexit.register(held.close)
+    held.bind(("127.0.0.1", free_port()))
+    return int(held.getsockname()[1])
+
+
+if sys.platform == "win32":
+
+    def _claim(port: int) -> None:
+        """Rely on the random order alone."""
+
+else:
+    import fcntl
+
+    def _claim(port: int) -> None:
+        """Lock the port's byte of the shared file until this process ends."""
+        fcntl.lockf(_claims(), fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
+
+    @functools.cache
+    def _claims() -> int:
+        path = f"{tempfile.gettempdir()}/vgd-ports-{os.getuid()}"
+        return os.open(path, os.O_CREAT | os.O_RDWR | os.O_NOFOLLOW, 0o600)
+
+
+__all__ = ("PORTS", "closed_port", "free_port")
