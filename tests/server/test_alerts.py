@@ -3,7 +3,7 @@
 import json
 import logging
 
-from vgd_kernel.features.monitoring import logs
+from vgd_kernel.services.telemetry import logs
 from vgd_kernel.services.telemetry.snapshot import Sample
 from vgd_kernel.settings import read_settings
 

@@ -1,0 +1,96 @@
+"""The import rules that concern features and cycles; import-linter checks the layers of the core.
+
+`make check` runs this file. Imports inside functions count. Imports for type checkers count too,
+except in cycles, which they cannot cause at run time.
+"""
+
+import sys
+from graphlib import CycleError, TopologicalSorter
+
+import grimp
+
+from vgd_kernel.feature import PACKAGE, features
+
+FOR_TYPE_CHECKERS = ("vgd_kernel", "vgd_kernel.assembled")
+"""These modules tell type checkers what discovery finds at run time."""
+
+SURFACES = ("cli", "notebook", "preload", "routes", "server")
+"""The parts of a feature that may import what is assembled from all features."""
+
+ASSEMBLED = ("vgd_kernel.app", "vgd_kernel.cli", "vgd_kernel.notebook")
+
+
+def is_within(module, *packages):
+    return f"{module}.".startswith(tuple(f"{package}." for package in packages))
+
+
+def feature_of(module):
+    """Return the feature of a module and the module's path in it; empty strings for the core."""
+    if not module.startswith(f"{PACKAGE}."):
+        return "", ""
+    name, _, path = module.removeprefix(f"{PACKAGE}.").partition(".")
+    return name, path
+
+
+def broken_rule(importer, imported, declared):
+    """Return why a module must not import another, None if it may."""
+    (own, part), (other, path) = feature_of(importer), feature_of(imported)
+    if not own:
+        if other and is_within(importer, "vgd_kernel"):
+            return "the core imports no feature"
+    elif is_within(imported, "vgd_server"):
+        return "a feature does not import the server extension"
+    elif is_within(imported, *ASSEMBLED) and not is_within(part, *SURFACES):
+        return f"only a feature's {', '.join(SURFACES)} may import that"
+    elif other and other != own:
+        if other not in declared[own].requires:
+            return f'"{own}" does not require "{other}"'
+        if not is_within(path, *declared[other].exports):
+            return f'"{other}" does not export "{path}"'
+    return None
+
+
+def cycles(imports):
+    """Yield the cycles of a graph, given as a set of pairs."""
+    imports = set(imports)
+    while True:
+        sorter = TopologicalSorter()
+        for importer, imported in sorted(imports):
+            sorter.add(imported, importer)
+        try:
+            return sorter.prepare()
+        except CycleError as error:
+            cycle = error.args[1]
+            imports.remove((cycle[0], cycle[1]))
+            yield " -> ".join(cycle)
+
+
+def imports_of(*, with_types):
+    graph = grimp.build_graph(
+        "vgd_kernel", "vgd_server", exclude_type_checking_imports=not with_types, cache_dir=None
+    )
+    return {
+        (module, imported)
+        for module in graph.modules
+        for imported in graph.find_modules_directly_imported_by(module)
+    }
+
+
+def problems(at_run_time, with_types, declared):
+    for importer, imported in sorted(with_types):
+        is_exempt = importer in FOR_TYPE_CHECKERS and (importer, imported) not in at_run_time
+        if not is_exempt and (rule := broken_rule(importer, imported, declared)):
+            yield f"{importer} imports {imported}: {rule}"
+    packages = {
+        tuple(".".join(module.split(".")[:3]) for module in pair)
+        for pair in at_run_time
+        if all(is_within(module, "vgd_kernel.services", PACKAGE) for module in pair)
+    }
+    for cycle in {*cycles(at_run_time), *cycles(pair for pair in packages if pair[0] != pair[1])}:
+        yield f"import cycle: {cycle}"
+
+
+if __name__ == "__main__":
+    found = list(problems(imports_of(with_types=False), imports_of(with_types=True), features()))
+    print("\n".join(found) or "The import rules hold.")
+    sys.exit(bool(found))
