@@ -1,4 +1,12 @@
-"""The audit log: who changed what, when, from where, and with which result."""
+"""The audit log: who changed what, when, from where, and with which result.
+
+The server reads a resource before and after a request changes it (`vgd_server.watching`), and the
+entry records the difference, without secrets. Each entry holds the hash of the previous one, so a
+changed or missing entry is detected.
+
+- `log`: the append-only file of JSON lines. `chain`: its hashes.
+- `differences`: the fields that a request changed. `changes`: entries as people read them.
+"""
 
 from vgd_kernel.feature import Feature
 

@@ -1,4 +1,16 @@
-"""Community."""
+"""Community nodes: Node-RED's packages from npm, installed and run unchanged.
+
+The community nodes of a run share one Node.js process, under Node-RED's own runtime. Wires,
+contexts and secrets stay in Python (`vgd_kernel.model.guests`). The process starts only when a flow
+needs it, and its code is not confined.
+
+- Types: `packages` finds the installed packages, `catalogue` offers their types to the registry,
+  and `guest_classes` and `forms` generate a class and a form for each.
+- Running: `companion` owns the process, `flat_flow` is what it is given to run, and `seats` tracks
+  its nodes and their messages. `culprits` decides which node to leave out after a crash.
+- Bridges to the run: `codec`, `contexts`, `reports`, `web`.
+- `palette`: searching npm and installing packages, starting at `palette.manager`.
+"""
 
 from vgd_kernel.feature import Feature
 

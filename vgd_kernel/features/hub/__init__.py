@@ -1,4 +1,19 @@
-"""Running a JupyterHub from one folder: making it, starting it, and keeping its people."""
+"""VisualGridDev for many people: a JupyterHub, its spaces, shares and usage limits.
+
+A hub lives in one folder, and its roles are the JupyterHub groups ``vgd-ROLE``. A *space* is a
+headless Jupyter server for one person or group; beside Zero to JupyterHub it is a pod. The hub's
+service (`vgd_server.hub`) authenticates requests, forwards them to spaces and keeps the shares. It
+runs none of their code. A guest reaches only routes that are declared open to a share, and reports
+are served from a separate origin. Each space enforces its own limits; `vgd_server.hub.chores`
+distributes them, collects the ledgers and makes backups.
+
+- `folder`, `creating`, `process`, `renewing`: the hub's folder and process.
+- `accounts`, `api`: its people, as system accounts and in JupyterHub.
+- `sharing`: shares, and the **permissions that a share grants**, which never exceed the receiver's
+  role. `guests`: which requests these permit. `shares`: the file that stores them.
+- `spaces`: where a space lives (`spaces.home`), and who may do what in it (`spaces.entry`).
+- `usage`: `usage.meter` measures, `usage.rulings` decides, and `usage.service` enforces.
+"""
 
 from vgd_kernel.feature import Feature
 

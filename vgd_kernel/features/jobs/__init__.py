@@ -1,4 +1,22 @@
-"""Notebooks that run by the clock, and the running of notebooks itself."""
+"""Jobs: notebooks and flows that run on a schedule, after another job, or on a file or message.
+
+The store knows when each job is due next, so the scheduler sleeps until then. A due time leaves the
+store in the transaction that records its run, so a crash neither loses nor doubles a run, and what
+a stopped server left unfinished runs again. Each run has its own process and its own folder, with
+the executed copy, the log and the results. When it ends, dependent jobs start and notifications go
+out.
+
+- `model`: jobs and runs, as the REST API, the store and the command line share them.
+- `service`: the entry point of the scheduler. `store`: its tables.
+- Triggers: `timetable` and `due_times` (the clock), `files`, `topics`, `backfill`.
+- `decisions`: pure rules for overlapping runs, missed due times and **retries** (``next_try_s``).
+- `line`: the queue of runs. `execution`: starts them, records their end, and queues a retry.
+- `running`: one run, by papermill or the engine, on this machine or on a Dask worker.
+- Notifications: `telling` decides who gets one, `notifier` and `courier` deliver it.
+- `run_report`: the report of a run. `cleaning`: deletes the files of expired runs.
+- `exporting`: a workflow as code for Apache Airflow or Argo Workflows.
+- `nodes`: *notebook* and *job*.
+"""
 
 from vgd_kernel.feature import Feature
 

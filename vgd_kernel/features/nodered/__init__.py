@@ -1,4 +1,17 @@
-"""Nodered."""
+"""``vgd serve FILE``: one flows file, run as Node-RED runs it, behind Node-RED's admin API.
+
+With ``--processes``, tabs that share nothing in memory run in child processes. In any doubt a tab
+stays in the main process. HTTP and WebSocket nodes of all processes share the main one's port.
+
+- `flows_file`: assembles the parts.
+- `runtime`: the flows and their run (`runtime.runtime`), Node-RED's user directory
+  (`runtime.files`), and its credential encryption (`runtime.credentials`, `runtime.cipher`).
+- `admin`: the API. `admin.table` lists each route with its permission, and `admin.access` checks
+  tokens and passwords.
+- `processes`: `processes.reach` and `processes.bonds` find what tabs share, `processes.planner`
+  assigns them to processes, and `processes.spread` presents the result as one run.
+- `share_process`: the entry point of a child process.
+"""
 
 from vgd_kernel.feature import Feature
 

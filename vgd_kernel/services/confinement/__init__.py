@@ -1,5 +1,13 @@
-"""Python in confined workers, forked from a zygote.
+"""Python in confined workers, one for each node, forked from a zygote.
 
-The platform's side: `service`, `zygotes`, `supervisor`, `confined_node`, `place`. What runs in the
-zygote and its workers lies in `inside`, and nothing that comes from a worker is trusted.
+A *policy* is the strictest of what the platform's settings, the flow and the node ask for; the
+platform's reaches workers as a *sandbox* node in the flow (`vgd_kernel.model.confinement`). Workers
+run under rlimits, Landlock and seccomp, inside bubblewrap where the machine allows it. Nothing that
+comes from a worker is trusted or unpickled. Nodes that would reach past the policy are refused
+(`vgd_kernel.model.confinement_rules`), and confined JavaScript gets one process for each node
+(`vgd_kernel.services.nodejs.functions`).
+
+- The platform's side: `service`, `zygotes`, `supervisor`, `confined_node`, `place`.
+- `inside`: what runs in the zygote and its workers. `frames`: what passes between the two sides.
+- The restrictions: `layers`, `view`, `landlock`, `seccomp`, and `meter`, which watches the limits.
 """

@@ -1,4 +1,13 @@
-"""Isolated JavaScript for the nodes of a flow: V8 by mini-racer."""
+"""Isolated JavaScript for the nodes of a flow: V8 by mini-racer.
+
+Simple function bodies are translated to Python and never get here. The others share one isolate
+for each run; js-yaml, sax and moment have another. A function that names a module runs the same
+prelude in a restricted Node.js process (`vgd_kernel.services.nodejs.functions`). Without Node.js,
+`modules` provides the common modules in the isolate.
+
+- `mini_racer`: creates isolates. `direct` and `posted`: the two ways to call one (`v8`).
+- `guard`: ends code that exceeds its time or memory.
+"""
 
 from vgd_kernel.services.javascript.mini_racer import MiniRacerFactory
 

@@ -1,6 +1,12 @@
 """Messages between worker processes: encrypted, in order, at least once, acknowledged when handled.
 
-`Exchange` is the one port of a process. `RunWires` joins a run to it.
+While a receiver is away, its messages wait on disk up to a limit; then the flow's sources wait.
+
+- `exchange`: the one port of a process. `run_wires`: joins a run to it.
+- `outlet` and `inlet`: the two ends of a wire as pure state machines, driven by `lane` and
+  `receiver`. `spill`: the messages on disk.
+- `link`, `sockets`, `frames`, `parcels`: the ZeroMQ transport and its encoding.
+- `shift`: divides a source's messages between a flow and its canary.
 """
 
 from vgd_kernel.services.wires.exchange import Exchange
