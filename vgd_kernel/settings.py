@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError, create_model
 
+from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.feature import parts
 from vgd_kernel.model.errors import PlatformError, wanted
 from vgd_kernel.services.cluster.config import ClusterSettings
@@ -247,6 +248,8 @@ def process_environment() -> dict[str, str]:
         name: value for name, value in os.environ.items() if not name.startswith(_SECRET_PREFIXES)
     }
 
+
+keep_moved_names(__name__)
 
 __all__ = (
     "FILE",

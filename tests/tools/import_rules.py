@@ -11,7 +11,7 @@ import grimp
 
 from vgd_kernel.feature import PACKAGE, features
 
-FOR_TYPE_CHECKERS = ("vgd_kernel", "vgd_kernel.assembled")
+FOR_TYPE_CHECKERS = ("vgd_kernel",)
 """These modules tell type checkers what discovery finds at run time."""
 
 SURFACES = ("cli", "notebook", "preload", "routes", "server")

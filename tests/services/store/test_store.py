@@ -185,6 +185,7 @@ def test_what_was_committed_survives_kill_9(tmp_path):
     script = textwrap.dedent("""
         import os, signal, sys
         from pathlib import Path
+        from vgd_kernel.features.deployments.store.deployments import DeploymentTable
         from vgd_kernel.model.placement import Placement
         from vgd_kernel.services.store import Store
         store = Store(Path(sys.argv[1]))

@@ -1,6 +1,9 @@
 """What survives a restart: one SQLite file with deployments, their journals, jobs and runs."""
 
+from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.services.store.config import StoreSettings
 from vgd_kernel.services.store.store import StateInUseError, Store
+
+keep_moved_names(__name__)
 
 __all__ = ("StateInUseError", "Store", "StoreSettings")

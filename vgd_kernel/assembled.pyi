@@ -25,7 +25,6 @@ from vgd_kernel.features.monitoring.client import MonitoringCalls
 from vgd_kernel.features.servers.client import ServerCalls
 from vgd_kernel.features.tables.notebook.flow_methods import FlowScripts
 
-
 class ExtendedClient(
     HubCalls,
     AuditCalls,
@@ -39,21 +38,16 @@ class ExtendedClient(
 ):
     """`BaseClient` with the methods of all features."""
 
-
 class ExtendedFlow(FlowSharing, FlowJobs, FlowDeployments, FlowOffers, FlowAI, FlowScripts):
     """`BaseFlow` with the methods of all features."""
-
 
 class ExtendedRun(DeadLetters, Threads):
     """`BaseRun` with the methods of all features."""
 
-
 class ExtendedDeployment(DeploymentSharing, DeploymentHealing):
     """`BaseDeployment` with the methods of all features."""
 
-
 class ExtendedJob(JobSharing):
     """`BaseJob` with the methods of all features."""
-
 
 __all__ = ("ExtendedClient", "ExtendedDeployment", "ExtendedFlow", "ExtendedJob", "ExtendedRun")

@@ -1,0 +1,34 @@
+"""The check of imports that `make check` runs finds each kind of violation."""
+
+import pytest
+from import_rules import problems
+
+from vgd_kernel.feature import Feature
+
+DECLARED = {"low": Feature(exports=("model",)), "high": Feature(requires=("low",))}
+
+
+def check(*imports):
+    pairs = {tuple(f"vgd_kernel.{name}" for name in pair.split(" > ")) for pair in imports}
+    return list(problems(pairs, pairs, DECLARED))
+
+
+def test_a_feature_imports_the_core_and_what_a_required_feature_exports():
+    allowed = "features.high.a > features.low.model", "features.high.a > services.x"
+    assert check(*allowed, "features.high.cli.command > app") == []
+
+
+@pytest.mark.parametrize(
+    ("imports", "problem"),
+    [
+        (["services.x > features.low.model"], "the core imports no feature"),
+        (["features.low.a > features.high.a"], '"low" does not require "high"'),
+        (["features.high.a > features.low.inner"], '"low" does not export "inner"'),
+        (["features.high.a > app"], "only a feature's cli"),
+        (["engine.a > engine.b", "engine.b > engine.a"], "import cycle"),
+        (["services.x.a > services.y.a", "services.y.b > services.x.b"], "import cycle"),
+    ],
+)
+def test_a_violation_is_reported(imports, problem):
+    (reported,) = check(*imports)
+    assert problem in reported

@@ -1,0 +1,50 @@
+"""The module paths of earlier versions still work."""
+
+import importlib
+import pickle
+import subprocess
+import sys
+from importlib.util import find_spec
+
+import pytest
+
+from vgd_kernel._moved_modules import moved
+from vgd_kernel.model import installed
+
+
+def test_every_row_of_the_table_leads_to_modules_that_exist():
+    homes = {home for homes in moved().values() for home in homes}
+    assert [home for home in homes if not getattr(find_spec(home), "origin", None)] == []
+
+
+def test_an_old_path_gives_the_same_module_and_classes():
+    from vgd_kernel.nodes.data.sort_rows import SortRows
+    from vgd_kernel.services.healing import guards
+
+    assert SortRows is installed().get("sort rows")
+    assert guards is importlib.import_module("vgd_kernel.features.healing.guards")
+
+
+def test_names_are_found_that_left_a_module_or_were_spread_over_several():
+    from vgd_kernel.app import FLOW_COMMAND
+    from vgd_kernel.features.jobs.store.jobs import JobTable
+    from vgd_kernel.services import store
+
+    assert FLOW_COMMAND[0] == sys.executable
+    assert store.JobTable is JobTable
+
+
+def test_a_pickle_of_an_earlier_version_loads():
+    assert pickle.loads(b"cvgd_kernel.model.job\nJobPlan\n.").__name__ == "JobPlan"
+
+
+def test_what_never_existed_is_still_missing():
+    with pytest.raises(ModuleNotFoundError):
+        importlib.import_module("vgd_kernel.services.healing.nothing")
+    with pytest.raises(ImportError):
+        from vgd_kernel.app import nothing  # noqa: F401
+
+
+def test_an_old_path_runs_as_a_program():
+    command = (sys.executable, "-m", "vgd_kernel.model.job")
+    assert subprocess.run(command, check=False).returncode == 0
