@@ -10,7 +10,7 @@ from playwright.sync_api import Page, expect
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared]
 
-SERVER = Path(__file__).parents[1] / "nodes/agents/moody_server.py"
+SERVER = Path(__file__).parents[1] / "features/agents/nodes/moody_server.py"
 
 FLOW = f"""import sys, tempfile
 from vgd_kernel import Flow

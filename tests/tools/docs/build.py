@@ -26,6 +26,7 @@ TEXTS = (
     "ARCHITECTURE.md",
     "CONTRIBUTING.md",
     "vgd_kernel/nodes/REVIEW.md",
+    "labextension/src/features/README.md",
     "server_ext/deploy/README.md",
     "vgd_kernel/features/jobs/exporting/README.md",
     "vgd_kernel/PUBLIC_API.md",

@@ -98,7 +98,7 @@ class Peer(Protocol):
         """
 
     async def ask(self, verb: str, *, timeout_s: float, **arguments: Any) -> Any:
-        """Have the peer do something; see ``services/libp2p/scripts/host.js``.
+        """Have the peer do something; see ``features/libp2p/scripts/host.js``.
 
         Raises:
             PeerError: It failed, or took too long; the text says why.

@@ -127,7 +127,7 @@ MIGRATIONS: tuple[str, ...] = (
     ALTER TABLE revision ADD COLUMN placement TEXT NOT NULL DEFAULT '{}';
     ALTER TABLE deployment ADD COLUMN replicas TEXT NOT NULL DEFAULT '{}';
     """,
-    # a job is what `model/job` says, as JSON, with what is asked by the clock beside it
+    # a job is what `JobPlan` says, as JSON, with what is asked by the clock beside it
     """
     CREATE TABLE scheduled_job (
         id TEXT PRIMARY KEY,

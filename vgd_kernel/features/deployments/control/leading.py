@@ -1,6 +1,6 @@
 """The right of a server to give orders to workers; a single server always has it.
 
-One of several has it while its term is held (`services/servers/term`). When that lapses it renews
+One of several has it while its term is held (`features/servers/term`). When that lapses it renews
 no worker's lease and sends no order. So the next leader knows that what must run once stands still
 on every worker that it cannot reach, one lease after its own term began.
 """

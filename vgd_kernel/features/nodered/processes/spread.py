@@ -39,7 +39,7 @@ LOGGED_REASONS = 20
 
 @dataclass(slots=True)
 class Processes:
-    """Implements `services.runtime.spreading.Spreading`.
+    """Implements `runtime.spreading.Spreading`.
 
     Attributes:
         count: Most processes beside the main one.

@@ -1,4 +1,4 @@
-/** Backfills: runs of a job for a past range (`services/schedule/backfill.py`). */
+/** Backfills: runs of a job for a past range (`features/jobs/backfill.py`). */
 
 import { textOf, type JsonObject } from '../../../model/entry.js';
 import { fieldAt } from './plan.js';

@@ -1,4 +1,4 @@
-/** What a form knows of tables: the answer to `table.preview` (`services/inspection/tables`). */
+/** What a form knows of tables: the answer to `table.preview` (`features/tables/inspection`). */
 
 import type { Completion, Completions } from '../../../model/completion.js';
 import { isObject } from '../../../model/entry.js';
