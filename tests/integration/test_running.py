@@ -16,9 +16,10 @@ from waiting import wait_until
 
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running import JobRunner, Outcome
-from vgd_kernel.features.jobs.running.folder import LOG, RECORD
+from vgd_kernel.features.jobs.running.folder import LOG
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.runner import Runner
+from vgd_kernel.services.run_record import RECORD
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 

@@ -129,7 +129,7 @@ def test_nothing_heavy_is_imported_to_serve():
     heavy = ("dask", "distributed", "pandas", "jupyter_server", "IPython", "papermill", "httpx",
              "vgd_kernel.features.jobs.running")  # fmt: skip
     code = (
-        "import sys, vgd_kernel.app, vgd_kernel.cli.serve\n"
+        "import sys, vgd_kernel.app, vgd_kernel.features.nodered.cli.serve\n"
         "from vgd_kernel.model.registry import installed\n"
         f"installed().classes; print([name for name in {heavy!r} if name in sys.modules])"
     )

@@ -7,9 +7,9 @@ import pytest
 
 from vgd_kernel import Flow
 from vgd_kernel.app import start_run
-from vgd_kernel.cli.flow_process import _press
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine import RunOptions
+from vgd_kernel.features.jobs.cli.flow_process import _press
 from vgd_kernel.model.events import DebugMessage
 
 ROWS = [{"k": "a", "v": 1}]

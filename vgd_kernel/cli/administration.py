@@ -11,11 +11,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from vgd_kernel.cli.remote import server
-from vgd_kernel.features.backup.cli.archives import hub_in
+from vgd_kernel.feature import parts
 from vgd_kernel.settings import whole_environment
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.hub.spaces.hub_note import HubNote
     from vgd_kernel.services.client import Client
 
 
@@ -27,9 +26,10 @@ def add_hub(parser: argparse.ArgumentParser, *, default: object = False) -> None
     )  # fmt: skip
 
 
-def local_hub(arguments: argparse.Namespace) -> HubNote | None:
-    """Return the hub of the present folder, if the whole hub is meant."""
-    return hub_in(Path.cwd()) if arguments.hub else None
+def local_spaces(arguments: argparse.Namespace) -> Path | None:
+    """Return the folder of all spaces, if the whole hub is meant and it runs in this folder."""
+    hubs = (part.local_hub(arguments) for part in parts("cli.hub_folder") if arguments.hub)
+    return next((hub.spaces for hub in hubs if hub is not None), None)
 
 
 def client_of(arguments: argparse.Namespace) -> Client:
@@ -47,4 +47,4 @@ def client_of(arguments: argparse.Namespace) -> Client:
     return Client(place.url, place.token)
 
 
-__all__ = ("add_hub", "client_of", "local_hub")
+__all__ = ("add_hub", "client_of", "local_spaces")

@@ -19,8 +19,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 
-from vgd_kernel.features.agents.breaker import Breaker
-from vgd_kernel.features.agents.calls import Policy
+from vgd_kernel.model.breaker import Breaker, Policy
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, RequestError
 

@@ -14,13 +14,13 @@ import nbformat
 from jupyter_scheduler.executors import ExecutionManager
 from jupyter_scheduler.models import JobFeature
 
+from vgd_kernel.features.jobs.cell_tags import apply_tags
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running import Outcome
 from vgd_kernel.features.jobs.running.folder import LOG
 from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.features.jobs.running.targets import read_parameters
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.services.reports.cell_tags import apply_tags
 from vgd_kernel.settings import whole_environment
 
 

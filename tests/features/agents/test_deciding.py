@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from vgd_kernel.features.agents.breaker import Breaker
-from vgd_kernel.features.agents.calls import CallFailedError, Policy
+from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.routing.retries import Retries
 from vgd_kernel.features.agents.routing.statuses import status_failure
+from vgd_kernel.model.breaker import Breaker, Policy
 
 
 def pauses(retries, error, *, is_repeatable=False, chance=1.0):

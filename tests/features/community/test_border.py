@@ -16,6 +16,7 @@ from hypothesis import strategies as st
 from waiting import until
 
 from vgd_kernel.engine.context_store import NamedStore, ScopeStore
+from vgd_kernel.features.community import installation
 from vgd_kernel.features.community.contexts import context_handlers
 from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import ThrownError
@@ -28,7 +29,7 @@ from vgd_kernel.services.nodejs.process import SCRIPTS, Launch, NodeProcess
 
 SCRIPT = f"""
 const border = require({json.dumps(str(SCRIPTS / "border.js"))});
-const contexts = require({json.dumps(str(SCRIPTS / "contexts.js"))});
+const contexts = require({json.dumps(str(installation.SCRIPTS / "contexts.js"))});
 const world = require("vm").createContext({{ Buffer, URL, contexts, process, require }});
 border.listen({{
   run(code, value) {{

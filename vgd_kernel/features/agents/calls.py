@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol
 
 from vgd_kernel.features.agents.addresses import Address
+from vgd_kernel.model.breaker import Policy
 from vgd_kernel.model.errors import CallError
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.secrecy import redact
@@ -50,29 +51,6 @@ class CallFailedError(CallError):
     def __reduce__(self) -> tuple[Any, ...]:
         """Let it be copied and pickled."""
         return type(self), (str(self), self.code), self.__dict__
-
-
-@dataclass(frozen=True, slots=True)
-class Policy:
-    """How patient the router is with a target.
-
-    Attributes:
-        timeout_s: For one attempt, connecting included.
-        attempts: Most attempts of one call.
-        backoff_s: Longest pause after the first attempt; it doubles with each.
-        repeats_all: Try again even what may have been done already.
-        trips_after: Failed attempts in a row that open the circuit; 0: it never opens.
-        open_s: How long it then stays open.
-        most_bytes: Largest answer.
-    """
-
-    timeout_s: float = 60.0
-    attempts: int = 3
-    backoff_s: float = 0.5
-    repeats_all: bool = False
-    trips_after: int = 5
-    open_s: float = 30.0
-    most_bytes: int = 16 * MEGABYTE
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any, Literal, Protocol, runtime_checkable
 
+from vgd_kernel.model.checks.agents import NEED_KEY
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, PeerError
 from vgd_kernel.model.tools import Tool
@@ -28,8 +29,6 @@ blocks. An assistant's turn may have ``tool_calls`` (``id``, ``name``, ``args``)
 Provider = Literal[
     "compatible", "ollama", "lmstudio", "vllm", "llamacpp", "openai", "anthropic", "other"
 ]
-NEED_KEY = ("openai", "anthropic")
-"""Providers that answer nobody without a key."""
 
 Period = Literal["hour", "day", "month", "total"]
 

@@ -19,7 +19,9 @@ from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.nodejs.config import NodeJsSettings
 from vgd_kernel.services.nodejs.executable import NodeJs, find_nodejs
 from vgd_kernel.services.nodejs.locked import LockedPackages
-from vgd_kernel.services.nodejs.process import SCRIPTS
+
+SCRIPTS = Path(__file__).with_name("scripts")
+"""What Node.js runs for community nodes."""
 
 _RUNTIME = LockedPackages(
     SCRIPTS.with_name("runtime"),
@@ -101,4 +103,4 @@ def shared_runtime() -> Path:
     return _RUNTIME.shared
 
 
-__all__ = ("Installation", "shared_runtime")
+__all__ = ("SCRIPTS", "Installation", "shared_runtime")

@@ -15,9 +15,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.features.community.installation import Installation
+from vgd_kernel.features.community.installation import SCRIPTS, Installation
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.nodejs.process import SCRIPTS
 from vgd_kernel.system.process import run
 
 DESCRIBE_S = 60.0

@@ -12,10 +12,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from vgd_kernel.features.community.installation import Installation
+from vgd_kernel.features.community.installation import SCRIPTS, Installation
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.network import HttpServer
-from vgd_kernel.services.nodejs.process import SCRIPTS, Launch
+from vgd_kernel.services.nodejs.process import Launch
 
 if TYPE_CHECKING:
     from vgd_kernel.features.community.web import Relay

@@ -7,9 +7,9 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
+from vgd_kernel.features.jobs.cell_tags import apply_tags
 from vgd_kernel.model.address_grammar import load_addresses_later
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.reports.cell_tags import apply_tags
 
 PLOTLY = "application/vnd.plotly.v1+json"
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from vgd_kernel.features.jobs.running.server_jobs import ServerJobs
     from vgd_kernel.services.client import Client
 
-FLOW_COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.cli.flow_process")
+FLOW_COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.features.jobs.cli.flow_process")
 """Starts the process that runs the flow of a job."""
 
 

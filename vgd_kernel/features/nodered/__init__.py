@@ -15,4 +15,4 @@ stays in the main process. HTTP and WebSocket nodes of all processes share the m
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("community",))
+FEATURE = Feature(requires=("community", "servers"))

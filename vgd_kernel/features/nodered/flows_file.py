@@ -105,7 +105,7 @@ def _spreading(settings: Settings, files: RuntimeFiles, stores: ContextStores) -
     count = further_processes(settings[ServeSettings].processes, stores.backends)
     tables = settings.model_dump(mode="json", include={"flows", "network", "nodejs", "store"})
     setup = {"settings": tables, "folder": str(files.folder), "name": files.flows.name}
-    command = (sys.executable, "-P", "-m", "vgd_kernel.features.nodered.share_process")
+    command = (sys.executable, "-P", "-m", "vgd_kernel.features.nodered.cli.share_process")
     return Processes(count, command, setup) if count else None
 
 

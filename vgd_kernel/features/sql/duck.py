@@ -19,9 +19,8 @@ import numpy as np
 import pyarrow
 
 from vgd_kernel.features.sql.functions import ModelFunctions
-from vgd_kernel.features.sql.model import Database, SqlError
+from vgd_kernel.features.sql.model import Database, SqlError, read_only_error
 from vgd_kernel.features.sql.results import Fetched
-from vgd_kernel.features.sql.session import read_only_error
 from vgd_kernel.features.sql.statements import Statement
 from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.model.errors import FlowError

@@ -130,6 +130,24 @@ class Databases(Protocol):
         """
 
 
+def too_slow(limit_s: float) -> SqlError:
+    """Return the error of a transaction that was stopped."""
+    return SqlError(
+        f"the SQL was stopped after {limit_s:g} s; expected it to end by then. Make it cheaper, or "
+        "raise the time limit.",
+        "sql-time",
+    )
+
+
+def read_only_error(database: Database, what: str = "this statement") -> SqlError:
+    """Return the error for a change that is refused."""
+    if database.is_preview:
+        text = f"A preview changes nothing, so it does not run {what}."
+    else:
+        text = f"the node is read-only, so it does not run {what}. Switch off Read-only to write."
+    return SqlError(text, "sql-read-only")
+
+
 __all__ = (
     "AskModel",
     "Connection",
@@ -140,4 +158,6 @@ __all__ = (
     "Purpose",
     "Result",
     "SqlError",
+    "read_only_error",
+    "too_slow",
 )

@@ -11,9 +11,8 @@ from typing import Any
 import sqlalchemy
 from sqlalchemy import exc
 
-from vgd_kernel.features.sql.model import Database, SqlError
+from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, too_slow
 from vgd_kernel.features.sql.results import Fetched
-from vgd_kernel.features.sql.session import read_only_error, too_slow
 from vgd_kernel.features.sql.statements import Statement
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.secrecy import conceal

@@ -9,7 +9,7 @@ from itertools import takewhile
 from typing import Any, Protocol, TypeVar
 
 from vgd_kernel.features.sql.functions import Fetch, ModelFunctions
-from vgd_kernel.features.sql.model import Database, SqlError
+from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, too_slow
 from vgd_kernel.features.sql.results import Fetched
 from vgd_kernel.features.sql.statements import Script, Statement, parse_script
 from vgd_kernel.model.errors import FlowError, VgdError
@@ -56,15 +56,6 @@ class Driver(Protocol):
 
     def close(self) -> None:
         """Close the database, if it is open."""
-
-
-def too_slow(limit_s: float) -> SqlError:
-    """Return the error of a transaction that was stopped."""
-    return SqlError(
-        f"the SQL was stopped after {limit_s:g} s; expected it to end by then. Make it cheaper, or "
-        "raise the time limit.",
-        "sql-time",
-    )
 
 
 class Session:
@@ -245,13 +236,4 @@ class Session:
         return total
 
 
-def read_only_error(database: Database, what: str = "this statement") -> SqlError:
-    """Return the error for a change that is refused."""
-    if database.is_preview:
-        text = f"A preview changes nothing, so it does not run {what}."
-    else:
-        text = f"the node is read-only, so it does not run {what}. Switch off Read-only to write."
-    return SqlError(text, "sql-read-only")
-
-
-__all__ = ("Driver", "Rows", "Session", "read_only_error", "script_of", "too_slow")
+__all__ = ("Driver", "Rows", "Session", "script_of")

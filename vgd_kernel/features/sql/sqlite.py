@@ -15,9 +15,8 @@ import sqlite_vec
 
 from vgd_kernel.features.documents.vectors.statements import ALIAS, bound, unshadowed
 from vgd_kernel.features.sql.functions import ModelFunctions
-from vgd_kernel.features.sql.model import Database, SqlError
+from vgd_kernel.features.sql.model import Database, SqlError, read_only_error
 from vgd_kernel.features.sql.results import Fetched, plain
-from vgd_kernel.features.sql.session import read_only_error
 from vgd_kernel.features.sql.statements import Statement
 from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.model.errors import FlowError

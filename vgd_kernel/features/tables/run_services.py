@@ -22,8 +22,8 @@ def services(settings: Settings) -> dict[type, object]:
 
 def _publishing() -> Publishing:
     """Return what writes the tables and report pages of the flows in this process."""
-    from vgd_kernel.features.jobs.running.folder import FOLDER_VARIABLE
     from vgd_kernel.features.tables.publishing import LocalPublishing
+    from vgd_kernel.services.run_record import FOLDER_VARIABLE
 
     return LocalPublishing(whole_environment().get(FOLDER_VARIABLE, ""))
 

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from vgd_kernel.features.ai.chat_models import NEED_KEY
 from vgd_kernel.model.checks.reach import steps_of
 from vgd_kernel.model.checks.view import Entry, View, finding
 from vgd_kernel.model.errors import Problem
+
+NEED_KEY = ("openai", "anthropic")
+"""Providers that answer nobody without a key."""
 
 
 def check_agents(view: View) -> Iterator[Problem]:
@@ -56,4 +58,4 @@ def _silent_tools(view: View) -> Iterator[Problem]:
             yield finding(tool, "", seen, expected, action, code="unlinked")
 
 
-__all__ = ("check_agents",)
+__all__ = ("NEED_KEY", "check_agents")

@@ -23,8 +23,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.features.community.codec import Codec
 from vgd_kernel.services.nodejs.channel import Channel, selector_of
+from vgd_kernel.services.nodejs.codec import Codec
 from vgd_kernel.services.nodejs.executable import NodeJs
 from vgd_kernel.system.process import PIPE, STDOUT, describe_exit, kill_group, lifeline, spawn
 

@@ -24,13 +24,13 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.features.nodered.runtime.cipher import decrypt, encrypt
-from vgd_kernel.features.nodered.runtime.credentials import CredentialSet
-from vgd_kernel.features.nodered.runtime.json_text import read_json, write_json
 from vgd_kernel.model.errors import PlatformError, Problem
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.secretless import secrets_of, without_secrets
+from vgd_kernel.services.json_text import read_json, write_json
+from vgd_kernel.services.secrets.cipher import decrypt, encrypt
+from vgd_kernel.services.secrets.credentials import CredentialSet
 from vgd_kernel.services.secrets.external import ExternalSecrets
 from vgd_kernel.system.files import locked, write_private
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from enum import IntEnum
 from pathlib import Path
 
-from vgd_kernel.features.jobs.running.folder import read_record
+from vgd_kernel.services.run_record import read_record
 from vgd_kernel.services.states.origin import Origin, folder_among, read_origin
 from vgd_kernel.system.sqlite import opened
 

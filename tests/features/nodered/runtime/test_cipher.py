@@ -1,6 +1,6 @@
 """Credentials encrypted as Node-RED does it."""
 
-from vgd_kernel.features.nodered.runtime.cipher import decrypt, encrypt, is_encrypted
+from vgd_kernel.services.secrets.cipher import decrypt, encrypt, is_encrypted
 
 BY_NODE_RED = {
     "$": "55cf97077cf2e6abdf08977b1f8a6e5dO5y70Eplv/lR/jj5vMInctlbZdxCycgCxuS/kWjsKxUNaBEaGRcFffzU"

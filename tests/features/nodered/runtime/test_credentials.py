@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from vgd_kernel.features.nodered.runtime.credentials import CredentialSet
 from vgd_kernel.model import installed
+from vgd_kernel.services.secrets.credentials import CredentialSet
 
 BROKER = {"id": "br", "type": "mqtt-broker"}
 OLD = {"br": {"user": "ali", "password": "sesame"}}

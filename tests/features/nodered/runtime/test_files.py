@@ -3,9 +3,9 @@
 import pytest
 
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles, backup_of
-from vgd_kernel.features.nodered.runtime.json_text import make_pretty, write_json
 from vgd_kernel.features.nodered.runtime.long_texts import few_changes
 from vgd_kernel.model.errors import FlowSyntaxError, PlatformError
+from vgd_kernel.services.json_text import make_pretty, write_json
 
 
 def test_the_names_are_those_of_node_red(tmp_path):

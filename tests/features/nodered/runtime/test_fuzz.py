@@ -12,10 +12,10 @@ from hypothesis import strategies as st
 
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.features.nodered.runtime import Runtime, RuntimeFiles, Vault
-from vgd_kernel.features.nodered.runtime.credentials import CredentialSet
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.features.nodered.runtime.single import add_flow, change_flow, read_flow, remove_flow
 from vgd_kernel.model import installed
+from vgd_kernel.services.secrets.credentials import CredentialSet
 
 ANYTHING = st.recursive(
     st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False) | st.text(max_size=5),

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from vgd_kernel.features.nodered.runtime.json_text import make_pretty, read_json, write_json
 from vgd_kernel.model.errors import FlowSyntaxError
+from vgd_kernel.services.json_text import make_pretty, read_json, write_json
 
 
 @pytest.mark.parametrize("text", ['"\\ud800"', "1e400", "[1.0, 12345678901234567890123]", '"é"'])

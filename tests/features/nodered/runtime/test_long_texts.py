@@ -5,7 +5,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.features.nodered.runtime.json_text import write_json
 from vgd_kernel.features.nodered.runtime.long_texts import (
     PIECE,
     common_ends,
@@ -13,6 +12,7 @@ from vgd_kernel.features.nodered.runtime.long_texts import (
     few_changes,
     rewritten,
 )
+from vgd_kernel.services.json_text import write_json
 
 A = {"id": "a", "type": "x", "y": 1}
 B = {"id": "b", "type": "x"}

@@ -10,12 +10,12 @@ import pytest
 
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.features.nodered.runtime import Runtime, RuntimeFiles, Vault
-from vgd_kernel.features.nodered.runtime.cipher import encrypt
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.features.nodered.runtime.vault import CredentialsError
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.events import Event, StatusChanged
+from vgd_kernel.services.secrets.cipher import encrypt
 
 pytestmark = pytest.mark.asyncio
 

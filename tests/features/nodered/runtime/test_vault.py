@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from vgd_kernel.features.nodered.runtime.cipher import decrypt, encrypt
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
 from vgd_kernel.features.nodered.runtime.vault import GENERATED, CredentialsError, Vault
+from vgd_kernel.services.secrets.cipher import decrypt, encrypt
 
 SECRETS = {"broker": {"user": "ali", "password": "sesame"}}
 

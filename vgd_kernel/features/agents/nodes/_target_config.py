@@ -8,8 +8,9 @@ from typing import Any, ClassVar, Literal, Self
 from pydantic import Field
 
 from vgd_kernel.features.agents.addresses import Address, AddressError
-from vgd_kernel.features.agents.calls import MEGABYTE, Login, Policy, Target
+from vgd_kernel.features.agents.calls import MEGABYTE, Login, Target
 from vgd_kernel.model import Context, text_field
+from vgd_kernel.model.breaker import Policy
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked, has_environment

@@ -11,12 +11,12 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, Self
 
-from vgd_kernel.features.agents.breaker import Breaker
 from vgd_kernel.features.agents.calls import Call, CallFailedError, Connection, Reply, Target
 from vgd_kernel.features.agents.routing.credentials import Credentials
 from vgd_kernel.features.agents.routing.inquiries import Inquiries
 from vgd_kernel.features.agents.routing.protocols import find_protocol, load_protocol
 from vgd_kernel.features.agents.routing.retries import Retries
+from vgd_kernel.model.breaker import Breaker
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.secrecy import redact

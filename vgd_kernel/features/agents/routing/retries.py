@@ -12,7 +12,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from vgd_kernel.features.agents.calls import CallFailedError, Policy
+from vgd_kernel.features.agents.calls import CallFailedError
+from vgd_kernel.model.breaker import Policy
 from vgd_kernel.system.retry import backoff_s
 
 LONGEST_PAUSE_S = 60.0

@@ -12,7 +12,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.cli.administration import add_hub, client_of, local_hub
+from vgd_kernel.cli.administration import add_hub, client_of, local_spaces
 from vgd_kernel.cli.remote import print_rows
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.audit.chain import Entry, first_break
@@ -113,8 +113,8 @@ def _pages(client: Client, after: int) -> Iterator[Entry]:
 def _in_a_file(arguments: argparse.Namespace) -> list[Entry] | None:
     """Return the entries of an export, or of the hub that runs in this folder; else None."""
     if not arguments.file:
-        hub = local_hub(arguments)
-        return None if hub is None else list(read_entries(hub.spaces / FILE))
+        spaces = local_spaces(arguments)
+        return None if spaces is None else list(read_entries(spaces / FILE))
     try:
         Path(arguments.file).stat()
         return list(read_entries(Path(arguments.file)))

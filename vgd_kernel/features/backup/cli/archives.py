@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.cli.progress import Progress
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.features.hub.spaces.config import SpaceSettings
+from vgd_kernel.features.hub.cli.hub_folder import hub_in
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.sizes import size_text
-from vgd_kernel.settings import Settings, read_settings, secrets_folder, state_folder
+from vgd_kernel.settings import Settings, secrets_folder, state_folder
 
 if TYPE_CHECKING:
     from vgd_kernel.features.backup.contents import Places
@@ -48,19 +48,6 @@ def places_of(folder: Path, settings: Settings, state: Path | None = None) -> Pl
     others = {place(path) for path in further if path is not None}
     outside = sorted(path for path in others if not any(map(path.is_relative_to, own)))
     return Places(*own, is_home=folder == Path.home().resolve(), others=tuple(outside))
-
-
-def hub_in(folder: Path) -> HubNote | None:
-    """Return the hub whose folder this is, None when it is none's."""
-    from vgd_kernel.features.hub.spaces.hub_note import HubNote, read_note
-
-    if (note := read_note(folder)) is not None:
-        return note
-    spaces = read_settings(folder)[SpaceSettings]
-    if spaces.spaces_dir is None or not (folder / "jupyterhub_config.py").exists():
-        return None
-    files = spaces.spaces_files and str(folder / spaces.spaces_files)
-    return HubNote(folder, folder / spaces.spaces_dir.expanduser(), files, spaces.spaces_account)
 
 
 def needed_hub(folder: Path) -> HubNote:
@@ -117,4 +104,4 @@ def print_summary(summary: Summary, text: str, *, as_json: bool) -> None:
     say(f"{text} ({files}, {size_text(summary.size_bytes)}, {summary.seconds:.1f} s)")
 
 
-__all__ = ("hub_in", "needed_hub", "places_of", "print_summary", "typed_passphrase", "working")
+__all__ = ("needed_hub", "places_of", "print_summary", "typed_passphrase", "working")

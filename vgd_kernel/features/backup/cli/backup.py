@@ -14,10 +14,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli import remote
-from vgd_kernel.cli.progress import watch_run
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.backup.cli import archives
 from vgd_kernel.features.backup.model import BackupOrder
+from vgd_kernel.features.hub.cli.hub_folder import hub_in
+from vgd_kernel.features.jobs.cli.watching import watch_run
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.settings import read_settings, whole_environment
 
@@ -77,7 +78,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Back up or schedule; 1 when files were left out."""
     folder = (arguments.folder or Path()).resolve()
-    hub = archives.needed_hub(folder) if arguments.hub else archives.hub_in(folder)
+    hub = archives.needed_hub(folder) if arguments.hub else hub_in(folder)
     # in a user's terminal, the state is with the service
     is_in_a_hub = arguments.folder is None and "VGD_HUB_SERVICE" in whole_environment()
     if hub is not None and arguments.schedule is not None:

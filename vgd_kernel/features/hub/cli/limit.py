@@ -6,9 +6,10 @@ import argparse
 import getpass
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.cli.administration import add_hub, client_of, local_hub
+from vgd_kernel.cli.administration import add_hub, client_of
 from vgd_kernel.cli.remote import print_rows, take_json
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.hub.cli.hub_folder import local_hub
 from vgd_kernel.features.hub.usage.limits import (
     ALL,
     FILE,

@@ -6,9 +6,10 @@ import argparse
 import time
 from pathlib import Path
 
-from vgd_kernel.cli.administration import add_hub, client_of, local_hub
+from vgd_kernel.cli.administration import add_hub, client_of
 from vgd_kernel.cli.remote import print_rows, save
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.hub.cli.hub_folder import local_hub
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.periods import bounds
 

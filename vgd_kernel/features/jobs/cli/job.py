@@ -10,7 +10,6 @@ from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.cli.progress import watch_run
 from vgd_kernel.cli.remote import print_rows, save, server, take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.jobs.cli.job_backfill import (
@@ -25,6 +24,7 @@ from vgd_kernel.features.jobs.cli.job_fields import (
     refuse_unused,
     send_parameters,
 )
+from vgd_kernel.features.jobs.cli.watching import watch_run
 from vgd_kernel.features.jobs.model import ENDED, trigger_text
 from vgd_kernel.model.errors import FlowError
 

@@ -7,9 +7,9 @@ import json
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.cli.progress import watch_backfill
 from vgd_kernel.cli.remote import print_rows
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.jobs.cli.watching import watch_backfill
 from vgd_kernel.features.jobs.model import BACKFILL_ACTIONS, MOST_BACKFILL_RUNS
 from vgd_kernel.model.errors import FlowError
 

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from datetime import date
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.cli.progress import watch_run
+from vgd_kernel.features.jobs.cli.watching import watch_run
 from vgd_kernel.features.jobs.model import trigger_text, utc_text
 from vgd_kernel.features.jobs.notebook.job_backfill import Backfill
 from vgd_kernel.features.jobs.notebook.job_figure import draw

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from vgd_kernel.cli.progress import watch_backfill
+from vgd_kernel.features.jobs.cli.watching import watch_backfill
 from vgd_kernel.features.jobs.model import BACKFILL_ACTIONS
 from vgd_kernel.notebook.cards import card
 from vgd_kernel.services.client import Client

@@ -49,7 +49,7 @@ def output(name: str) -> Path:
 
 def _run_folder() -> Path | None:
     # most notebooks only record results: they need not wait for these
-    from vgd_kernel.features.jobs.running.folder import FOLDER_VARIABLE
+    from vgd_kernel.services.run_record import FOLDER_VARIABLE
     from vgd_kernel.settings import whole_environment
 
     folder = whole_environment().get(FOLDER_VARIABLE)

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import itertools
-import json
 import secrets
 from datetime import datetime
 from pathlib import Path
-from typing import Any
 
 from vgd_kernel.features.jobs.running.results import RESULTS
 from vgd_kernel.features.jobs.running.written import WRITTEN
+from vgd_kernel.services.run_record import RECORD
 from vgd_kernel.system.process import last_lines
 
 RUNS = "runs"
@@ -19,11 +18,6 @@ RUNS = "runs"
 LOG = "log.txt"
 """What the run printed: cells, nodes and the process itself."""
 
-RECORD = "run.json"
-"""What ran, with which parameters, and what came of it."""
-
-FOLDER_VARIABLE = "VGD_RUN_FOLDER"
-"""Environment variable that tells the processes of a run its folder."""
 
 NOTEBOOK_VARIABLE = "VGD_NOTEBOOK"
 """Environment variable that tells a kernel the absolute path of the notebook that it executes."""
@@ -58,37 +52,18 @@ def files_of(folder: Path) -> list[Path]:
     return sorted(path for path in folder.rglob("*") if path.is_file() and path.name not in own)
 
 
-def write_record(folder: Path, record: dict[str, Any]) -> None:
-    """Write the record of a run."""
-    text = json.dumps(record, indent=1, ensure_ascii=False, default=repr)
-    (folder / RECORD).write_text(text + "\n", encoding="utf-8")
-
-
-def read_record(folder: Path) -> dict[str, Any]:
-    """Return the record of a run, empty when there is none."""
-    try:
-        record = json.loads((folder / RECORD).read_text(encoding="utf-8"))
-    except (OSError, ValueError):
-        return {}
-    return record if isinstance(record, dict) else {}
-
-
 def last_line(folder: Path) -> str:
     """Return the last line of a run's log, empty when there is none."""
     return last_lines((folder / LOG).read_bytes())
 
 
 __all__ = (
-    "FOLDER_VARIABLE",
     "KERNEL_START_VARIABLE",
     "LOG",
     "NOTEBOOK_VARIABLE",
-    "RECORD",
     "RUNS",
     "files_of",
     "last_line",
     "new_folder",
-    "read_record",
     "step_folder",
-    "write_record",
 )

@@ -17,11 +17,7 @@ from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.running import JobRunner, Outcome
 from vgd_kernel.features.jobs.running.cache import Cache, Found, key_of
 from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
-from vgd_kernel.features.jobs.running.folder import (
-    FOLDER_VARIABLE,
-    new_folder,
-    step_folder,
-)
+from vgd_kernel.features.jobs.running.folder import new_folder, step_folder
 from vgd_kernel.features.jobs.running.notebook_parameters import (
     notebook_parameters,
     read_notebook,
@@ -30,6 +26,7 @@ from vgd_kernel.features.jobs.running.parameters import in_types
 from vgd_kernel.features.jobs.running.results import add_result
 from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
 from vgd_kernel.model.services import NotebookResult
+from vgd_kernel.services.run_record import FOLDER_VARIABLE
 
 
 class Notebooks:

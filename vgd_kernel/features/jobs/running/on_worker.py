@@ -16,10 +16,10 @@ from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running import JobRunner
-from vgd_kernel.features.jobs.running.folder import read_record
 from vgd_kernel.features.jobs.running.node_types import missing_package
 from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.model.errors import VgdError
+from vgd_kernel.services.run_record import read_record
 from vgd_kernel.settings import whole_environment
 
 _ADDRESS = "vgd_kernel.services.schedule.running.on_worker"

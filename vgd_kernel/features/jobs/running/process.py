@@ -11,12 +11,13 @@ from typing import Any
 
 from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.running import Tell
-from vgd_kernel.features.jobs.running.folder import FOLDER_VARIABLE, LOG, last_line
+from vgd_kernel.features.jobs.running.folder import LOG, last_line
 from vgd_kernel.features.jobs.running.going import Going
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.processes import Processes
 from vgd_kernel.features.jobs.running.run_log import RunLog
 from vgd_kernel.services.interrupts import STOP_GRACE_S
+from vgd_kernel.services.run_record import FOLDER_VARIABLE
 from vgd_kernel.system.process import Process, end_tree
 
 EXIT_S = 2.0

@@ -18,8 +18,6 @@ from vgd_kernel.features.jobs.running.folder import (
     KERNEL_START_VARIABLE,
     NOTEBOOK_VARIABLE,
     files_of,
-    read_record,
-    write_record,
 )
 from vgd_kernel.features.jobs.running.going import Going
 from vgd_kernel.features.jobs.running.kernels import kernel_of
@@ -35,6 +33,7 @@ from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE
 from vgd_kernel.model.services import RESUMED_SINCE
 from vgd_kernel.model.tracing import TRACE_VARIABLE
+from vgd_kernel.services.run_record import read_record, write_record
 
 NOTEBOOK_COMMAND = (
     sys.executable, "-P", "-m", "vgd_kernel.features.jobs.running.notebook_process",

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.tracer import current_trace
 from vgd_kernel.features.jobs.model import ENDED
-from vgd_kernel.features.jobs.running.folder import FOLDER_VARIABLE, read_record
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.services import NotebookResult
+from vgd_kernel.services.run_record import FOLDER_VARIABLE, read_record
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client

@@ -15,7 +15,7 @@ from urllib.parse import unquote
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, empty_answer, json_answer
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
-from vgd_kernel.features.nodered.runtime.json_text import make_pretty, write_json
+from vgd_kernel.services.json_text import make_pretty, write_json
 from vgd_kernel.services.network.asgi import Answer
 
 LIBRARY = "local"

@@ -11,9 +11,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
-from vgd_kernel.features.nodered.runtime.json_text import read_json, write_json
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.services.json_text import read_json, write_json
 from vgd_kernel.services.network.asgi import Answer
 from vgd_kernel.services.network.query import parse_query
 

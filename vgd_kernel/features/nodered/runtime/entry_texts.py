@@ -15,10 +15,10 @@ import msgspec
 
 from vgd_kernel.engine.collector import without_collector
 from vgd_kernel.features.nodered.runtime.array_text import UNREADABLE, ArrayText, Part, split_array
-from vgd_kernel.features.nodered.runtime.json_text import read_json, write_json
 from vgd_kernel.features.nodered.runtime.sharing import SharedValues
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry, check_entries
+from vgd_kernel.services.json_text import read_json, write_json
 
 logger = logging.getLogger(__name__)
 

@@ -12,9 +12,10 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, BinaryIO
 
-from vgd_kernel.features.nodered.runtime.json_text import make_pretty, read_json, write_json
-from vgd_kernel.features.nodered.runtime.long_texts import Change, copy_with
+from vgd_kernel.features.nodered.runtime.long_texts import copy_with
 from vgd_kernel.model.errors import FlowSyntaxError, PlatformError
+from vgd_kernel.services.json_text import make_pretty, read_json, write_json
+from vgd_kernel.services.secrets.credentials import Change
 from vgd_kernel.system.files import atomic_writer
 
 DEFAULT_NAME = "flows.json"

@@ -5,10 +5,10 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Sequence
 
-from vgd_kernel.features.nodered.runtime.credentials import CredentialSet
-from vgd_kernel.features.nodered.runtime.json_text import write_json
-from vgd_kernel.features.nodered.runtime.long_texts import Change, rewritten
+from vgd_kernel.features.nodered.runtime.long_texts import rewritten
 from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.services.json_text import write_json
+from vgd_kernel.services.secrets.credentials import Change, CredentialSet
 
 
 class HeldFlows:

@@ -14,9 +14,7 @@ from typing import Any, BinaryIO
 
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry, check_entries
-
-Change = tuple[int, Entry, Entry]
-"""The place of an entry, the old one and the new one."""
+from vgd_kernel.services.secrets.credentials import Change
 
 PIECE = 65536
 """Bytes that are compared at once: their copies stay in the processor's cache."""
@@ -132,4 +130,4 @@ def copy_with(source: BinaryIO, target: BinaryIO, texts: Iterable[tuple[bytes, b
     return True
 
 
-__all__ = ("Change", "common_ends", "copy_with", "few_changes", "rewritten")
+__all__ = ("common_ends", "copy_with", "few_changes", "rewritten")

@@ -16,18 +16,18 @@ from typing import Any, Literal
 from vgd_kernel.engine import PlannedDeployment, Run, RunOptions, start
 from vgd_kernel.engine.collector import collector
 from vgd_kernel.engine.ledger import Keeper
-from vgd_kernel.features.nodered.runtime.credentials import CredentialSet
 from vgd_kernel.features.nodered.runtime.entry_texts import accepted, read_entries
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
 from vgd_kernel.features.nodered.runtime.held_flows import HeldFlows
 from vgd_kernel.features.nodered.runtime.logbook import Logbook
-from vgd_kernel.features.nodered.runtime.long_texts import Change, few_changes
+from vgd_kernel.features.nodered.runtime.long_texts import few_changes
 from vgd_kernel.features.nodered.runtime.spreading import Spreading
 from vgd_kernel.features.nodered.runtime.vault import Vault
 from vgd_kernel.model.errors import FlowInvalidError, FlowSyntaxError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.services.secrets.credentials import Change, CredentialSet
 
 logger = logging.getLogger(__name__)
 

@@ -11,10 +11,10 @@ from __future__ import annotations
 import secrets
 from typing import Any
 
-from vgd_kernel.features.nodered.runtime.cipher import decrypt, encrypt, is_encrypted
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
 from vgd_kernel.model.errors import FlowSyntaxError
+from vgd_kernel.services.secrets.cipher import decrypt, encrypt, is_encrypted
 
 GENERATED = "_credentialSecret"
 

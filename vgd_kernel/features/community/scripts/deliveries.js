@@ -5,7 +5,7 @@
 // call it: for these, sending the message on counts, or else some time without a word.
 'use strict';
 const blame = require('./blame');
-const border = require('./border');
+const border = require('../../../services/nodejs/scripts/border');
 const web = require('./web');
 
 /** How long a node that takes `done` may keep a message before it counts as stored there. */

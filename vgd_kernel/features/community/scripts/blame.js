@@ -7,7 +7,7 @@
 const { AsyncLocalStorage } = require('node:async_hooks');
 const fs = require('node:fs');
 const { inspect } = require('node:util');
-const border = require('./border');
+const border = require('../../../services/nodejs/scripts/border');
 
 const owners = new AsyncLocalStorage();
 const { writeSync } = fs;

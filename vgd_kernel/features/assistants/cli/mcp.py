@@ -68,7 +68,7 @@ def run(arguments: argparse.Namespace) -> int:
         )
     if not arguments.folder.is_dir():
         raise FlowError(f"{arguments.folder} is no folder; expected that of your flows.")
-    from vgd_kernel.features.agents.assistants import PlatformServer
+    from vgd_kernel.features.assistants.tools import PlatformServer
 
     connect = (lambda: space(arguments.space)) if arguments.space else server
     with contextlib.chdir(arguments.folder):

@@ -14,8 +14,8 @@ import secrets
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.features.nodered.runtime.json_text import read_json, write_json
 from vgd_kernel.model.errors import FlowSyntaxError
+from vgd_kernel.services.json_text import read_json, write_json
 
 MARK = "$"
 """The one key of encrypted credentials."""

@@ -11,10 +11,31 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal
 
-from vgd_kernel.features.agents.calls import Policy
-
 Permit = Literal["closed", "probe", "open"]
 """On what terms an attempt is made; with ``open`` it is not."""
+
+
+@dataclass(frozen=True, slots=True)
+class Policy:
+    """How patient the router is with a target.
+
+    Attributes:
+        timeout_s: For one attempt, connecting included.
+        attempts: Most attempts of one call.
+        backoff_s: Longest pause after the first attempt; it doubles with each.
+        repeats_all: Try again even what may have been done already.
+        trips_after: Failed attempts in a row that open the circuit; 0: it never opens.
+        open_s: How long it then stays open.
+        most_bytes: Largest answer.
+    """
+
+    timeout_s: float = 60.0
+    attempts: int = 3
+    backoff_s: float = 0.5
+    repeats_all: bool = False
+    trips_after: int = 5
+    open_s: float = 30.0
+    most_bytes: int = 16 * 2**20
 
 
 @dataclass(slots=True)
@@ -74,4 +95,4 @@ class Breaker:
         self.failures, self.until_s = 0, None
 
 
-__all__ = ("Breaker", "Permit")
+__all__ = ("Breaker", "Permit", "Policy")

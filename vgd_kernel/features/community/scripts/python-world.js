@@ -1,6 +1,6 @@
 // What nodes see of the flow around them is Python's: contexts and environment values.
 'use strict';
-const { ask } = require('./border');
+const { ask } = require('../../../services/nodejs/scripts/border');
 const contexts = require('./contexts');
 
 /** `get`, `set` and `keys` in all forms that Node-RED has: lists of keys, a store, a callback. */

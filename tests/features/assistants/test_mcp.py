@@ -12,7 +12,7 @@ from mcp import Client as McpClient
 from waiting import wait_until
 
 from vgd_kernel.cli.main import main
-from vgd_kernel.features.agents.assistants import PlatformServer
+from vgd_kernel.features.assistants.tools import PlatformServer
 from vgd_kernel.services.client import Client
 
 pytestmark = pytest.mark.integration
@@ -33,6 +33,7 @@ def home(tmp_path, monkeypatch):
     return tmp_path / "flows"
 
 
+@pytest.mark.defaults("assistants")
 def test_an_assistant_writes_checks_runs_deploys_and_reads(home):
     with Client.embedded(home) as platform:
         variables = {"VGD_SERVER_URL": platform.url}

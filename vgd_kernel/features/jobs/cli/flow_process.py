@@ -1,4 +1,4 @@
-"""The process that runs the flow of a job: ``python -m vgd_kernel.cli.flow_process``.
+"""The process that runs the flow of a job: ``python -m vgd_kernel.features.jobs.cli.flow_process``.
 
 When all nodes have started, every inject node that does not send by itself at the start is
 pressed. The run ends when nothing goes on any more, or after ``run_for_s`` seconds. Its results are

@@ -11,13 +11,15 @@ import copy
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from vgd_kernel.features.nodered.runtime.long_texts import Change
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import Registry
 
 KEPT = "__PWRD__"
 """What an editor sends in place of a password that it does not know."""
+
+Change = tuple[int, Entry, Entry]
+"""The place of an entry, the old one and the new one."""
 
 _GLOBAL = "global-config"
 
@@ -179,4 +181,4 @@ def _with_secret(pair: Any, secrets: Mapping[str, Any]) -> Any:
     return pair
 
 
-__all__ = ("KEPT", "CredentialSet")
+__all__ = ("KEPT", "Change", "CredentialSet")

@@ -4,8 +4,8 @@
 const http = require('node:http');
 const { once } = require('node:events');
 const blame = require('./blame');
-const border = require('./border');
-const codec = require('./codec');
+const border = require('../../../services/nodejs/scripts/border');
+const codec = require('../../../services/nodejs/scripts/codec');
 
 const REQUEST_KEYS = [
   'method',

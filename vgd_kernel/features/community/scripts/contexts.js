@@ -4,8 +4,8 @@
 // So within one turn of the event loop a key gives the same object, and what has changed in it by
 // the end of the turn is stored.
 'use strict';
-const { ask, atTurnEnd, tell } = require('./border');
-const codec = require('./codec');
+const { ask, atTurnEnd, tell } = require('../../../services/nodejs/scripts/border');
+const codec = require('../../../services/nodejs/scripts/codec');
 
 const packer = new codec.Packer();
 const handedOut = new Map();

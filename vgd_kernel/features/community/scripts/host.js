@@ -5,7 +5,7 @@
 'use strict';
 const { createRequire, enableCompileCache, flushCompileCache } = require('node:module');
 const path = require('node:path');
-const border = require('./border');
+const border = require('../../../services/nodejs/scripts/border');
 const blame = require('./blame');
 const { deliver, finished, release, sent } = require('./deliveries');
 const { lendPython } = require('./python-world');

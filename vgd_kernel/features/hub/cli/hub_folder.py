@@ -1,0 +1,29 @@
+"""Finds the hub that runs in a folder, for commands that use its files directly."""
+
+from __future__ import annotations
+
+import argparse
+from pathlib import Path
+
+from vgd_kernel.features.hub.spaces.config import SpaceSettings
+from vgd_kernel.features.hub.spaces.hub_note import HubNote, read_note
+from vgd_kernel.settings import read_settings
+
+
+def hub_in(folder: Path) -> HubNote | None:
+    """Return the hub whose folder this is, None when it is none's."""
+    if (note := read_note(folder)) is not None:
+        return note
+    spaces = read_settings(folder)[SpaceSettings]
+    if spaces.spaces_dir is None or not (folder / "jupyterhub_config.py").exists():
+        return None
+    files = spaces.spaces_files and str(folder / spaces.spaces_files)
+    return HubNote(folder, folder / spaces.spaces_dir.expanduser(), files, spaces.spaces_account)
+
+
+def local_hub(arguments: argparse.Namespace) -> HubNote | None:
+    """Return the hub of the present folder, if the whole hub is meant."""
+    return hub_in(Path.cwd()) if arguments.hub else None
+
+
+__all__ = ("hub_in", "local_hub")

@@ -1,0 +1,50 @@
+"""Waits for a run or a backfill, and shows its progress."""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.cli.progress import Progress
+from vgd_kernel.features.jobs.model import ENDED
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.client import Client
+
+
+LOOK_S = 0.5
+"""How often the server is asked how far a run is."""
+
+
+def watch_run(client: Client, job: str, run: str, *, timeout_s: float) -> dict[str, Any]:
+    """Wait until a run of a job has ended and return it; a bar shows how far it is.
+
+    Args:
+        client: Talks to the server of the job.
+        job: Id of the job.
+        run: Id of the run.
+        timeout_s: Longest wait in seconds; then the run is returned as it is.
+    """
+    deadline = time.monotonic() + timeout_s
+    with Progress("run", unit="steps") as show:
+        while True:
+            left_s = max(0.0, deadline - time.monotonic())
+            found = client.wait_run(job, run, timeout_s=min(LOOK_S, left_s))
+            if found["state"] in ENDED or left_s == 0:
+                return found
+            told = found["progress"] or {"done": 0, "of": None, "text": found["state"]}
+            show(told["done"], of=told["of"], text=told["text"])
+
+
+def watch_backfill(client: Client, status: dict[str, Any]) -> dict[str, Any]:
+    """Wait until all runs of a backfill have ended and return its status; a bar counts them."""
+    with Progress("backfill", unit="runs") as show:
+        while status["state"] == "running":
+            failed = status["counts"].get("failed")
+            show(status["done"], of=status["total"], text=f"{failed} failed" if failed else "")
+            time.sleep(LOOK_S)
+            status = client.backfill_status(status["job"], status["id"])
+    return status
+
+
+__all__ = ("LOOK_S", "watch_backfill", "watch_run")

@@ -1,0 +1,1 @@
+"""``vgd serve`` and the processes that it starts."""

@@ -1,1 +1,0 @@
-"""Files that flows write for people, and pages as PDF."""

@@ -1,0 +1,32 @@
+"""How a process finds the folder of its job's run, and the record in that folder."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+RECORD = "run.json"
+"""What ran, with which parameters, and what came of it."""
+
+
+FOLDER_VARIABLE = "VGD_RUN_FOLDER"
+"""Environment variable that tells the processes of a run its folder."""
+
+
+def write_record(folder: Path, record: dict[str, Any]) -> None:
+    """Write the record of a run."""
+    text = json.dumps(record, indent=1, ensure_ascii=False, default=repr)
+    (folder / RECORD).write_text(text + "\n", encoding="utf-8")
+
+
+def read_record(folder: Path) -> dict[str, Any]:
+    """Return the record of a run, empty when there is none."""
+    try:
+        record = json.loads((folder / RECORD).read_text(encoding="utf-8"))
+    except (OSError, ValueError):
+        return {}
+    return record if isinstance(record, dict) else {}
+
+
+__all__ = ("FOLDER_VARIABLE", "RECORD", "read_record", "write_record")
