@@ -17,7 +17,8 @@ from waiting import until
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running.cluster_runs import ClusterRuns
 from vgd_kernel.features.jobs.running.folder import LOG
-from vgd_kernel.features.jobs.running.on_worker import Order, deliver_here
+from vgd_kernel.features.jobs.running.on_worker import deliver_here
+from vgd_kernel.features.jobs.running.orders import Order
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.model.errors import PlatformError

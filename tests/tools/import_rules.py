@@ -35,6 +35,9 @@ def feature_of(module):
 def broken_rule(importer, imported, declared):
     """Return why a module must not import another, None if it may."""
     (own, part), (other, path) = feature_of(importer), feature_of(imported)
+    if is_within(importer, "vgd_kernel.testing.nodered") and other == "nodered":
+        is_exported = is_within(path, *declared[other].exports)  # it replays Node-RED's cases
+        return None if is_exported else f'"{other}" does not export "{path}"'
     if not own:
         if other and is_within(importer, "vgd_kernel"):
             return "the core imports no feature"
@@ -73,6 +76,7 @@ def imports_of(*, with_types):
         (module, imported)
         for module in graph.modules
         for imported in graph.find_modules_directly_imported_by(module)
+        if imported != module  # code that is pickled by value imports its own module
     }
 
 

@@ -192,6 +192,10 @@ def _installed_guests() -> GuestTypes:
     """Return the community nodes; loaded when a type that they may define is first asked for."""
     try:
         return next((point.load()() for point in entry_points(group=GUESTS_GROUP)), _NoGuests())
+    except ModuleNotFoundError as error:
+        if not any(p.module.startswith(f"{error.name}.") for p in entry_points(group=GUESTS_GROUP)):
+            raise
+        return _NoGuests()  # the package that the entry point names was removed
     except PlatformError as error:
         return _NoGuests(f"Community nodes were not looked for: {error}")
 

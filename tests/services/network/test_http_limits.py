@@ -13,9 +13,9 @@ import pytest
 from waiting import until
 
 from vgd_kernel.model.network import HttpRoute
-from vgd_kernel.services.network import http_limits, http_protocol, http_server
+from vgd_kernel.services.network import http_protocol, http_server
 from vgd_kernel.services.network.config import NetworkSettings
-from vgd_kernel.services.network.http_limits import HEAD_BYTES
+from vgd_kernel.services.network.http_protocol import HEAD_BYTES
 
 pytestmark = pytest.mark.asyncio
 
@@ -53,8 +53,8 @@ async def test_who_takes_too_long_is_cut_off_and_others_are_not(serving, monkeyp
     slow.writer.write(begun.encode())
     idle.ask("GET /x HTTP/1.1")
     await until(lambda: waiting)
-    monkeypatch.setattr(http_limits, "HEAD_S", 0.1)
-    monkeypatch.setattr(http_limits, "REQUEST_S", 0.1)
+    monkeypatch.setattr(http_protocol, "HEAD_S", 0.1)
+    monkeypatch.setattr(http_protocol, "REQUEST_S", 0.1)
     assert (await slow.head())[0] == "HTTP/1.1 408 Request Timeout"
     assert await slow.closed()
     waiting[0].answer(200, [], b"in time")

@@ -87,7 +87,7 @@ class Target:
 
     address: Address
     login: Login = Login()
-    policy: Policy = Policy()
+    policy: Policy = field(default_factory=Policy)
     tls: Callable[[], Any] | None = None
     options: Mapping[str, Any] = field(default_factory=dict, repr=False)
 

@@ -29,6 +29,13 @@ PRINTING_S = 120.0
 class JobCalls(BaseClient):
     """Adds these calls to `vgd_kernel.services.client.Client`."""
 
+    def bring(self, target: Path, files: Iterable[Path | str] = ()) -> str:
+        """Copy a job's files into a group's space; the feature that has spaces overrides this."""
+        raise FlowError(
+            f'{target} cannot be copied to a group\'s space: the feature "hub" is not installed. '
+            "Reinstall the package visualgriddev."
+        )
+
     def create_job(self, target: str, **fields: Any) -> Json:
         """Add a job; without a trigger it runs only on demand.
 

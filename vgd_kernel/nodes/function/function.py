@@ -24,7 +24,7 @@ from vgd_kernel.nodes.function._javascript.code import (
     runs_in_nodejs,
     unloadable,
 )
-from vgd_kernel.nodes.function._javascript.companion import CompanionFunction
+from vgd_kernel.nodes.function._javascript.companion import CompanionFunction, twin_of
 from vgd_kernel.nodes.function._javascript.confined import ConfinedFunction
 from vgd_kernel.nodes.function._javascript.isolate import FileFunction, JavaScriptFunction
 from vgd_kernel.nodes.function._javascript.needs import Needs, without_comments
@@ -208,10 +208,10 @@ def start_javascript(config: Function, ctx: Context) -> Receive:
     if _starts_with_companion(config, ctx):
         return CompanionFunction(config, ctx).receive
     if (translation := simple(config)) is not None:
-        return SimpleFunction(config, ctx, translation).receive
+        return SimpleFunction(config, ctx, translation, twin_of=twin_of).receive
     if not {"fs", "fs/promises"}.isdisjoint(modules_to_load(config.libs)):
-        return FileFunction(config, ctx).receive
-    return JavaScriptFunction(config, ctx).receive
+        return FileFunction(config, ctx, twin_of=twin_of).receive
+    return JavaScriptFunction(config, ctx, twin_of=twin_of).receive
 
 
 def _starts_with_companion(config: Function, ctx: Context) -> bool:

@@ -5,6 +5,11 @@ of the answer, one for its body. A GET of a flow needs none of these: it is hand
 parsed, and its answer is written at once. Whatever is unusual about an answer (a head that says
 more than the plain one, HTTP/1.0, a slow client) goes uvicorn's way.
 
+The protocol also limits the size of a request's head, and how long the head and the body may take.
+Whoever opens connections and says nothing, or goes on with a header for ever, would else keep
+memory and connections. Node.js has the same limits: ``--max-http-header-size``,
+``server.headersTimeout`` and ``server.requestTimeout`` (https://nodejs.org/api/http.html).
+
 Source: uvicorn 0.40 to 0.54, ``httptools_impl.py``: `_Exchange.answer` does what
 ``RequestResponseCycle.send`` does at the end of an answer. uvicorn promises none of this, so
 `missing_parts` looks whether all of it is there; without it uvicorn's own protocol serves flows.
@@ -28,10 +33,23 @@ from vgd_kernel.model.network import Body, HttpResponse
 from vgd_kernel.model.streamed_body import StreamedBody
 from vgd_kernel.services.network.answers import Answer, date_header, send_answer
 from vgd_kernel.services.network.asgi import Routes
-from vgd_kernel.services.network.http_limits import LimitedHttpProtocol
 from vgd_kernel.services.network.large_bodies import LargeBody, length_of
+from vgd_kernel.services.network.requests import without_jupyter_cookies
 
 logger = logging.getLogger(__name__)
+
+HEAD_BYTES = 16 * 1024
+"""Largest request line with all headers."""
+
+HEAD_S = 60.0
+"""Longest time from the begin of a request, or of a connection, until its headers are there."""
+
+REQUEST_S = 300.0
+"""Longest time until its body is there, too."""
+
+_TOO_LARGE = b"431 Request Header Fields Too Large"
+_PER_HEADER = 4
+"""Bytes of a header line besides name and value."""
 
 FIRST_BYTES = 4096
 """When less of a body comes at first, it is short, or the network is slower than any reading."""
@@ -61,6 +79,10 @@ def missing_parts() -> tuple[str, ...]:
         *(name for name in _STATE if name not in own.__init__.__code__.co_names),
         *(name for name in _CYCLE_STATE if name not in cycle.__init__.__code__.co_names),
     )
+
+
+class HeadTooLargeError(Exception):
+    """Ends the parsing of a request."""
 
 
 class _Exchange:
@@ -101,8 +123,8 @@ class _Exchange:
         return True
 
 
-class FlowHttpProtocol(LimitedHttpProtocol):
-    """One connection."""
+class FlowHttpProtocol(HttpToolsProtocol):
+    """One connection; most of what it overrides are callbacks of the parser."""
 
     def __init__(self, *, routes: Routes, **options: Any) -> None:
         """Take the routes of flows, and what uvicorn's protocol takes."""
@@ -112,6 +134,64 @@ class FlowHttpProtocol(LimitedHttpProtocol):
         self._goes_on = False
         self._with_body: Any = None  # the last cycle that has one
         self._large: Any = None  # the last one whose body comes in the short way
+        self._in_head = True
+        self._in_body = False
+        self._is_new = False
+        self._is_too_large = False
+        self._head_bytes = 0
+        self._began_s = self.loop.time()
+
+    def data_received(self, data: bytes) -> None:
+        """Parse what came; a head that is not complete must not grow on."""
+        super().data_received(data)
+        if self._in_head:
+            if self._is_new:  # what came before it in the same piece does not count
+                self._is_new = False
+            else:
+                self._head_bytes += len(data)
+            if self._head_bytes > HEAD_BYTES and not self.transport.is_closing():
+                self._refuse(_TOO_LARGE)
+
+    def on_message_begin(self) -> None:
+        """Take note of the time."""
+        super().on_message_begin()
+        self._in_head = self._is_new = True
+        self._head_bytes, self._began_s = 0, self.loop.time()
+
+    def on_headers_complete(self) -> None:
+        """Look at the size of the head, before anything is made of it."""
+        size, has_cookies = len(self.url), False
+        for name, value in self.headers:
+            size += len(name) + len(value) + _PER_HEADER
+            has_cookies = has_cookies or name == b"cookie"
+        if size > HEAD_BYTES:
+            self._is_too_large = True
+            raise HeadTooLargeError  # the parser hands it on to `send_400_response`
+        if has_cookies:
+            self.headers[:] = without_jupyter_cookies(self.headers)
+        self._in_head, self._in_body = False, True
+        super().on_headers_complete()
+
+    def on_message_complete(self) -> None:
+        """Take note that all is there."""
+        self._in_body = False
+        super().on_message_complete()
+
+    def send_400_response(self, msg: str) -> None:
+        """Refuse what is no HTTP, or has too large a head."""
+        self._refuse(_TOO_LARGE if self._is_too_large else b"400 Bad Request")
+
+    def look_at_time(self, now_s: float) -> None:
+        """Close the connection when its request takes too long."""
+        took_s = now_s - self._began_s
+        if (self._in_head and took_s > HEAD_S) or (self._in_body and took_s > REQUEST_S):
+            self._refuse(b"408 Request Timeout")
+
+    def _refuse(self, status: bytes) -> None:
+        """Answer without a body, as Node.js does, and close."""
+        if self.cycle is None or self.cycle.response_complete or not self.cycle.response_started:
+            self.transport.write(b"HTTP/1.1 %b\r\nConnection: close\r\n\r\n" % status)
+        self.transport.close()
 
     def on_body(self, body: bytes) -> None:
         """Take a part of a body, and the rest of a large one in the short way."""
@@ -228,4 +308,4 @@ def _line(name: str, value: str) -> bytes:
     return f"{name.lower()}: {value}\r\n".encode("latin-1", "replace")
 
 
-__all__ = ("FlowHttpProtocol", "missing_parts", "plain_head")
+__all__ = ("HEAD_BYTES", "HEAD_S", "REQUEST_S", "FlowHttpProtocol", "missing_parts", "plain_head")

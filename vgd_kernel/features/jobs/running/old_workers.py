@@ -9,7 +9,7 @@ from vgd_kernel.features.jobs.running.cache import dates_files, reads_due_time
 from vgd_kernel.features.jobs.running.flow_parameters import read_flow
 from vgd_kernel.features.jobs.running.folder import LOG
 from vgd_kernel.features.jobs.running.node_types import text_for_worker
-from vgd_kernel.features.jobs.running.on_worker import Order
+from vgd_kernel.features.jobs.running.orders import Order
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.targets import kind_of, read_parameters
 from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import tempfile
-from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -17,70 +16,14 @@ from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running import JobRunner
 from vgd_kernel.features.jobs.running.node_types import missing_package
+from vgd_kernel.features.jobs.running.orders import Delivery, Order, topic_of
 from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.run_record import read_record
 from vgd_kernel.settings import whole_environment
 
-_ADDRESS = "vgd_kernel.services.schedule.running.on_worker"
-
-CAPABILITY = "job-runs"
-"""Of a worker that has typed due times, the grace period, output limits, and fails on left-out
-nodes."""
-
 LOOK_S = 0.5
 """A cancelled run is ended after so long: Dask does not interrupt what a task does."""
-
-
-@pickled_as(_ADDRESS)
-@dataclass(frozen=True, slots=True)
-class Order:
-    """What a worker is to run.
-
-    Attributes:
-        run: Id of the run.
-        target: Path of the notebook or the flow on the server.
-        text: What stands in it.
-        folder: Folder of the run on the server.
-        parameters: Values of its parameters.
-        resume: Id of the run that it goes on with, where the worker sees that one's folder.
-        kernel: Name of the kernel that runs a notebook; empty: the one that it names.
-        environment: Variables of the run that a worker cannot know: the server, the due time.
-        traceparent: The trace that it belongs to, if any.
-    """
-
-    run: str
-    target: str
-    text: bytes
-    folder: str
-    parameters: dict[str, Any]
-    resume: str | None = None
-    kernel: str = ""
-    environment: dict[str, str] = field(default_factory=dict, repr=False)
-    traceparent: str = ""
-
-
-@pickled_as(_ADDRESS)
-@dataclass(frozen=True, slots=True)
-class Delivery:
-    """What came of it.
-
-    Attributes:
-        results: What was recorded.
-        error: Why it failed, empty when it did not.
-        files: What it left in its folder, by path in it; empty where the server sees that folder.
-        is_current: True; a worker without `CAPABILITY` sends a delivery that lacks the attribute.
-    """
-
-    results: dict[str, Any] = field(default_factory=dict)
-    error: str = ""
-    files: dict[str, bytes] = field(default_factory=dict)
-    is_current: bool = True
-
-
-def topic_of(order: Order) -> str:
-    """Return the topic of Dask's events on which a worker logs ``started`` and ``ended``."""
-    return f"vgd-run-{order.run}"
 
 
 @pickled_as("vgd_kernel.app")
@@ -144,4 +87,4 @@ async def _run(
         return {}, str(error)
 
 
-__all__ = ("CAPABILITY", "LOOK_S", "Delivery", "Order", "deliver", "deliver_here", "topic_of")
+__all__ = ("LOOK_S", "deliver", "deliver_here")

@@ -22,7 +22,7 @@ from vgd_kernel.features.jobs.running.folder import (
 from vgd_kernel.features.jobs.running.going import Going
 from vgd_kernel.features.jobs.running.kernels import kernel_of
 from vgd_kernel.features.jobs.running.node_types import text_for_worker
-from vgd_kernel.features.jobs.running.on_worker import Order
+from vgd_kernel.features.jobs.running.orders import Order
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.process import carry_out
 from vgd_kernel.features.jobs.running.processes import Processes

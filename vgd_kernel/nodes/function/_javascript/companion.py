@@ -11,7 +11,7 @@ cannot leave, so a function of the isolate that meets it goes on here, as a *twi
 from __future__ import annotations
 
 import re
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
@@ -276,7 +276,9 @@ def twin_of(function: JavaScriptFunction) -> CompanionFunction:
     return CompanionFunction(copy, function._ctx, function._handler, function._key)
 
 
+TwinOf = Callable[[JavaScriptFunction], CompanionFunction]
+
 _SHARED: dict[str, Shared] = {}
 """By the id of the run."""
 
-__all__ = ("CompanionFunction", "Shared", "twin_of")
+__all__ = ("CompanionFunction", "Shared", "TwinOf", "twin_of")

@@ -53,6 +53,7 @@ from vgd_kernel.nodes.function._javascript.needs import (
 )
 
 if TYPE_CHECKING:
+    from vgd_kernel.nodes.function._javascript.companion import TwinOf
     from vgd_kernel.nodes.function.function import Function
 
 
@@ -78,8 +79,17 @@ class JavaScriptFunction:
     _most_at_once = MOST_AT_ONCE
     _asks_for_contexts = False
 
-    def __init__(self, config: Function, ctx: Context, handler: Receive | None = None) -> None:
+    def __init__(
+        self,
+        config: Function,
+        ctx: Context,
+        handler: Receive | None = None,
+        *,
+        twin_of: TwinOf | None = None,
+    ) -> None:
         """Load the code; ``handler`` is what the run calls, where that is not `receive`.
+
+        A function in the isolate takes ``twin_of``, which creates its twin in the companion.
 
         Raises:
             ExpressionError: The code does not parse.
@@ -97,6 +107,7 @@ class JavaScriptFunction:
         self._at_once = 1 if self._waits and not self._asks_for_contexts else self._most_at_once
         self._needs_along = bool(self._needs.scopes) and not self._asks_for_contexts
         self._handler = handler or self.receive
+        self._twin_of = twin_of
         self._use = None if self._waits else use_of_msg(config.func)
         self._told_use: MessageUse | None = None
         self._ahead = ahead_of(config, self._source, self._use)
@@ -218,10 +229,10 @@ class JavaScriptFunction:
         else:
             given |= {"key": self._key, "first": first}
             text = self._border.pack(given)[:-1] + b"," + parts + b"}"
-        if self._border.met_companion or self._reads_companion():
+        if (self._border.met_companion or self._reads_companion()) and self._twin_of:
             for node in run:
                 node._tell_again()
-            self._hand_over(batch)
+            self._hand_over(batch, self._twin_of)
         else:
             self._call(run, text)
 
@@ -261,10 +272,8 @@ class JavaScriptFunction:
         keys = self._border.companion_keys
         return bool(keys) and self._needs.reads(keys)
 
-    def _hand_over(self, msgs: list[Message]) -> None:
+    def _hand_over(self, msgs: list[Message], twin_of: TwinOf) -> None:
         """Let a twin in the companion handle these messages and all later ones."""
-        from vgd_kernel.nodes.function._javascript.companion import twin_of  # it builds on this
-
         for token in range(self._border.numbers(0) - len(msgs), self._border.numbers(0)):
             self._tokens.pop(token, None)
         twin = twin_of(self)
@@ -511,11 +520,11 @@ class JavaScriptFunction:
 class FileFunction(JavaScriptFunction):
     """A function that uses the isolate's module ``fs``; its paths start at the flow's folder."""
 
-    def __init__(self, config: Function, ctx: Context) -> None:
+    def __init__(self, config: Function, ctx: Context, *, twin_of: TwinOf) -> None:
         """Load the code."""
         paths = quoted_paths(config.func + config.initialize)
         self._folder = folder_of(ctx.service).for_code(paths)
-        super().__init__(config, ctx)
+        super().__init__(config, ctx, twin_of=twin_of)
 
     def _call(self, run: list[JavaScriptFunction], text: bytes, *, settle: bool = False) -> None:
         with self._folder.entered():

@@ -14,6 +14,7 @@ from vgd_kernel.nodes.function._javascript.operators import UNCERTAIN
 from vgd_kernel.nodes.function._javascript.translation import Body, Translation, translated
 
 if TYPE_CHECKING:
+    from vgd_kernel.nodes.function._javascript.companion import TwinOf
     from vgd_kernel.nodes.function.function import Function
 
 _CLOCKS = frozenset({"perf_hooks", "node:perf_hooks"})
@@ -70,8 +71,9 @@ class SimpleFunction(JavaScriptFunction):
     messages after that one; the translation takes over when nothing is left to do there.
     """
 
-    def __init__(self, config: Function, ctx: Context, simple: Simple) -> None:
+    def __init__(self, config: Function, ctx: Context, simple: Simple, *, twin_of: TwinOf) -> None:
         """Take the code and its translation; the isolate is left alone."""
+        self._twin_of = twin_of
         self._config = config
         self._ctx = platform(ctx)
         self._is_loaded = False
@@ -93,7 +95,7 @@ class SimpleFunction(JavaScriptFunction):
     def _load(self) -> None:
         if not self._is_loaded:
             self._is_loaded = True
-            super().__init__(self._config, self._ctx)
+            super().__init__(self._config, self._ctx, twin_of=self._twin_of)
 
     def _leave(self) -> None:
         """Let V8 go on; what the own context values hold may have changed since it was told."""

@@ -1,0 +1,69 @@
+"""What a server and a Dask worker exchange about the run of a job."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Any
+
+from vgd_kernel._moved_modules import pickled_as
+
+_ADDRESS = "vgd_kernel.services.schedule.running.on_worker"
+
+
+CAPABILITY = "job-runs"
+"""Of a worker that has typed due times, the grace period, output limits, and fails on left-out
+nodes."""
+
+
+@pickled_as(_ADDRESS)
+@dataclass(frozen=True, slots=True)
+class Order:
+    """What a worker is to run.
+
+    Attributes:
+        run: Id of the run.
+        target: Path of the notebook or the flow on the server.
+        text: What stands in it.
+        folder: Folder of the run on the server.
+        parameters: Values of its parameters.
+        resume: Id of the run that it goes on with, where the worker sees that one's folder.
+        kernel: Name of the kernel that runs a notebook; empty: the one that it names.
+        environment: Variables of the run that a worker cannot know: the server, the due time.
+        traceparent: The trace that it belongs to, if any.
+    """
+
+    run: str
+    target: str
+    text: bytes
+    folder: str
+    parameters: dict[str, Any]
+    resume: str | None = None
+    kernel: str = ""
+    environment: dict[str, str] = field(default_factory=dict, repr=False)
+    traceparent: str = ""
+
+
+@pickled_as(_ADDRESS)
+@dataclass(frozen=True, slots=True)
+class Delivery:
+    """What came of it.
+
+    Attributes:
+        results: What was recorded.
+        error: Why it failed, empty when it did not.
+        files: What it left in its folder, by path in it; empty where the server sees that folder.
+        is_current: True; a worker without `CAPABILITY` sends a delivery that lacks the attribute.
+    """
+
+    results: dict[str, Any] = field(default_factory=dict)
+    error: str = ""
+    files: dict[str, bytes] = field(default_factory=dict)
+    is_current: bool = True
+
+
+def topic_of(order: Order) -> str:
+    """Return the topic of Dask's events on which a worker logs ``started`` and ``ended``."""
+    return f"vgd-run-{order.run}"
+
+
+__all__ = ("CAPABILITY", "Delivery", "Order", "topic_of")
