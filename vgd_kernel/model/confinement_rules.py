@@ -1,8 +1,9 @@
 """Which nodes would reach past a sandbox, and so do not start under a confining policy.
 
 A type says so itself by a method ``oversteps(policy)``, which returns what the node would do, or an
-empty text. For the others the tables here decide. A type of another package that says nothing is
-refused: nobody knows what it does.
+empty text. A built-in type may declare `NodeSpec.reaches` instead. For a type of another package
+that does not count, because a subclass inherits the spec of code that it replaces. A type that says
+nothing is refused: nobody knows what it does.
 """
 
 from __future__ import annotations
@@ -15,41 +16,46 @@ from vgd_kernel.model.confinement import Policy, SandboxError
 from vgd_kernel.model.errors import NodeConfigError, Problem
 from vgd_kernel.model.function_node import FunctionNode
 from vgd_kernel.model.guests import Guest
-from vgd_kernel.model.node import Node
-from vgd_kernel.model.registry import Registry, installed
+from vgd_kernel.model.node import Node, NodeSpec
+from vgd_kernel.model.registry import Registry, builtin_packages, installed
 from vgd_kernel.model.type_names import BUILTIN_PREFIX, builtin_type, qualified_name
 
-_FILES, _NETWORK = "uses files of the machine", "opens connections or ports"
-
-ALWAYS = {
-    "exec": "starts commands",
-    "notebook": "runs a notebook",
-    "job": "starts jobs",
-    "mcp server": "starts a command or opens connections",
-    **dict.fromkeys(("embedding model", "rerank"), "loads a model from a folder or the network"),
-    **dict.fromkeys(("file", "file in", "watch", "load", "tls-config"), _FILES),
-    **dict.fromkeys(
-        (
-            "a2a agent", "call", "chat model", "endpoint", "http request", "influxdb",
-            "libp2p-peer", "mqtt-broker", "tcp in", "tcp out", "tcp request", "udp in", "udp out",
-            "websocket-client",
-        ),
-        _NETWORK,
-    ),
-}  # fmt: skip
-"""Type to what it does. Nodes that connect through a config node are idle without it."""
-
-WITH_FIELD = {
-    **dict.fromkeys(("cache", "chat in", "evaluate", "outbox", "vector store"), ("file", _FILES)),
-    "offer": ("push_hosts", _NETWORK),
+_PHRASES = {
+    "": "does not declare what it reaches",
+    "nothing": "",
+    "files": "uses files of the machine",
+    "network": "opens connections or ports",
 }
-"""Type to a field, and what it does when that is filled in."""
+
+ALWAYS: Mapping[str, str]
+"""Built-in type to what it does; derived from the specs on access."""
+
+WITH_FIELD: Mapping[str, tuple[str, str]]
+"""Built-in type to a field, and what it does when that is filled in; derived likewise."""
+
+
+def __getattr__(name: str) -> Mapping[str, object]:
+    """Build `ALWAYS` or `WITH_FIELD`, which imports every built-in type."""
+    if name not in ("ALWAYS", "WITH_FIELD"):
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    table: dict[str, object] = {}
+    for cls in builtin_packages().classes.values():
+        spec = cls.spec
+        if name == "WITH_FIELD" and spec.reaches_if in cls.model_fields:
+            table[spec.type] = spec.reaches_if, _phrase(spec)
+        elif name == "ALWAYS" and spec.reaches not in ("", "nothing") and not spec.reaches_if:
+            table[spec.type] = _phrase(spec)
+    return table
+
+
+def _phrase(spec: NodeSpec) -> str:
+    return _PHRASES.get(spec.reaches, spec.reaches)
 
 
 def overstep_of(node: Node, policy: Policy) -> str:
     """Return how a node would reach past the sandbox; empty when it would not."""
     config: Any = node
-    type_name, cls = node.spec.type, type(node)
+    spec, cls = node.spec, type(node)
     if issubclass(cls, Guest):
         return "is a community node, whose code has the rights of the process"
     if issubclass(cls, FunctionNode):
@@ -58,12 +64,7 @@ def overstep_of(node: Node, policy: Policy) -> str:
         return str(config.oversteps(policy))
     if not cls.__module__.startswith("vgd_kernel."):
         return f"is of the package {cls.__module__.partition('.')[0]}, whose code is not confined"
-    if type_name == "langgraph" and config.source != "drawn":
-        return "runs a graph that is written in Python (a drawn one is confined step by step)"
-    if type_name == "fitness" and (config.measure, config.language) == ("value", "python"):
-        return "evaluates Python in the flow's process (JSONata is allowed)"
-    field, overstep = WITH_FIELD.get(type_name, ("", ""))
-    return overstep if field and getattr(node, field) else ALWAYS.get(type_name, "")
+    return "" if spec.reaches_if and not getattr(node, spec.reaches_if) else _phrase(spec)
 
 
 def _allowed_as(cls: type[Node]) -> str:

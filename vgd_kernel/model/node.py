@@ -136,6 +136,16 @@ class NodeSpec:
             function have a field for it; a class hands its work to `HeavyWork` in `start`.
         tags: More words to find it by.
         form: How the form shows the fields, see `form`.
+        reaches: What a built-in type reaches outside a sandbox: ``nothing``, ``files``,
+            ``network``, or a phrase that completes "this node ...", such as ``starts commands``.
+            A confined flow refuses all but ``nothing``, also a type that declares nothing. A node
+            that connects only through a config node reaches nothing itself. A method
+            ``oversteps(policy)`` takes precedence, and is the only way for a package's type.
+        reaches_if: Name of a field or property; while it is false, the node reaches nothing.
+        shares: What nodes of a built-in type share in memory beyond what their entries show, which
+            decides whether ``vgd serve --processes`` may run them in another process: ``nothing``;
+            ``settings``, for a config node of which each process can have a copy; ``sockets``, with
+            all TCP and UDP nodes; or ``anything``.
     """
 
     type: str
@@ -166,6 +176,9 @@ class NodeSpec:
     run_in: RunIn = "loop"
     tags: tuple[str, ...] = ()
     form: Form = field(default_factory=dict)
+    reaches: str = ""
+    reaches_if: str = ""
+    shares: Literal["nothing", "settings", "sockets", "anything"] = "anything"
 
     def count_outputs(self, raw: Mapping[str, Any]) -> int:
         """Return the number of output ports of an entry of this type."""

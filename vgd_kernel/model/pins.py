@@ -66,6 +66,7 @@ class Pinned(Node):
         category="common",
         color="#DDDDDD",
         icon="pin",
+        reaches="nothing",
         outputs=OutputsFrom("outputs"),
     )
 

@@ -51,7 +51,12 @@ class _Collector(Node):
     """Takes what the node under test sends."""
 
     spec = NodeSpec(
-        type="vgd-test-collector", category="test", color="#DDDDDD", icon="debug", outputs=0
+        type="vgd-test-collector",
+        category="test",
+        color="#DDDDDD",
+        icon="debug",
+        reaches="nothing",
+        outputs=0,
     )
 
     def start(self, ctx: Context) -> Receive:

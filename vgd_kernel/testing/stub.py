@@ -22,7 +22,9 @@ class Stub(Node):
     message as it came.
     """
 
-    spec = NodeSpec(type="vgd-test-stub", category="test", color="#DDDDDD", icon="debug")
+    spec = NodeSpec(
+        type="vgd-test-stub", category="test", color="#DDDDDD", icon="debug", reaches="nothing"
+    )
 
     answers: list[Message] = Field(default_factory=list)
 

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from vgd_kernel import Flow
 from vgd_kernel.features.ai.nodes._signatures import declared, signature_of
 from vgd_kernel.model import installed
 from vgd_kernel.model.confinement import TRUSTED, Policy
-from vgd_kernel.model.confinement_rules import ALWAYS, WITH_FIELD
+from vgd_kernel.model.confinement_rules import ALWAYS, WITH_FIELD, overstep_of
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.nodes.function.python import Python
 from vgd_kernel.services.confinement.config import PLACES
 from vgd_kernel.services.confinement.entries import asked_by, confined
@@ -51,10 +54,25 @@ def test_an_imported_flow_gets_one_sandbox_node(tmp_path, monkeypatch) -> None:
     assert [entry["type"] for entry in loaded.entries()].count("sandbox") == 1
 
 
-def test_the_rules_name_types_and_fields_that_exist() -> None:
-    classes = installed().classes
-    assert ALWAYS.keys() <= classes.keys()
-    assert all(field in classes[name].model_fields for name, (field, _) in WITH_FIELD.items())
+def test_every_builtin_type_declares_what_it_reaches() -> None:
+    for cls in filter(builtin_type, installed().classes.values()):
+        condition = cls.spec.reaches_if
+        assert cls.spec.reaches or hasattr(cls, "oversteps"), cls
+        assert not condition or condition in cls.model_fields or hasattr(cls, condition), cls
+    assert ALWAYS["exec"] == "starts commands"
+    assert WITH_FIELD["cache"] == ("file", "uses files of the machine")
+
+
+def test_a_builtin_type_that_declares_nothing_is_refused(monkeypatch) -> None:
+    assert not overstep_of(Python(), Policy(confined=True))
+    monkeypatch.setattr(Python, "spec", replace(Python.spec, reaches=""))
+    assert overstep_of(Python(), Policy(confined=True)) == "does not declare what it reaches"
+
+
+def test_a_package_does_not_inherit_the_declaration_of_a_builtin_type() -> None:
+    class Derived(Python): ...
+
+    assert "whose code is not confined" in overstep_of(Derived(), Policy(confined=True))
 
 
 def test_the_parameters_of_a_confined_tool_are_read_without_running_its_code(tmp_path) -> None:

@@ -33,6 +33,8 @@ class Catch(Node):
         category="common",
         color="#E49191",
         icon="catch",
+        reaches="nothing",
+        shares="nothing",
         inputs=0,
         hears="error",
         tags=("error", "exception", "failure"),

@@ -17,6 +17,7 @@ class Comment(Node):
         category="common",
         color="#FFFFFF",
         icon="comment",
+        reaches="nothing",
         inputs=0,
         outputs=0,
         tags=("note", "text", "documentation"),

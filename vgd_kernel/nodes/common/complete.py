@@ -22,6 +22,8 @@ class Complete(Node):
         category="common",
         color="#C0EDC0",
         icon="complete",
+        reaches="nothing",
+        shares="nothing",
         inputs=0,
         hears="complete",
         tags=("done", "finished", "after"),

@@ -59,6 +59,8 @@ class Debug(Node):
         category="common",
         color="#87A980",
         icon="debug",
+        reaches="nothing",
+        shares="nothing",
         outputs=0,
         button="toggle",
         align_right=True,

@@ -31,6 +31,8 @@ class GlobalConfig(Node):
         category="common",
         color="#DDDDDD",
         icon="globe",
+        reaches="nothing",
+        shares="settings",
         inputs=0,
         outputs=0,
         config=True,

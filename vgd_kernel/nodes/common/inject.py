@@ -103,6 +103,8 @@ class Inject(Node):
         category="common",
         color="#A6BBCF",
         icon="inject",
+        reaches="nothing",
+        shares="nothing",
         tags=("start", "timer", "interval", "cron", "button", "source"),
         inputs=0,
         button="press",

@@ -20,6 +20,8 @@ class Junction(Node):
         category="common",
         color="#D9D9D9",
         icon="junction",
+        reaches="nothing",
+        shares="nothing",
         passes_through=True,
         tags=("wire", "fan", "route"),
     )

@@ -45,6 +45,8 @@ class LinkCall(Node):
         category="common",
         color="#DDDDDD",
         icon="link",
+        reaches="nothing",
+        shares="nothing",
         tags=("subroutine", "function", "return", "tab"),
         form={
             "linkType": hint(

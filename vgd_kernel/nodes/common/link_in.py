@@ -19,6 +19,8 @@ class LinkIn(Node):
         category="common",
         color="#DDDDDD",
         icon="link",
+        reaches="nothing",
+        shares="nothing",
         inputs=0,
         passes_through=True,
         tags=("wire", "tab", "jump"),

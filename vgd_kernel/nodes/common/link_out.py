@@ -25,6 +25,8 @@ class LinkOut(Node):
         category="common",
         color="#DDDDDD",
         icon="link",
+        reaches="nothing",
+        shares="nothing",
         outputs=0,
         align_right=True,
         passes_through=True,

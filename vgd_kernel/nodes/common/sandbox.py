@@ -50,6 +50,8 @@ class Sandbox(Node):
         category="common",
         color="#DDDDDD",
         icon="lock",
+        reaches="nothing",
+        shares="settings",
         inputs=0,
         outputs=0,
         config=True,

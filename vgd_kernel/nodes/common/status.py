@@ -22,6 +22,8 @@ class Status(Node):
         category="common",
         color="#94C1D0",
         icon="status",
+        reaches="nothing",
+        shares="nothing",
         inputs=0,
         hears="status",
         tags=("state", "watch"),

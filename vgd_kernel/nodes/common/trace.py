@@ -32,6 +32,7 @@ class Trace(Node):
         category="common",
         color="#C7E9C0",
         icon="path",
+        reaches="nothing",
         passes_through=True,
         tags=("opentelemetry", "span", "follow", "latency", "sample"),
         labels=(Label("{condition}"),),

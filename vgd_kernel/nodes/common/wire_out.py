@@ -20,6 +20,7 @@ class WireOutNode(Node):
         category="common",
         color="#DDDDDD",
         icon="link",
+        reaches="nothing",
         outputs=0,
         hidden=True,
     )

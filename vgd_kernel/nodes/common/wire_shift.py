@@ -16,7 +16,12 @@ class WireShiftNode(Node):
     """
 
     spec = NodeSpec(
-        type="wire shift", category="common", color="#DDDDDD", icon="switch", hidden=True
+        type="wire shift",
+        category="common",
+        color="#DDDDDD",
+        icon="switch",
+        reaches="nothing",
+        hidden=True,
     )
     drains: ClassVar[bool] = True
 

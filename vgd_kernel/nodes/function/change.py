@@ -157,6 +157,8 @@ class Change(Node):
         category="function",
         color="#E2D96E",
         icon="change",
+        reaches="nothing",
+        shares="nothing",
         forwards=True,
         tags=("set", "replace", "delete", "move", "property"),
         form={

@@ -81,6 +81,8 @@ class Delay(Node):
         category="function",
         color="#E6E0F8",
         icon="delay",
+        reaches="nothing",
+        shares="nothing",
         outputs=OutputsFrom("outputs"),
         keeps=True,
         tags=("wait", "pause", "rate", "limit", "throttle", "queue"),

@@ -71,6 +71,8 @@ class Exec(Node):
         category="function",
         color="#E9967A",
         icon="exec",
+        reaches="starts commands",
+        shares="nothing",
         outputs=3,
         output_labels=("stdout", "stderr", "return code"),
         tags=("command", "shell", "process", "spawn", "bash"),

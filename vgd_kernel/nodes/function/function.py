@@ -77,6 +77,8 @@ class Function(Node):
         category="function",
         color="#FDD0A2",
         icon="function",
+        reaches="nothing",
+        shares="nothing",
         outputs=OutputsFrom("outputs"),
         tags=("code", "javascript", "typescript", "python", "script"),
         form={

@@ -69,6 +69,8 @@ class Python(Node):
         category="function",
         color="#FFD986",
         icon="python",
+        reaches="nothing",
+        shares="nothing",
         outputs=OutputsFrom("outputs"),
         tags=("code", "script", "function"),
     )

@@ -34,6 +34,8 @@ class Range(Node):
         category="function",
         color="#E2D96E",
         icon="range",
+        reaches="nothing",
+        shares="nothing",
         accepts={"=property": ("number", "string", "boolean", "array")},
         gives={"=property": ("number",)},
         keeps=True,

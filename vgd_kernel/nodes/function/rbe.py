@@ -55,6 +55,8 @@ class Rbe(Node):
         category="function",
         color="#E2D96E",
         icon="filter",
+        reaches="nothing",
+        shares="nothing",
         label="filter",
         keeps=True,
         tags=("deadband", "narrowband", "change", "report by exception", "block"),

@@ -144,6 +144,8 @@ class Switch(Node):
         category="function",
         color="#E2D96E",
         icon="switch",
+        reaches="nothing",
+        shares="nothing",
         outputs=OutputsFrom("rules", by="length"),
         keeps=True,
         tags=("if", "case", "route", "condition"),

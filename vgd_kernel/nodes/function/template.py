@@ -54,6 +54,8 @@ class Template(Node):
         category="function",
         color="#F3B567",
         icon="template",
+        reaches="nothing",
+        shares="nothing",
         forwards=True,
         gives={"=field": ByField("output", {"str": ("string",)})},
         keeps=True,

@@ -69,6 +69,8 @@ class Trigger(Node):
         category="function",
         color="#E6E0F8",
         icon="trigger",
+        reaches="nothing",
+        shares="nothing",
         outputs=OutputsFrom("outputs"),
         tags=("timeout", "watchdog", "debounce", "timer", "later"),
         form={

@@ -43,6 +43,8 @@ class HttpIn(Node):
         category="network",
         color="#E7E7AE",
         icon="globe",
+        reaches="nothing",
+        shares="nothing",
         inputs=0,
         gives={"payload": ByField("method", {"get": ("object",)})},
         tags=("server", "rest", "api", "webhook", "request"),

@@ -27,6 +27,8 @@ class HttpProxy(NodeWithCredentials):
         category="network",
         color="#C0C0C0",
         icon="gear",
+        reaches="nothing",
+        shares="settings",
         inputs=0,
         outputs=0,
         config=True,

@@ -83,6 +83,8 @@ class HttpRequestNode(NodeWithCredentials):
         category="network",
         color="#E7E7AE",
         icon="globe",
+        reaches="network",
+        shares="nothing",
         gives={"payload": ByField("ret", {"txt": ("string",), "bin": ("buffer",)})},
         tags=("client", "rest", "api", "fetch", "curl", "get", "post"),
         form={

@@ -62,6 +62,8 @@ class HttpResponseNode(Node):
         category="network",
         color="#E7E7AE",
         icon="globe",
+        reaches="nothing",
+        shares="nothing",
         outputs=0,
         align_right=True,
         tags=("server", "rest", "api", "answer"),

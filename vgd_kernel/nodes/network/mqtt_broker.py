@@ -57,6 +57,8 @@ class MqttBroker(NodeWithCredentials):
         category="network",
         color="#D8BFD8",
         icon="gear",
+        reaches="network",
+        shares="nothing",
         inputs=0,
         outputs=0,
         config=True,

@@ -51,6 +51,8 @@ class MqttIn(Node):
         category="network",
         color="#D8BFD8",
         icon="bolt",
+        reaches="nothing",
+        shares="nothing",
         gives={
             "payload": ByField(
                 "datatype", {"utf8": ("string",), "buffer": ("buffer",), "base64": ("string",)}

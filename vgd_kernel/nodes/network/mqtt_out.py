@@ -58,6 +58,8 @@ class MqttOut(Node):
         category="network",
         color="#D8BFD8",
         icon="bolt",
+        reaches="nothing",
+        shares="nothing",
         outputs=0,
         align_right=True,
         tags=("publish", "iot", "mosquitto"),

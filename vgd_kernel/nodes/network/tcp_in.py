@@ -49,6 +49,8 @@ class TcpIn(Node):
         category="network",
         color="#C0C0C0",
         icon="link",
+        reaches="network",
+        shares="sockets",
         inputs=0,
         gives={
             "payload": ByField(

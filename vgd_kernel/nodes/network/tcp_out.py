@@ -47,6 +47,8 @@ class TcpOut(Node):
         category="network",
         color="#C0C0C0",
         icon="link",
+        reaches="network",
+        shares="sockets",
         outputs=0,
         align_right=True,
         tags=("socket", "server", "client"),

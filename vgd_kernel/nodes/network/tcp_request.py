@@ -61,6 +61,8 @@ class TcpRequest(Node):
         category="network",
         color="#C0C0C0",
         icon="link",
+        reaches="network",
+        shares="nothing",
         tags=("socket", "client"),
         form={
             "server": hint(),

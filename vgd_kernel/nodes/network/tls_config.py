@@ -42,6 +42,8 @@ class TlsConfig(NodeWithCredentials):
         category="network",
         color="#C0C0C0",
         icon="gear",
+        reaches="files",
+        shares="settings",
         inputs=0,
         outputs=0,
         config=True,

@@ -32,6 +32,8 @@ class UdpIn(Node):
         category="network",
         color="#C0C0C0",
         icon="link",
+        reaches="network",
+        shares="sockets",
         inputs=0,
         gives={
             "payload": ByField(

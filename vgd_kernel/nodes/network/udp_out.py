@@ -33,6 +33,8 @@ class UdpOut(Node):
         category="network",
         color="#C0C0C0",
         icon="link",
+        reaches="network",
+        shares="sockets",
         outputs=0,
         align_right=True,
         tags=("datagram", "multicast", "broadcast", "socket"),

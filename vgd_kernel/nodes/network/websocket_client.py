@@ -29,6 +29,8 @@ class WebsocketClient(Node):
         category="network",
         color="#D7D7A0",
         icon="gear",
+        reaches="network",
+        shares="nothing",
         inputs=0,
         outputs=0,
         config=True,

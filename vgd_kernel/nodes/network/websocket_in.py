@@ -20,6 +20,8 @@ class WebsocketIn(Node):
         category="network",
         color="#D7D7A0",
         icon="globe",
+        reaches="nothing",
+        shares="nothing",
         inputs=0,
         tags=("socket", "ws", "server", "client"),
         form=WEBSOCKET_NODE,

@@ -26,6 +26,8 @@ class WebsocketListener(Node):
         category="network",
         color="#D7D7A0",
         icon="gear",
+        reaches="nothing",
+        shares="nothing",
         inputs=0,
         outputs=0,
         config=True,

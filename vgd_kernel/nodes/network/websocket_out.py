@@ -25,6 +25,8 @@ class WebsocketOut(Node):
         category="network",
         color="#D7D7A0",
         icon="globe",
+        reaches="nothing",
+        shares="nothing",
         outputs=0,
         align_right=True,
         tags=("socket", "ws", "server", "client"),

@@ -45,6 +45,8 @@ class Csv(Node):
         category="parser",
         color="#DEBD5C",
         icon="table",
+        reaches="nothing",
+        shares="nothing",
         accepts={"payload": ("string", "object", "array", "buffer", "table", "null")},
         tags=("comma", "separated", "parse", "table", "columns"),
         form={

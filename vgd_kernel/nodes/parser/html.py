@@ -46,6 +46,8 @@ class Html(Node):
         category="parser",
         color="#DEBD5C",
         icon="file",
+        reaches="nothing",
+        shares="nothing",
         accepts={"=property": ("string", "buffer", "object", "array")},
         tags=("scrape", "css", "select", "web", "parse"),
         form={

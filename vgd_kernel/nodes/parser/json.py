@@ -46,6 +46,8 @@ class Json(Node):
         category="parser",
         color="#DEBD5C",
         icon="file",
+        reaches="nothing",
+        shares="nothing",
         gives={"=property": ByField("action", {"str": ("string",)})},
         keeps=True,
         tags=("parse", "text", "convert", "schema", "validate"),

@@ -71,6 +71,8 @@ class Xml(Node):
         category="parser",
         color="#DEBD5C",
         icon="file",
+        reaches="nothing",
+        shares="nothing",
         accepts={"=property": ("string", "object", "array")},
         tags=("parse", "text", "convert"),
         form={"property": hint("Property msg.")},

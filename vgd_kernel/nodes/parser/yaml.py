@@ -30,6 +30,8 @@ class Yaml(Node):
         category="parser",
         color="#DEBD5C",
         icon="file",
+        reaches="nothing",
+        shares="nothing",
         accepts={"=property": ("string", "object", "array", "table")},
         tags=("parse", "text", "convert"),
         form={"property": hint("Property msg.")},

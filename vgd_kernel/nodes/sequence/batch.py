@@ -50,6 +50,8 @@ class Batch(Node):
         category="sequence",
         color="#E2D96E",
         icon="batch",
+        reaches="nothing",
+        shares="nothing",
         tags=("group", "window", "interval", "concatenate", "sequence"),
         form={
             "mode": hint(

@@ -66,6 +66,8 @@ class Join(Node):
         category="sequence",
         color="#E2D96E",
         icon="join",
+        reaches="nothing",
+        shares="nothing",
         tags=("combine", "merge", "collect", "reduce", "sequence"),
         form={
             "mode": hint(

@@ -50,6 +50,8 @@ class Sort(Node):
         category="sequence",
         color="#E2D96E",
         icon="sort",
+        reaches="nothing",
+        shares="nothing",
         tags=("order", "array", "sequence", "ascending"),
         form={
             "targetType": hint(

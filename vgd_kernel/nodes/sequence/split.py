@@ -63,6 +63,8 @@ class Split(Node):
         category="sequence",
         color="#E2D96E",
         icon="split",
+        reaches="nothing",
+        shares="nothing",
         accepts={"=property": ("string", "buffer", "object", "array", "table")},
         tags=("array", "lines", "parts", "sequence"),
         form={

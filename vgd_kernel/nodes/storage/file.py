@@ -71,6 +71,8 @@ class File(Node):
         category="storage",
         color="#DEB887",
         icon="file",
+        reaches="files",
+        shares="nothing",
         label="write file",
         tags=("save", "append", "delete", "disk", "log"),
         form={

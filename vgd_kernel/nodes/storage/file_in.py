@@ -52,6 +52,8 @@ class FileIn(Node):
         category="storage",
         color="#DEB887",
         icon="file",
+        reaches="files",
+        shares="nothing",
         label="read file",
         tags=("load", "lines", "stream", "disk"),
         form={

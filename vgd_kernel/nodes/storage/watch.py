@@ -45,6 +45,8 @@ class Watch(Node):
         category="storage",
         color="#DEB887",
         icon="file",
+        reaches="files",
+        shares="nothing",
         inputs=0,
         tags=("file", "folder", "change", "notify"),
         labels=(Label("{files}"),),

@@ -5,8 +5,6 @@ from collections import Counter
 import pytest
 
 from vgd_kernel.features.nodered.processes.planner import MAIN, plan_processes
-from vgd_kernel.features.nodered.processes.reach import MOVABLE_TYPES
-from vgd_kernel.model import installed
 
 
 def node(tab, type, id="", **fields):
@@ -23,10 +21,6 @@ def flows(*more, tabs="ab"):
 BROKER = {"id": "broker", "type": "mqtt-broker", "name": "plant"}
 SUBFLOW = {"id": "sub", "type": "subflow", "name": "Sub"}
 LIBS = [{"var": "os", "module": "os"}]
-
-
-def test_the_movable_types_exist():
-    assert MOVABLE_TYPES - set(installed().classes) == {"group", "subflow", "tab"}
 
 
 @pytest.mark.parametrize(

@@ -40,6 +40,7 @@ class A2aAgent(TargetConfig):
         category="agents",
         color=COLOR,
         icon="robot",
+        reaches="network",
         inputs=0,
         outputs=0,
         config=True,

@@ -67,6 +67,7 @@ class A2aSend(CallingNode):
         category="agents",
         color=COLOR,
         icon="robot",
+        reaches="nothing",
         outputs=2,
         output_labels=("answer", "needs input"),
         modules=("a2a", "httpx2"),

@@ -45,6 +45,7 @@ class AskTheCaller(Node):
         category="agents",
         color=COLOR,
         icon="person",
+        reaches="nothing",
         keeps=True,
         tags=("mcp", "a2a", "elicitation", "sampling", "roots", "input required"),
         form={

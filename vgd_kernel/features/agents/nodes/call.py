@@ -53,6 +53,7 @@ class CallNode(CallingNode):
         category="agents",
         color=COLOR,
         icon="plug",
+        reaches="network",
         labels=(Label("{address}"),),
         tags=("router", "http", "mqtt", "mcp", "a2a", "retry", "circuit breaker", "dead letter"),
         form={

@@ -31,6 +31,7 @@ class Endpoint(TargetConfig):
         category="agents",
         color=COLOR,
         icon="plug",
+        reaches="network",
         inputs=0,
         outputs=0,
         config=True,

@@ -32,6 +32,7 @@ class McpPrompt(CallingNode):
         category="agents",
         color=COLOR,
         icon="chat",
+        reaches="nothing",
         modules=_mcp.MODULES,
         extra=_mcp.EXTRA,
         labels=(Label("{prompt}"),),

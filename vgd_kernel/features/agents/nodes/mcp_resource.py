@@ -37,6 +37,7 @@ class McpResource(CallingNode):
         category="agents",
         color=COLOR,
         icon="document",
+        reaches="nothing",
         modules=_mcp.MODULES,
         extra=_mcp.EXTRA,
         labels=(Label("{uri}"),),

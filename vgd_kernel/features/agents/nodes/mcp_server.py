@@ -54,6 +54,7 @@ class McpServer(TargetConfig):
         category="agents",
         color=COLOR,
         icon="plug",
+        reaches="starts a command or opens connections",
         inputs=0,
         outputs=0,
         config=True,

@@ -41,6 +41,7 @@ class McpTool(CallingNode):
         category="agents",
         color=COLOR,
         icon="tool",
+        reaches="nothing",
         modules=_mcp.MODULES,
         extra=_mcp.EXTRA,
         labels=(Label("{tool}"),),

@@ -47,6 +47,8 @@ class Offer(NodeWithCredentials):
         category="agents",
         color=COLOR,
         icon="plug",
+        reaches="network",
+        reaches_if="push_hosts",
         inputs=0,
         outputs=0,
         keeps=True,

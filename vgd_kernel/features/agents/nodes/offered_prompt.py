@@ -29,6 +29,7 @@ class OfferedPrompt(Node):
         category="agents",
         color=COLOR,
         icon="chat",
+        reaches="nothing",
         inputs=0,
         tags=("mcp", "publish"),
         form={"description": {}, "parameters": {}, **rows_form("parameters")},

@@ -29,6 +29,7 @@ class OfferedResource(Node):
         category="agents",
         color=COLOR,
         icon="document",
+        reaches="nothing",
         inputs=0,
         labels=(Label("{uri}"),),
         tags=("mcp", "publish"),

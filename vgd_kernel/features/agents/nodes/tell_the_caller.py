@@ -31,6 +31,7 @@ class TellTheCaller(Node):
         category="agents",
         color=COLOR,
         icon="chat",
+        reaches="nothing",
         passes_through=True,
         tags=("mcp", "a2a", "progress", "notification", "stream"),
         form={

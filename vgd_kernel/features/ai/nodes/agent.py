@@ -68,6 +68,7 @@ class Agent(NodeWithCredentials):
         category="ai",
         color=COLOR,
         icon="robot",
+        reaches="nothing",
         gives={"payload": ("string",)},
         modules=("langchain",),
         extra="ai",

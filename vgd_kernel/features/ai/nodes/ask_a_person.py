@@ -39,6 +39,7 @@ class AskAPerson(NodeWithCredentials):
         category="ai",
         color="#F4C7A1",
         icon="person",
+        reaches="nothing",
         keeps=True,
         tags=("human", "approve", "approval", "interrupt", "review", "wait"),
         form={"question": hint(), "options": hint(widget="texts")},

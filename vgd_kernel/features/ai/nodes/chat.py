@@ -38,6 +38,7 @@ class Chat(Node):
         category="ai",
         color=COLOR,
         icon="chat",
+        reaches="nothing",
         gives={"payload": ("string",)},
         modules=("langchain",),
         extra="ai",

@@ -46,6 +46,8 @@ class ChatIn(Node):
         category="ai",
         color="#B9DDF2",
         icon="chat",
+        reaches="files",
+        reaches_if="file",
         inputs=0,
         gives={"payload": ("string",)},
         labels=(Label("chat in {page}"),),

@@ -45,6 +45,7 @@ class ChatModel(NodeWithCredentials):
         category="ai",
         color=COLOR,
         icon="robot",
+        reaches="network",
         inputs=0,
         outputs=0,
         config=True,

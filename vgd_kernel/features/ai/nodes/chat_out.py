@@ -27,6 +27,7 @@ class ChatOut(Node):
         category="ai",
         color="#B9DDF2",
         icon="chat",
+        reaches="nothing",
         outputs=0,
         align_right=True,
         tags=("chat output", "reply", "respond", "conversation"),

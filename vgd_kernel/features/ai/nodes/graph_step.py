@@ -19,6 +19,7 @@ class GraphStep(Node):
         category="ai",
         color="#DDDDDD",
         icon="graph",
+        reaches="nothing",
         hears="complete",
         hidden=True,
     )

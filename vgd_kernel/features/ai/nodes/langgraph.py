@@ -60,6 +60,8 @@ class LangGraph(NodeWithCredentials):
         category="ai",
         color="#B8D8C8",
         icon="graph",
+        reaches="runs a graph that is written in Python (a drawn one is confined step by step)",
+        reaches_if="_is_written",
         labels=(Label("{graph}", when={"source": ("import",)}),),
         modules=("langgraph",),
         extra="ai",
@@ -102,6 +104,10 @@ class LangGraph(NodeWithCredentials):
             except SyntaxError as error:
                 raise ValueError(f"code: {error.msg} in line {error.lineno}.") from None
         return self
+
+    @property
+    def _is_written(self) -> bool:
+        return self.source != "drawn"
 
     def start(self, ctx: Context) -> Receive:
         """Take up the threads of before."""

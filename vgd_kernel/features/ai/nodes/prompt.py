@@ -29,6 +29,7 @@ class Prompt(Node):
         category="ai",
         color=COLOR,
         icon="template",
+        reaches="nothing",
         gives={"payload": ("string",)},
         keeps=True,
         tags=("llm", "template", "system", "mustache"),

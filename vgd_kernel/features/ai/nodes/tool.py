@@ -51,6 +51,7 @@ class Tool(Node):
         category="ai",
         color=COLOR,
         icon="tool",
+        reaches="nothing",
         inputs=0,
         tags=("function calling", "agent", "llm"),
         form={

@@ -50,6 +50,8 @@ class Fitness(Node):
         category="common",
         color="#A6BBCF",
         icon="gauge",
+        reaches="evaluates Python in the flow's process (JSONata is allowed)",
+        reaches_if="_evaluates_python",
         labels=(Label("fitness: {measure}"),),
         keeps=True,
         forwards=True,
@@ -114,6 +116,10 @@ class Fitness(Node):
         except ValueError:
             return None
         return number if math.isfinite(number) else None
+
+    @property
+    def _evaluates_python(self) -> bool:
+        return (self.measure, self.language) == ("value", "python")
 
     def start(self, ctx: Context) -> Receive:
         """Add the value of each message to the node's totals."""

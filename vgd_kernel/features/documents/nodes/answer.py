@@ -55,6 +55,7 @@ class Answer(Node):
         category="documents",
         color=COLOR,
         icon="chat",
+        reaches="nothing",
         tags=("rag", "question", "citations", "sources", "llm", "qa"),
     )
 

@@ -34,6 +34,7 @@ class Chunk(Node):
         category="documents",
         color=COLOR,
         icon="split",
+        reaches="nothing",
         tags=("rag", "text splitter", "passages"),
         form={"size": hint(half=True), "overlap": hint(half=True)},
     )

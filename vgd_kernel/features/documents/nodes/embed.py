@@ -26,6 +26,7 @@ class Embed(Node):
         category="documents",
         color=COLOR,
         icon="vector",
+        reaches="nothing",
         modules=MODEL_MODULES,
         extra="vectors",
         tags=("rag", "embeddings", "vector", "onnx", "minilm", "similarity"),

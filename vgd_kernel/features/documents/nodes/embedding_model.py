@@ -42,6 +42,7 @@ class EmbeddingModel(NodeWithCredentials):
         category="documents",
         color=COLOR,
         icon="vector",
+        reaches="loads a model from a folder or the network",
         inputs=0,
         outputs=0,
         config=True,

@@ -81,6 +81,8 @@ class Evaluate(Node):
         category="documents",
         color=COLOR,
         icon="chart",
+        reaches="files",
+        reaches_if="file",
         displays=True,
         modules=STORE_MODULES,
         extra="vectors",

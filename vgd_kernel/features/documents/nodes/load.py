@@ -55,6 +55,7 @@ class Load(Node):
         category="documents",
         color=COLOR,
         icon="document",
+        reaches="files",
         labels=(Label("load {path}"),),
         modules=("pypdf", "docx", "openpyxl", "markdown_it", "charset_normalizer"),
         extra="vectors",

@@ -52,6 +52,7 @@ class Rerank(Node):
         category="documents",
         color=COLOR,
         icon="sort",
+        reaches="loads a model from a folder or the network",
         modules=MODEL_MODULES,
         extra="vectors",
         tags=("rag", "cross-encoder", "relevance", "rank"),

@@ -66,6 +66,7 @@ class Retrieve(Node):
         category="documents",
         color=COLOR,
         icon="filter",
+        reaches="nothing",
         labels=(Label("retrieve {collection}"),),
         modules=(*STORE_MODULES, *MODEL_MODULES),
         extra="vectors",

@@ -55,6 +55,8 @@ class VectorStore(Node):
         category="documents",
         color=COLOR,
         icon="database",
+        reaches="files",
+        reaches_if="file",
         labels=(Label("store {collection}"),),
         modules=(*STORE_MODULES, *MODEL_MODULES),
         extra="vectors",

@@ -55,6 +55,8 @@ class Cache(Node):
         category="storage",
         color="#DEB887",
         icon="history",
+        reaches="files",
+        reaches_if="file",
         outputs=2,
         output_labels=("answer", "not known: ask, and wire back"),
         tags=("ttl", "lru", "memoize", "remember", "edge", "disk"),

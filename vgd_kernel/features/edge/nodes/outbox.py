@@ -63,6 +63,8 @@ class Outbox(Node):
         category="storage",
         color="#DEB887",
         icon="envelope",
+        reaches="files",
+        reaches_if="file",
         hears="receipt",
         tags=("store and forward", "offline", "queue", "buffer", "retry", "edge", "disk"),
         form={

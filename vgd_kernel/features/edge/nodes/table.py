@@ -53,6 +53,7 @@ class Table(Node):
         category="storage",
         color="#DEB887",
         icon="database",
+        reaches="nothing",
         tags=("sqlite", "sql", "database", "rows", "edge", "offline", "sync"),
         labels=(Label("{action} {table}"),),
         form={

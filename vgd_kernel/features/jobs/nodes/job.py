@@ -35,6 +35,7 @@ class Job(Node):
         category="notebook",
         color="#F7C59F",
         icon="clock",
+        reaches="starts jobs",
         step=True,
         tags=("schedule", "run", "workflow", "step", "dag"),
         form={"job": hint(), **PARAMETERS_FORM},

@@ -42,6 +42,7 @@ class Notebook(Node):
         category="notebook",
         color="#F7C59F",
         icon="notebook",
+        reaches="runs a notebook",
         modules=("papermill",),
         step=True,
         tags=("papermill", "jupyter", "run", "parameters", "workflow", "step", "dag"),

@@ -50,6 +50,7 @@ class Libp2pDht(Node):
 
     spec = NodeSpec(
         type="libp2p dht", category="network", color=libp2p.COLOR, icon="search", outputs=2,
+        reaches="nothing",
         output_labels=("found or stored", "nothing"), tags=(*libp2p.TAGS, "kademlia", "lookup"),
         form={
             "peer": {},

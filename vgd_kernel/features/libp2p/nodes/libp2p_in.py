@@ -35,6 +35,7 @@ class Libp2pIn(Node):
 
     spec = NodeSpec(
         type="libp2p in", category="network", color=COLOR, icon="graph", inputs=0,
+        reaches="nothing",
         tags=(*TAGS, "stream", "protocol"), labels=(Label("{protocol}"),),
         form={"peer": {}, "protocol": {}, "framing": hint(labels=FRAMINGS), "datatype": DATATYPE},
     )  # fmt: skip

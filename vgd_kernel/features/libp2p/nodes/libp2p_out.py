@@ -43,6 +43,7 @@ class Libp2pOut(Node):
 
     spec = NodeSpec(
         type="libp2p out", category="network", color=libp2p.COLOR, icon="graph", align_right=True,
+        reaches="nothing",
         tags=(*libp2p.TAGS, "stream", "protocol", "request", "dial"),
         form={
             "peer": {},

@@ -37,7 +37,7 @@ class Libp2pPeer(NodeWithCredentials):
     """
 
     spec = NodeSpec(
-        type="libp2p-peer", category="network", color=COLOR, icon="gear",
+        type="libp2p-peer", category="network", color=COLOR, icon="gear", reaches="network",
         inputs=0, outputs=0, config=True,
         form={
             "listen": hint(widget="texts"),

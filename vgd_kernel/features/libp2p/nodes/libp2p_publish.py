@@ -31,6 +31,7 @@ class Libp2pPublish(Node):
 
     spec = NodeSpec(
         type="libp2p publish", category="network", color=COLOR, icon="graph", outputs=0,
+        reaches="nothing",
         align_right=True, tags=(*TAGS, "gossipsub", "pubsub"), labels=(Label("{topic}"),),
     )  # fmt: skip
     only_reads: ClassVar[bool] = True

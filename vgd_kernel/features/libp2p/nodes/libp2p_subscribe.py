@@ -22,6 +22,7 @@ class Libp2pSubscribe(Node):
 
     spec = NodeSpec(
         type="libp2p subscribe", category="network", color=COLOR, icon="graph", inputs=0,
+        reaches="nothing",
         tags=(*TAGS, "gossipsub", "pubsub"), labels=(Label("{topic}"),),
         form={"peer": {}, "topic": {}, "datatype": DATATYPE},
     )  # fmt: skip

@@ -38,6 +38,7 @@ class Influxdb(NodeWithCredentials):
         category="storage",
         color="#C0C0C0",
         icon="database",
+        reaches="network",
         inputs=0,
         outputs=0,
         config=True,

@@ -49,6 +49,7 @@ class InfluxdbIn(Node):
         category="storage",
         color=COLOR,
         icon="database",
+        reaches="nothing",
         gives_way=True,
         tags=("time series", "victoriametrics", "query", "flux", "influxql", "database"),
         form={

@@ -45,6 +45,7 @@ class InfluxdbOut(Node):
         category="storage",
         color=COLOR,
         icon="database",
+        reaches="nothing",
         outputs=0,
         align_right=True,
         gives_way=True,

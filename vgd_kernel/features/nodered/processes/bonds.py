@@ -13,9 +13,9 @@ from dataclasses import dataclass
 
 from vgd_kernel.features.deployments.homes import is_node
 from vgd_kernel.features.nodered.processes.reach import (
-    COPIED_TYPES,
     Entry,
     calls_by_name,
+    is_copied,
     is_variable,
     texts_in,
     why_bound,
@@ -121,7 +121,7 @@ class Bonds:
             why = why_bound(entry, in_subflow=container not in (tab, LOOSE))
             if why:
                 self._bound[tab] = f"{_name(entry)} {why}"
-        if entry["id"] in self._configs and not has_type(entry, *COPIED_TYPES):
+        if entry["id"] in self._configs and not is_copied(entry):
             self._sharers[entry["id"], f"they share {_name(entry)}"][tab] = None
         if kind == "function" and entry.get("libs"):
             self._sharers["", "their functions load modules into one Node.js process"][tab] = None

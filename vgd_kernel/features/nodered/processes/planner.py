@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from vgd_kernel.features.nodered.processes.bonds import LOOSE, Bond, Bonds
-from vgd_kernel.features.nodered.processes.reach import COPIED_TYPES
+from vgd_kernel.features.nodered.processes.reach import is_copied
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import has_type
 
@@ -123,7 +123,7 @@ def _works(entry: Entry) -> bool:
 
 
 def _holds_something(entry: Entry) -> bool:
-    return not entry.get("z") and not has_type(entry, *COPIED_TYPES, "tab", "subflow")
+    return not entry.get("z") and not has_type(entry, "tab", "subflow") and not is_copied(entry)
 
 
 def _groups(tabs: Iterable[str], bonds: Iterable[Bond]) -> list[list[str]]:

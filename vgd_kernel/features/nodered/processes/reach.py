@@ -1,8 +1,8 @@
 """What a single entry may reach beyond its own tab, judged by its type and its texts; pure.
 
 Every doubt counts against moving: a wrong "no" would split what belongs together, a wrong "yes"
-only costs a core. So the word ``global`` in a comment of a function counts, and a type that is not
-listed here, such as any community node, stays in the main process.
+only costs a core. So the word ``global`` in a comment of a function counts, and a type that does
+not declare `NodeSpec.shares`, or is not built in, stays in the main process.
 """
 
 from __future__ import annotations
@@ -11,25 +11,10 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from vgd_kernel.model.expand import SUBFLOW_PREFIX
-from vgd_kernel.model.registry import canonical_type
+from vgd_kernel.model.registry import canonical_type, installed
+from vgd_kernel.model.wiring import is_structural
 
 Entry = Mapping[str, Any]
-
-COPIED_TYPES = frozenset({"global-config", "http proxy", "sandbox", "tls-config"})
-"""Config nodes that hold only settings, so that each process can have a copy."""
-
-MOVABLE_TYPES = COPIED_TYPES | {
-    "batch", "catch", "change", "complete", "csv", "dataframe", "debug", "delay", "exec", "file",
-    "file in", "function", "group", "html", "http in", "http request", "http response", "inject",
-    "join", "json", "junction", "link call", "link in", "link out", "mqtt in", "mqtt out",
-    "mqtt-broker", "plot", "python", "range", "rbe", "sort", "split", "status", "subflow", "switch",
-    "tab", "tcp request", "template", "trigger", "watch", "websocket in", "websocket out",
-    "websocket-client", "websocket-listener", "xml", "yaml",
-}  # fmt: skip
-"""Types that share nothing but what their entries show."""
-
-_SOCKET_TYPES = frozenset({"tcp in", "tcp out", "udp in", "udp out"})
 
 _STATELESS_MODULES = frozenset({
     "base64", "bisect", "cmath", "collections", "copy", "csv", "dataclasses", "datetime",
@@ -70,6 +55,19 @@ def is_variable(text: str) -> bool:
     return _VARIABLE.match(text) is not None
 
 
+def _shares(kind: str) -> str:
+    """Return `NodeSpec.shares` for a canonical type name."""
+    if is_structural(kind):
+        return "nothing"
+    cls = installed().builtin(kind)
+    return cls.spec.shares if cls else "anything"
+
+
+def is_copied(entry: Entry) -> bool:
+    """Tell whether a config node holds only settings, so that each process can have a copy."""
+    return _shares(canonical_type(entry)) == "settings"
+
+
 def why_bound(entry: Entry, *, in_subflow: bool) -> str:
     """Return why an entry must run in the main process; empty when it can run anywhere.
 
@@ -79,9 +77,10 @@ def why_bound(entry: Entry, *, in_subflow: bool) -> str:
     'uses the global context'
     """
     kind = canonical_type(entry)
-    if kind in _SOCKET_TYPES:
+    shares = _shares(kind)
+    if shares == "sockets":
         return "shares ports and connections with all TCP and UDP nodes"
-    if kind not in MOVABLE_TYPES and not kind.startswith(SUBFLOW_PREFIX):
+    if shares == "anything":
         return f'is of the type "{kind}", which may share anything'
     upward = "$parent.$parent" if in_subflow else "$parent"  # above a tab is the global context
     for key, text in texts_in(entry):
@@ -113,4 +112,4 @@ def calls_by_name(entry: Entry) -> bool:
     return any("linkcall" in str(entry.get(key) or "") for key in _CODE)
 
 
-__all__ = ("COPIED_TYPES", "MOVABLE_TYPES", "calls_by_name", "is_variable", "texts_in", "why_bound")
+__all__ = ("calls_by_name", "is_copied", "is_variable", "texts_in", "why_bound")

@@ -55,6 +55,7 @@ def step_spec(type: str, *, icon: str, tags: tuple[str, ...], **more: Any) -> No
         category="data",
         color=TABLE_COLOR,
         icon=icon,
+        reaches="nothing",
         accepts={"payload": ("table", "array", "object", "string", "buffer")},
         gives={"payload": ("table",)},
         keeps=True,

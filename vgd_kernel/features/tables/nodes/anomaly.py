@@ -36,6 +36,7 @@ class Anomaly(StreamNode):
         category="data",
         color="#B8D8BA",
         icon="bolt",
+        reaches="nothing",
         outputs=2,
         output_labels=("usual", "unusual"),
         keeps=True,

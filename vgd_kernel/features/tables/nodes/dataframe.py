@@ -60,6 +60,8 @@ class DataFrame(Node):
         category="data",
         color="#B8D8BA",
         icon="table",
+        reaches="nothing",
+        shares="nothing",
         accepts={"=property": ("array", "object", "string", "table", "buffer")},
         gives={
             "=property": ByField(

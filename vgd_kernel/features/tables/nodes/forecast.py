@@ -38,6 +38,7 @@ class Forecast(StreamNode):
         category="data",
         color="#B8D8BA",
         icon="chart",
+        reaches="nothing",
         outputs=2,
         output_labels=("within the limits", "will pass a limit"),
         keeps=True,

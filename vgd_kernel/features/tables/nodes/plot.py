@@ -66,6 +66,8 @@ class Plot(Node):
         category="data",
         color="#B8D8BA",
         icon="chart",
+        reaches="nothing",
+        shares="nothing",
         displays=True,
         labels=(Label("{title}"),),
         modules=("plotly",),
