@@ -131,10 +131,6 @@ class Registry:
         owners = self._classes.get(plain), self._packages.get(plain), self.guests.classes.get(plain)
         return next((cls for cls in owners if cls and qualified_name(cls) == name), None)
 
-    def builtin(self, plain: str) -> type[Node] | None:
-        """Return the built-in type of a plain name, whether or not it is overridden."""
-        return self._builtin.in_own_file(plain)
-
     def overriding(self, name: str) -> type[Node] | None:
         """Return the class of a name if it overrides a built-in type, else None."""
         cls = self.get(name)

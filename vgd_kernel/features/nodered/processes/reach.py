@@ -59,8 +59,8 @@ def _shares(kind: str) -> str:
     """Return `NodeSpec.shares` for a canonical type name."""
     if is_structural(kind):
         return "nothing"
-    cls = installed().builtin(kind)
-    return cls.spec.shares if cls else "anything"
+    cls = installed().get(installed().builtin_name(kind))
+    return cls.spec.shares if cls and cls.spec.type == kind else "anything"
 
 
 def is_copied(entry: Entry) -> bool:
