@@ -21,6 +21,7 @@ from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.confinement.config import SandboxSettings
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.flows.config import FlowSettings
+from vgd_kernel.services.mesh.config import MeshSettings
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.nodejs.config import NodeJsSettings
 from vgd_kernel.services.rights.config import RightsSettings
@@ -72,6 +73,8 @@ class Settings(_FeatureSettings):
     """Where and how much is kept."""
     cluster: ClusterSettings = Field(default_factory=ClusterSettings)
     """Which workers run deployments."""
+    mesh: MeshSettings = Field(default_factory=MeshSettings)
+    """How machines find and watch each other."""
     flows: FlowSettings = Field(default_factory=FlowSettings)
     """What nodes may keep."""
     sandbox: SandboxSettings = Field(default_factory=SandboxSettings)
@@ -90,7 +93,7 @@ class Settings(_FeatureSettings):
     """How metrics, logs, traces and alerts leave the platform."""
 
     def __getitem__(self, table: type[TableT]) -> TableT:
-        """Return a feature's table, given its class: ``settings[MeshSettings]``."""
+        """Return a feature's table, given its class: ``settings[HealingSettings]``."""
         values: TableT = getattr(self, _FEATURE_TABLES[table])
         return values
 

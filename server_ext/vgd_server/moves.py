@@ -182,7 +182,7 @@ class MoveFollower:
                 logger.exception("Updating notebook nodes after the move of %s failed.", move.old)
 
     def _retarget(self, move: Move) -> None:
-        from vgd_kernel.features.jobs.moved_nodes import retarget_files
+        from vgd_kernel.services.moves.notebook_nodes import retarget_files
 
         root = self._root
         if move.old.suffix == ".ipynb" or move.new.is_dir():

@@ -13,7 +13,7 @@ from processes import Processes
 from servers import run_platform, settings_of
 from waiting import wait_until
 
-from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.settings import identity_folder, security_folder
 

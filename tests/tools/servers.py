@@ -22,7 +22,7 @@ from vgd_kernel.app import Platform
 from vgd_kernel.settings import Settings
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.control.deployments import Deployments
+    from vgd_kernel.features.deployments.service import Deployments
 
 TOKEN = "t"
 

@@ -13,7 +13,6 @@ from pathlib import Path
 
 from vgd_kernel.cli import durations
 from vgd_kernel.cli.remote import print_rows
-from vgd_kernel.features.mesh.settings import MeshSettings
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.security.names import ROLES
 
@@ -67,7 +66,7 @@ def run(arguments: argparse.Namespace) -> int:
         from vgd_kernel.features.deployments.joining import join
 
         joined = asyncio.run(
-            join(arguments.invitation, identity_folder(settings), mesh=settings[MeshSettings])
+            join(arguments.invitation, identity_folder(settings), mesh=settings.mesh)
         )
         text = f"this machine is the {joined.peer} ({joined.folder})"
         _say(arguments, {"identity": str(joined.folder), "uri": joined.peer.uri}, text)

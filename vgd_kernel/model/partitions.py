@@ -5,7 +5,7 @@ in the partition of its source stands an entry of the hidden type ``wire out``, 
 port, whose id is that of the crossing. Node-RED's semantics hold across, with one exception:
 each partition has flow and global contexts of its own (``vgd check`` says where that matters).
 
-`deployments.homes` says which nodes stand in which partition. Tabs, groups, subflows and
+`homes` says which nodes stand in which partition. Tabs, groups, subflows and
 config nodes are copied to where they are needed; what does not run (comments, disabled nodes) is
 left out. Links cross as wires do.
 """
@@ -16,7 +16,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from vgd_kernel.features.deployments.homes import (
+from vgd_kernel.model.errors import NodeConfigError, Problem
+from vgd_kernel.model.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.homes import (
     MAIN,
     Homes,
     is_answering,
@@ -24,9 +27,6 @@ from vgd_kernel.features.deployments.homes import (
     texts_of,
     with_ends_marked,
 )
-from vgd_kernel.model.errors import NodeConfigError, Problem
-from vgd_kernel.model.expand import SUBFLOW_PREFIX
-from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.placement import Placement, placement_of
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.wiring import STRUCTURAL_TYPES

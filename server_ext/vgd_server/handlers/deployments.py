@@ -9,10 +9,10 @@ from tornado import web
 
 from vgd_kernel.app import Platform, check_flow
 from vgd_kernel.engine.differences import DeployKind
-from vgd_kernel.features.deployments.homes import MAIN
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.graph import refuse
+from vgd_kernel.model.homes import MAIN
 from vgd_kernel.model.placement import Placement
 from vgd_server.access import allowed, has_permission, refusal
 from vgd_server.base import Body, VGDHandler

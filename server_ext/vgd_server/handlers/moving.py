@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from vgd_kernel.features.deployments.control.machine_events import Move
 from vgd_kernel.features.deployments.copies import partition_of
-from vgd_kernel.features.deployments.homes import MAIN
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.homes import MAIN
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 

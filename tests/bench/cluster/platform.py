@@ -10,7 +10,7 @@ from pathlib import Path
 from servers import run_platform
 from waiting import until
 
-from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.service import Deployments
 
 
 @asynccontextmanager

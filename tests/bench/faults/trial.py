@@ -24,8 +24,8 @@ from faults.cables import Cables
 from faults.verdict import Id, Life, complaints
 from vgd_kernel.app import Platform
 from vgd_kernel.features.deployments.control import machine
-from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S
+from vgd_kernel.features.deployments.service import Deployments
 
 STATIONS = ("source", "middle", "sink")
 WORKERS = 5

@@ -25,8 +25,8 @@ from processes import VGD, Processes
 from servers import run_platform, settings_of
 from waiting import until
 
-from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.lease import LEASE_S
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.worker.self_report import read_reports
 from vgd_kernel.features.edge.table_model import Schema
 from vgd_kernel.features.edge.tables.table_file import TableFile

@@ -13,12 +13,12 @@ import time
 from functools import partial
 from pathlib import Path
 
-import vgd_kernel.features.mesh.mdns
-import vgd_kernel.features.mesh.node  # noqa: F401 - imports are not the time of discovery
-from vgd_kernel.features.mesh.gossip import Rumour
-from vgd_kernel.features.mesh.kinship_gossip import KinshipGossip
-from vgd_kernel.features.mesh.opening import open_mesh
-from vgd_kernel.features.mesh.settings import MeshSettings
+import vgd_kernel.services.mesh.mdns
+import vgd_kernel.services.mesh.node  # noqa: F401 - imports are not the time of discovery
+from vgd_kernel.services.mesh.config import MeshSettings
+from vgd_kernel.services.mesh.gossip import Rumour
+from vgd_kernel.services.mesh.kinship_gossip import KinshipGossip
+from vgd_kernel.services.mesh.opening import open_mesh
 from vgd_kernel.services.security.identity import Identity
 
 

@@ -13,8 +13,8 @@ from cluster.recovering import TICKS
 from goals import Measure, Row, middle_of
 from waiting import until
 
-from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.control.machine import LOSSES_ALLOWED
+from vgd_kernel.features.deployments.service import Deployments
 
 KILLS = 20
 HOUR_S = 3600

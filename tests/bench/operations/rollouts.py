@@ -19,8 +19,8 @@ from waiting import until
 
 from operations.judging import BASE_RATE, simulate
 from operations.numbered import Account, account, numbered_flow
-from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan, Strategy
+from vgd_kernel.features.deployments.service import Deployments
 
 RATE = 5000
 """Messages a second."""

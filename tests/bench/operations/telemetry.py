@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from goals import Measure, Row, middle_of, single
 
 from vgd_kernel.engine import Run, RunOptions, start
+from vgd_kernel.features.deployments.copies import copy_labels
 from vgd_kernel.features.monitoring.alerting.book import AlertBook
 from vgd_kernel.features.monitoring.alerting.bulletins import Announcer
 from vgd_kernel.features.monitoring.rule_files import BUILTIN, read_rule_file
@@ -17,7 +18,7 @@ from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.tracing import Tracing
 from vgd_kernel.services.telemetry.exposition import expose
 from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
-from vgd_kernel.services.telemetry.readings import copy_labels, run_samples, served_samples
+from vgd_kernel.services.telemetry.readings import run_samples, served_samples
 from vgd_kernel.services.telemetry.snapshot import Sample, Snapshot
 from vgd_kernel.testing.clock import VirtualClock
 

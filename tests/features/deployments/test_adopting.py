@@ -9,8 +9,7 @@ from ports import closed_port
 from waiting import until
 
 from vgd_kernel.features.deployments.control import controller
-from vgd_kernel.features.deployments.control.deployment_views import NO_LEADER
-from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.service import NO_LEADER, Deployments
 from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.servers.term import NoTerm

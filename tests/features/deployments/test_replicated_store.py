@@ -13,8 +13,8 @@ import vgd_kernel as vgd
 from vgd_kernel.app import runtime_services, start_run
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.features.deployments.control import orders
-from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.lease import boot_clock
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.states import StateBook, to_rows
 from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable

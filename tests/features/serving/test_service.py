@@ -13,7 +13,7 @@ from waiting import until
 import vgd_kernel as vgd
 from vgd_kernel.app import runtime_services
 from vgd_kernel.engine import RunOptions
-from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
 from vgd_kernel.features.serving.model import Predictions

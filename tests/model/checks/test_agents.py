@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from model_flows import ModelFlow
 
-from vgd_kernel.features.deployments.homes import Homes
+from vgd_kernel.model.homes import Homes
 from vgd_kernel.model.placement import Placement
 
 URL = "http://model.invalid/v1"  # checks connect to nothing

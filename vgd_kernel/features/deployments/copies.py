@@ -13,9 +13,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from vgd_kernel.features.deployments.homes import MAIN
 from vgd_kernel.features.deployments.planner import Ask
 from vgd_kernel.model.faults import Fault
+from vgd_kernel.model.homes import MAIN
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.shifting import is_canary_partition
 
@@ -221,12 +221,18 @@ class Item:
             )  # fmt: skip
 
 
+def copy_labels(copy: str, revision: int) -> dict[str, str]:
+    """Return the labels of the counters of a copy."""
+    return {"flow": deployment_of(copy), "copy": copy, "revision": str(revision)}
+
+
 __all__ = (
     "Copy",
     "Item",
     "Part",
     "Phase",
     "copy_id",
+    "copy_labels",
     "deployment_of",
     "is_canary",
     "partition_of",

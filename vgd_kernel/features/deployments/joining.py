@@ -23,9 +23,9 @@ from cryptography import x509
 from cryptography.hazmat.primitives.hashes import SHA256
 
 from vgd_kernel.features.deployments.channel import Channel
-from vgd_kernel.features.mesh.settings import MeshSettings, own_address
 from vgd_kernel.model.errors import PeerError, PlatformError, VgdError
 from vgd_kernel.services.cluster.addresses import host_of
+from vgd_kernel.services.mesh.config import MeshSettings, own_address
 from vgd_kernel.services.security.authority import SECRET_BYTES, Authority, RevokedError
 from vgd_kernel.services.security.certificates import key_to_pem, make_request, new_key, to_pem
 from vgd_kernel.services.security.identity import DOORS, KEY, Identity, keep_identity
@@ -196,7 +196,7 @@ async def _find_door(fingerprint: bytes, host: str) -> str:
     """Return where a server of an authority says that it lets machines join."""
     doors, cause = [], "no server of this token announces itself on this network"
     try:
-        from vgd_kernel.features.mesh.mdns import find_doors
+        from vgd_kernel.services.mesh.mdns import find_doors
 
         doors = await find_doors(fingerprint, host)
     except (ModuleNotFoundError, OSError) as error:

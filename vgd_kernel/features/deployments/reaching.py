@@ -5,23 +5,11 @@ from __future__ import annotations
 import asyncio
 import socket
 
-from vgd_kernel.features.mesh.settings import MeshSettings, own_address
-from vgd_kernel.services.cluster.addresses import host_of
+from vgd_kernel.services.cluster.addresses import route_to
+from vgd_kernel.services.mesh.config import MeshSettings, own_address
 
 LOOK_UP_LIMIT_S = 2.0
 """Without a network, resolving a name takes half a minute to fail; flows do not wait for that."""
-
-
-def route_to(scheduler: str) -> str:
-    """Return the address of this machine that reaches a scheduler; empty without a route."""
-    try:
-        address = socket.getaddrinfo(host_of(scheduler), 1, type=socket.SOCK_DGRAM)[0]
-        family, kind, _, _, target = address
-        with socket.socket(family, kind) as probe:
-            probe.connect(target)  # a datagram socket: nothing is sent
-            return str(probe.getsockname()[0])
-    except OSError:
-        return ""
 
 
 def if_assigned(host: str) -> str:
@@ -71,4 +59,7 @@ class Reach:
         return route_to(scheduler) or if_assigned(self._last)
 
 
-__all__ = ("Reach", "if_assigned", "route_to")
+__all__ = (
+    "Reach",
+    "if_assigned",
+)

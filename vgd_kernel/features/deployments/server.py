@@ -6,15 +6,13 @@ import sys
 
 from vgd_kernel.app import Hooks, Platform
 from vgd_kernel.features.deployments.control.cluster import DaskCluster
-from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
 from vgd_kernel.features.deployments.gateway.ports import Ports
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.trust import Trust
-from vgd_kernel.features.mesh.opening import is_wanted
-from vgd_kernel.features.mesh.settings import MeshSettings
-from vgd_kernel.features.mesh.survey import Survey
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.services.confinement.entries import confined
+from vgd_kernel.services.mesh.opening import is_wanted
 from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.settings import (
     Settings,
@@ -45,7 +43,7 @@ def open_trust(settings: Settings) -> Trust | None:
 def setup(platform: Platform) -> Hooks:
     """Provide `Deployments`; the option ``cluster`` replaces the one that the settings describe."""
     settings, root, folder = platform.settings, platform.root, platform.store.folder
-    trust, mesh = open_trust(settings), settings[MeshSettings]
+    trust, mesh = open_trust(settings), settings.mesh
     cluster_id = "" if trust is None else platform.store.cluster_id()
     embedded = None
     if not settings.cluster.scheduler:
@@ -83,12 +81,8 @@ def setup(platform: Platform) -> Hooks:
         if accepts_other_machines:
             deployments.ensure_cluster()
 
-    survey = Survey(deployments, folder, servers=lambda: platform.servers())
-    platform.provide(survey=survey)
     return Hooks(
         start=start,
-        after_start=survey.start,
-        before_stop=survey.close,
         stop=deployments.close,
         follow_move=lambda move: deployments.follow_move(move.old, move.new),
         has_work=deployments.is_wanted,

@@ -27,8 +27,8 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.telemetry.snapshot import Snapshot, quantile
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.control.deployments import Deployments
     from vgd_kernel.features.deployments.copies import Copy, Item
+    from vgd_kernel.features.deployments.service import Deployments
 
 ANSWER_LIMIT_S = 3.0
 

@@ -12,7 +12,7 @@ from vgd_kernel.features.healing.monitor import ask_copy
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, VgdError
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.control.deployments import Deployments
+    from vgd_kernel.features.deployments.service import Deployments
     from vgd_kernel.features.healing.store import HealingTables
 
 MOST_MESSAGES = 100

@@ -13,7 +13,7 @@ from vgd_kernel.features.healing.incidents import Action, Json
 from vgd_kernel.features.healing.monitor import ask_copy
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.control.deployments import Deployments
+    from vgd_kernel.features.deployments.service import Deployments
     from vgd_kernel.features.healing.quarantine import Quarantine
     from vgd_kernel.services.cluster.card import WorkerCard
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from vgd_kernel.app import Hooks, Platform
-from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.healing.service import Healing
 from vgd_kernel.features.healing.settings import HealingSettings
 from vgd_kernel.features.healing.store import HealingTables

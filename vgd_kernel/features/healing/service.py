@@ -33,7 +33,7 @@ from vgd_kernel.services.telemetry.snapshot import Snapshot
 from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.control.deployments import Deployments
+    from vgd_kernel.features.deployments.service import Deployments
     from vgd_kernel.features.healing.store import HealingTables
     from vgd_kernel.features.monitoring.collector import Collector
     from vgd_kernel.features.monitoring.series.store import SeriesStore

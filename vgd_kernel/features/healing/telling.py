@@ -12,7 +12,7 @@ from vgd_kernel.features.deployments.errors import UnknownDeploymentError
 from vgd_kernel.features.healing.incidents import Incident, Json
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.control.deployments import Deployments
+    from vgd_kernel.features.deployments.service import Deployments
     from vgd_kernel.features.healing.quarantine import Quarantine
 
 RECENT_S = 3600.0

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from vgd_kernel.app import Hooks, Platform
-from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.features.hub.usage.meter import Meter
 from vgd_kernel.features.hub.usage.service import Usage

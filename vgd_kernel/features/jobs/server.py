@@ -7,7 +7,7 @@ import time
 from functools import partial
 
 from vgd_kernel.app import Hooks, Platform
-from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running.cluster_runs import ClusterRuns
 from vgd_kernel.features.jobs.running.folder import KERNEL_START_VARIABLE

@@ -25,4 +25,9 @@ def libp2p_peers() -> list[dict[str, Any]]:
     return [dict(facts) for facts in tuple(_running.values())]
 
 
-__all__ = ("libp2p_peers", "note")
+def report() -> dict[str, Any]:
+    """Return this feature's part of a worker's report."""
+    return {"libp2p": libp2p_peers()}
+
+
+__all__ = ("libp2p_peers", "note", "report")

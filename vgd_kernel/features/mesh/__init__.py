@@ -6,4 +6,4 @@ machine, where no member is started.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(public=("notebook:mesh",))
+FEATURE = Feature(requires=("deployments",), public=("notebook:mesh",))

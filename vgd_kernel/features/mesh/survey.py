@@ -25,9 +25,9 @@ from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
 from vgd_kernel.system.tasks import TaskSet, every
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.control.deployments import Deployments
     from vgd_kernel.features.deployments.link import Link
-    from vgd_kernel.features.mesh.node import Mesh
+    from vgd_kernel.features.deployments.service import Deployments
+    from vgd_kernel.services.mesh.node import Mesh
 
 FILE = "mesh.sqlite"
 

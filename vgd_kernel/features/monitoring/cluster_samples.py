@@ -7,13 +7,14 @@ import logging
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from vgd_kernel.features.deployments.copies import copy_labels
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.services.telemetry.readings import copy_labels, process_samples, run_samples
+from vgd_kernel.services.telemetry.readings import process_samples, run_samples
 from vgd_kernel.services.telemetry.snapshot import Sample
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.control.deployments import Deployments
     from vgd_kernel.features.deployments.link import Link
+    from vgd_kernel.features.deployments.service import Deployments
 
 ANSWER_LIMIT_S = 3.0
 """A worker that is silent for so long does not hold up the round of all others."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from vgd_kernel.app import Hooks, Platform
-from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.jobs.courier import Courier
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.monitoring.alerts import Alerts

@@ -1,13 +1,14 @@
-"""Which addresses may be used without an identity: those that do not leave this machine."""
+"""The addresses of this machine, and which of them may be used without an identity."""
 
 from __future__ import annotations
 
 import ipaddress
+import socket
 from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.security.reasons import JOIN
-from vgd_kernel.system.http import is_loopback
+from vgd_kernel.system.http import LOOPBACK, is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity
@@ -49,4 +50,21 @@ def choose_identity(address: str, identity: Identity | None) -> Identity | None:
     return identity
 
 
-__all__ = ("choose_identity", "host_of", "overlap")
+def local_address(scheduler: str) -> str:
+    """Return the address of this machine that reaches the scheduler."""
+    return route_to(scheduler) or LOOPBACK
+
+
+def route_to(scheduler: str) -> str:
+    """Return the address of this machine that reaches a scheduler; empty without a route."""
+    try:
+        address = socket.getaddrinfo(host_of(scheduler), 1, type=socket.SOCK_DGRAM)[0]
+        family, kind, _, _, target = address
+        with socket.socket(family, kind) as probe:
+            probe.connect(target)  # a datagram socket: nothing is sent
+            return str(probe.getsockname()[0])
+    except OSError:
+        return ""
+
+
+__all__ = ("choose_identity", "host_of", "local_address", "overlap", "route_to")

@@ -1,24 +1,19 @@
-"""Which workers there are, as the Dask scheduler and the mesh know them."""
+"""Which workers there are, as the Dask scheduler and other directories know them."""
 
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 import pickle
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Protocol
 
-from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.services.cluster.membership import CARD_KEY
 from vgd_kernel.services.security.reasons import tls_reason
-from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.mesh.node import Mesh
-    from vgd_kernel.features.mesh.roster import Member
     from vgd_kernel.services.security.identity import Identity
 
 logger = logging.getLogger(__name__)
@@ -52,51 +47,6 @@ class Sightings:
             self._on_cards(list(by_address.values()))
 
         return take
-
-
-class MeshDirectory:
-    """Asks the workers of the mesh for their cards, each once in its life.
-
-    A card holds a token, so it is never gossiped. And a worker that the gossip calls dead is merely
-    not offered any more: whether it is lost says its link.
-    """
-
-    def __init__(self, mesh: Mesh, *, every_s: float = 0.5) -> None:
-        """Ask through a member of the role server; repeat the cards every so many seconds."""
-        self._mesh = mesh
-        self._every_s = every_s
-        self._cards: dict[tuple[str, str], WorkerCard | None] = {}  # by id and life
-        self._changed = asyncio.Event()
-
-    async def run(self, on_cards: OnCards) -> None:
-        """See `Directory`."""
-        unsubscribe, tasks = self._mesh.subscribe(self._changed.set), TaskSet("mesh directory")
-        try:
-            while True:
-                self._changed.clear()
-                workers = {(m.id, m.greeting.life): m for m in self._mesh.members("worker")}
-                for key in workers.keys() - self._cards.keys():
-                    tasks.spawn(self._fetch(key, workers[key]))
-                self._cards = {key: self._cards.get(key) for key in workers}
-                on_cards([card for card in self._cards.values() if card is not None])
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(self._every_s):
-                        await self._changed.wait()
-        finally:
-            unsubscribe()
-            await tasks.close()
-
-    async def _fetch(self, key: tuple[str, str], worker: Member) -> None:
-        try:
-            card = WorkerCard.from_json(await self._mesh.request(worker, "card"))
-            if card.name != worker.name or not card.secure:
-                raise ValueError(f"it names {card.name!r}; expected the name in its certificate")
-        except (PeerError, ValueError) as error:
-            logger.debug("the worker %s shows no card: %s", worker.name, error)
-            self._cards.pop(key, None)
-        else:
-            self._cards[key] = card
-            self._changed.set()
 
 
 class DaskDirectory:
@@ -196,7 +146,6 @@ def read_cards(identity: Mapping[str, Any]) -> list[WorkerCard]:
 __all__ = (
     "DaskDirectory",
     "Directory",
-    "MeshDirectory",
     "OnCards",
     "Sightings",
     "dashboard_of",

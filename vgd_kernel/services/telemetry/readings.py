@@ -13,13 +13,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.deployments.copies import deployment_of
 from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
 from vgd_kernel.services.telemetry.snapshot import Sample
 
 if TYPE_CHECKING:
     from vgd_kernel.engine import Run
-    from vgd_kernel.features.deployments.worker.host import FlowHost
 
 Json = dict[str, Any]
 
@@ -65,26 +63,6 @@ def _numbers(file: Path) -> list[int]:
     return [int(word) for word in words] if all(word.isdigit() for word in words) else []
 
 
-def read_worker(host: FlowHost) -> Json:
-    """Return the reading of a worker: its ``process``, and its ``copies`` by id."""
-    flows = (host.get(name) for name in host.counts())
-    copies = {
-        flow.order.name: flow.run.meter.read(LATENCY_BOUNDS_S, since_deploy=True)
-        | {"revision": flow.order.revision}
-        for flow in flows
-    }
-    return {"process": read_process(), "copies": copies}
-
-
-def worker_samples(host: FlowHost, name: str) -> list[Sample]:
-    """Return what a worker tells of itself and its copies on its own port."""
-    reading = read_worker(host)
-    samples = process_samples(name, reading["process"])
-    for copy, run in reading["copies"].items():
-        samples += run_samples(copy_labels(copy, run["revision"]), run)
-    return samples
-
-
 def served_samples(flow: str, run: Run | None) -> list[Sample]:
     """Return the samples of a process that runs one flows file; ``run`` is None while stopped."""
     samples = process_samples(socket.gethostname(), read_process())
@@ -93,11 +71,6 @@ def served_samples(flow: str, run: Run | None) -> list[Sample]:
         labels = {"flow": flow, "copy": flow, "revision": ""}
         samples += run_samples(labels, run.meter.read(LATENCY_BOUNDS_S))
     return samples
-
-
-def copy_labels(copy: str, revision: int) -> dict[str, str]:
-    """Return the labels of the counters of a copy."""
-    return {"flow": deployment_of(copy), "copy": copy, "revision": str(revision)}
 
 
 def process_samples(worker: str, values: Mapping[str, float]) -> list[Sample]:
@@ -143,11 +116,8 @@ def _histogram(
 
 
 __all__ = (
-    "copy_labels",
     "process_samples",
     "read_process",
-    "read_worker",
     "run_samples",
     "served_samples",
-    "worker_samples",
 )

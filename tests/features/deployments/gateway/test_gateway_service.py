@@ -12,10 +12,10 @@ from ports import closed_port, free_port
 from waiting import until
 
 from vgd_kernel.engine import RunOptions, start
-from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.errors import RouteConflictError
 from vgd_kernel.features.deployments.gateway import service as gateway
 from vgd_kernel.features.deployments.gateway.ports import Ports
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.worker import hosted_http
 from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows

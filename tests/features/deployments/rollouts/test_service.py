@@ -10,11 +10,11 @@ from operations.numbered import account, handled, numbered_flow
 from patience import PATIENCE_S
 from waiting import until
 
-from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.errors import DeploymentStateError
+from vgd_kernel.features.deployments.rollouts import service
 from vgd_kernel.features.deployments.rollouts import service as rollouts
-from vgd_kernel.features.deployments.rollouts import watching
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.copies import CopyTable
 from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
 from vgd_kernel.features.monitoring.cluster_samples import ClusterSamples
@@ -219,7 +219,7 @@ async def test_an_ab_test_keeps_the_revision_with_the_better_business_figure(sit
 async def test_a_flow_that_breaks_its_limit_is_unhealthy_and_a_rollback_names_the_last_good(
     site, monkeypatch
 ):
-    monkeypatch.setattr(watching, "HEALTH_EVERY_S", 0.0)
+    monkeypatch.setattr(service, "HEALTH_EVERY_S", 0.0)
     fitness = {"measure": "errors", "limit": 5}
     await site.deploy(site.flow("old", fitness=fitness))
     await until(lambda: site.plant["health"]["state"] == "healthy")

@@ -5,12 +5,12 @@ import json
 import pytest
 
 from vgd_kernel.engine.environment import Environment
-from vgd_kernel.features.deployments.homes import is_node
 from vgd_kernel.features.kubernetes.operator.document import deployment_request, secret_variable
 from vgd_kernel.features.kubernetes.operator.spec import ResourceError, read_spec
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.expand import expand
 from vgd_kernel.model.graph import check
+from vgd_kernel.model.homes import is_node
 
 NODES = [
     {"type": "inject", "id": "tick"},

@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING
 from vgd_kernel.cli import durations
 from vgd_kernel.cli.ending import end_for_certain
 from vgd_kernel.cli.pairs import read_pairs
-from vgd_kernel.features.mesh.settings import MeshSettings
 from vgd_kernel.model.errors import FlowError, PlatformError
 
 if TYPE_CHECKING:
@@ -153,7 +152,7 @@ def _work(
         embedded=arguments.embedded,
         telemetry=None if arguments.embedded else telemetry,  # its server has the port
         home=_open_home(arguments, scheduler, identity),
-        mesh=settings[MeshSettings],
+        mesh=settings.mesh,
         tables=TableFile(tables_file(settings)),
     )
     if arguments.json:
@@ -201,7 +200,7 @@ def _find_cluster(arguments: argparse.Namespace) -> tuple[str, Identity | None]:
     from vgd_kernel.settings import identity_folder, read_settings
 
     settings = read_settings(Path.cwd())
-    folder, mesh = arguments.identity or identity_folder(settings), settings[MeshSettings]
+    folder, mesh = arguments.identity or identity_folder(settings), settings.mesh
     identity = None
     if arguments.join or arguments.identity or folder.exists():
         from vgd_kernel.features.deployments.joining import join

@@ -8,18 +8,18 @@ from typing import TYPE_CHECKING, Protocol
 
 from vgd_kernel.features.deployments.control.dashboard import PAGE, has_bokeh
 from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
-from vgd_kernel.features.deployments.worker.meshing import leading
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.cluster.addresses import choose_identity
+from vgd_kernel.services.cluster.addresses import choose_identity, local_address
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.cluster.directory import DaskDirectory, OnCards, Sightings
+from vgd_kernel.services.mesh.directory import leading
 from vgd_kernel.system.http import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.trust import Trust
-    from vgd_kernel.features.mesh.node import Mesh
-    from vgd_kernel.features.mesh.settings import MeshSettings
+    from vgd_kernel.services.mesh.config import MeshSettings
+    from vgd_kernel.services.mesh.node import Mesh
     from vgd_kernel.services.security.identity import Identity
 
 
@@ -157,7 +157,6 @@ class DaskCluster:
             yield 0
             return
         from vgd_kernel.features.deployments.joining import Door
-        from vgd_kernel.features.deployments.worker.worker import local_address
 
         async with AsyncExitStack() as stack:
             door = Door(trust.authority, trust.identity, lambda: self.scheduler)

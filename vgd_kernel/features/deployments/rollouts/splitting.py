@@ -10,12 +10,12 @@ from dataclasses import dataclass
 
 from vgd_kernel.engine.differences import differences
 from vgd_kernel.engine.references import References
-from vgd_kernel.features.deployments.homes import is_answering, is_node, with_ends_marked
 from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.model.checks.cuts import contexts_of
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.expand import LISTENERS, expand
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.homes import is_answering, is_node, with_ends_marked
 from vgd_kernel.model.partitions import Cut, cut
 from vgd_kernel.model.registry import Registry, has_type
 from vgd_kernel.model.wiring import wires_of

@@ -27,7 +27,7 @@ from vgd_kernel.model.secretless import secrets_of, without_secrets
 from vgd_kernel.services.secrets import SecretStore
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.control.deployments import Deployments
+    from vgd_kernel.features.deployments.service import Deployments
 
 STAGE_RULE = re.compile(r"[a-z][a-z0-9-]{0,19}")
 

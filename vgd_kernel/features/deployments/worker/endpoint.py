@@ -28,16 +28,16 @@ from vgd_kernel.features.deployments.worker.hosted import Order
 from vgd_kernel.features.deployments.worker.hosted_wires import UNWIRED
 from vgd_kernel.features.deployments.worker.leaders import Leaders
 from vgd_kernel.features.deployments.worker.meshing import WorkerMesh
+from vgd_kernel.features.deployments.worker.readings import read_worker
 from vgd_kernel.features.serving.model import Predictions
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.network.tunnel import serve_tunnel
-from vgd_kernel.services.telemetry.readings import read_worker
 from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.mesh.node import Mesh
-    from vgd_kernel.features.mesh.settings import MeshSettings
+    from vgd_kernel.services.mesh.config import MeshSettings
+    from vgd_kernel.services.mesh.node import Mesh
     from vgd_kernel.services.security.identity import Identity
 
 HELLO_LIMIT_S = 5.0

@@ -1,28 +1,20 @@
-"""What workers and the leading server do as members of the mesh."""
+"""What a worker does as a member of the mesh."""
 
 from __future__ import annotations
 
-import asyncio
-import contextlib
-import sys
-import time
-from collections.abc import AsyncIterator, Callable
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.feature import parts
 from vgd_kernel.features.deployments.worker.belonging import Belonging
-from vgd_kernel.features.mesh.opening import open_mesh
 from vgd_kernel.services.cluster.card import WorkerCard
-from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.services.mesh.opening import open_mesh
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.mesh.node import Mesh
-    from vgd_kernel.features.mesh.settings import MeshSettings
-    from vgd_kernel.services.cluster.directory import OnCards
+    from vgd_kernel.services.mesh.config import MeshSettings
+    from vgd_kernel.services.mesh.node import Mesh
     from vgd_kernel.services.security.identity import Identity
     from vgd_kernel.services.wires import Exchange
-
-CENSUS = "vgd_kernel.features.libp2p.census"
-"""Module that knows the libp2p peers of this process; not imported where no such node has run."""
 
 
 class WorkerMesh:
@@ -67,7 +59,7 @@ class WorkerMesh:
             return
         if self._belonging is not None and self._belonging.cluster != cluster:
             mesh.belong(self._belonging.cluster)  # a server has spoken meanwhile
-        from vgd_kernel.features.mesh.roster import id_of
+        from vgd_kernel.services.mesh.roster import id_of
 
         async def show_card(*_: object) -> dict[str, Any]:
             return card.to_json()
@@ -95,9 +87,11 @@ class WorkerMesh:
             self._on_scheduler(self._scheduler)
 
     def report(self) -> dict[str, Any]:
-        """Return whom this worker is connected to, and how well, for the server's picture."""
+        """Return whom this worker is connected to, and how well, for the server's picture.
+
+        A feature with connections of its own adds them by ``report()`` in its ``census.py``.
+        """
         links = {} if self._exchange is None else self._exchange.links
-        peers = getattr(sys.modules.get(CENSUS), "libp2p_peers", list)
         return {
             "neighbours": [] if self.mesh is None else self.mesh.scout.measurements(),
             "wires": [
@@ -109,7 +103,7 @@ class WorkerMesh:
                 }
                 for peer, link in links.items()
             ],
-            "libp2p": peers(),
+            **{key: value for part in parts("census") for key, value in part.report().items()},
         }
 
     async def close(self) -> None:
@@ -121,53 +115,4 @@ class WorkerMesh:
             await mesh.close()
 
 
-@contextlib.asynccontextmanager
-async def leading(
-    settings: MeshSettings | None,
-    identity: Identity | None,
-    host: str,
-    door_port: int,
-    scheduler: str,
-    on_cards: OnCards,
-    cluster: str = "",
-) -> AsyncIterator[Mesh | None]:
-    """Be the server that leads while the block runs; its value is None where there is no mesh.
-
-    Args:
-        settings: Whether and how it joins the mesh.
-        identity: Who it is.
-        host: Where it listens.
-        door_port: Where new machines join by a token; 0 when nowhere.
-        scheduler: Address of its Dask scheduler.
-        on_cards: Called with the cards of the workers in the mesh, again and again.
-        cluster: Id of its cluster; members of another are left alone.
-
-    Raises:
-        PlatformError: The settings ask for the mesh, and it cannot be had.
-    """
-    reached_at = ""
-    if host in ("0.0.0.0", "::"):  # noqa: S104 - nothing is bound here
-        from vgd_kernel.features.deployments.worker.worker import (
-            local_address,  # it imports this module
-        )
-
-        reached_at = await asyncio.to_thread(local_address, scheduler)
-    mesh = await open_mesh(
-        settings, identity, host, door_port=door_port, reached_at=reached_at, cluster=cluster
-    )
-    if mesh is None:
-        yield None
-        return
-    from vgd_kernel.services.cluster.directory import MeshDirectory
-
-    tasks = TaskSet("leading server")
-    try:
-        mesh.announce(leads_since=time.time(), scheduler=scheduler)
-        tasks.spawn(MeshDirectory(mesh).run(on_cards))
-        yield mesh
-    finally:
-        await tasks.close()
-        await mesh.close()
-
-
-__all__ = ("WorkerMesh", "leading")
+__all__ = ("WorkerMesh",)

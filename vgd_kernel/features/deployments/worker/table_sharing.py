@@ -9,7 +9,7 @@ from vgd_kernel.features.edge.tables.syncing import TOPIC, Syncing, answer
 from vgd_kernel.features.edge.tables.table_file import TableFile
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.mesh.node import Mesh
+    from vgd_kernel.services.mesh.node import Mesh
 
 
 def share_tables(tables: TableFile, mesh: Mesh) -> Syncing:

@@ -29,10 +29,10 @@ from vgd_kernel.features.deployments.worker.autonomy import Autonomy
 from vgd_kernel.features.deployments.worker.endpoint import Endpoint
 from vgd_kernel.features.deployments.worker.home import Home
 from vgd_kernel.features.deployments.worker.host import FlowHost
+from vgd_kernel.features.deployments.worker.readings import worker_samples
 from vgd_kernel.features.deployments.worker.table_sharing import share_tables
 from vgd_kernel.features.deployments.worker.worker_options import (
     WorkerOptions,
-    local_address,
     name_of,
     settled,
     used_identity,
@@ -47,7 +47,6 @@ from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.services.security.curve import CurveKeys, to_z85
 from vgd_kernel.services.security.reasons import JOIN
 from vgd_kernel.services.telemetry.metrics_port import metrics_port
-from vgd_kernel.services.telemetry.readings import worker_samples
 from vgd_kernel.services.wires import Exchange
 from vgd_kernel.services.wires.sockets import Authorize
 from vgd_kernel.services.wires.spill import own_folder
@@ -305,4 +304,4 @@ async def _end_as_orphan(endpoint: Endpoint, timeout_s: float, stop: asyncio.Eve
         await asyncio.sleep(timeout_s - silent_s)
 
 
-__all__ = ("WorkerOptions", "host_flows", "local_address", "serve", "settled")
+__all__ = ("WorkerOptions", "host_flows", "serve", "settled")

@@ -9,15 +9,14 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from vgd_kernel.features.deployments.reaching import route_to
 from vgd_kernel.features.deployments.worker.home import Home
 from vgd_kernel.features.edge.tables.table_file import TableFile
-from vgd_kernel.features.mesh.settings import MeshSettings
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.cluster.addresses import choose_identity
+from vgd_kernel.services.cluster.addresses import choose_identity, local_address
+from vgd_kernel.services.mesh.config import MeshSettings
 from vgd_kernel.services.security.reasons import JOIN
 from vgd_kernel.services.telemetry.config import TelemetrySettings
-from vgd_kernel.system.http import LOOPBACK, is_loopback
+from vgd_kernel.system.http import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity
@@ -102,9 +101,4 @@ def _identity_for(options: WorkerOptions, address: str) -> Identity | None:
     return identity
 
 
-def local_address(scheduler: str) -> str:
-    """Return the address of this machine that reaches the scheduler."""
-    return route_to(scheduler) or LOOPBACK
-
-
-__all__ = ("WorkerOptions", "local_address", "name_of", "settled", "used_identity")
+__all__ = ("WorkerOptions", "name_of", "settled", "used_identity")

@@ -22,7 +22,7 @@ from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.control.deployments import Deployments
+    from vgd_kernel.features.deployments.service import Deployments
     from vgd_kernel.services.store import Store
     from vgd_kernel.services.telemetry.snapshot import Snapshot
 

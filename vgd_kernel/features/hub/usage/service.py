@@ -41,7 +41,7 @@ from vgd_kernel.system.process import send_signal
 from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.control.deployments import Deployments
+    from vgd_kernel.features.deployments.service import Deployments
     from vgd_kernel.features.jobs.execution import Execution
     from vgd_kernel.services.store import Store
 

@@ -15,7 +15,6 @@ from datetime import UTC, datetime
 from typing import Any
 
 from vgd_kernel.features.deployments.control.catalogue import check_placing
-from vgd_kernel.features.deployments.homes import MAIN
 from vgd_kernel.features.kubernetes.api import FLOW, Json, KubernetesApi, KubernetesError
 from vgd_kernel.features.kubernetes.operator import identities, manifests, steering
 from vgd_kernel.features.kubernetes.operator.deploying import Deploying
@@ -34,6 +33,7 @@ from vgd_kernel.features.kubernetes.operator.status import (
     status_of,
 )
 from vgd_kernel.model.errors import NodeConfigError, ServerError
+from vgd_kernel.model.homes import MAIN
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.security.certificates import key_to_pem, make_request, new_key, to_pem
 from vgd_kernel.system.retry import backoff_s

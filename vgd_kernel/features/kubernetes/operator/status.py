@@ -10,10 +10,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from vgd_kernel.features.deployments.homes import MAIN
 from vgd_kernel.features.kubernetes.api import Json
 from vgd_kernel.features.kubernetes.operator.manifests import FLOW_LABEL, reference_to
 from vgd_kernel.model.faults import shown
+from vgd_kernel.model.homes import MAIN
 
 MESSAGE_LENGTH = 1000
 """An event may have 1,024 characters."""

@@ -12,9 +12,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from vgd_kernel.features.deployments.homes import MAIN
 from vgd_kernel.features.kubernetes.operator.manifests import ordinal_of
 from vgd_kernel.features.kubernetes.operator.scaling import Reading
+from vgd_kernel.model.homes import MAIN
 
 Json = Mapping[str, Any]
 

@@ -11,7 +11,6 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
-from vgd_kernel.features.deployments.homes import is_node
 from vgd_kernel.features.nodered.processes.reach import (
     COPIED_TYPES,
     Entry,
@@ -21,6 +20,7 @@ from vgd_kernel.features.nodered.processes.reach import (
     why_bound,
 )
 from vgd_kernel.model.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.homes import is_node
 from vgd_kernel.model.registry import has_type
 
 LOOSE = ""

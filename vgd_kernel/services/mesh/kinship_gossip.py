@@ -12,8 +12,8 @@ from typing import Any, cast
 
 import kinship
 
-from vgd_kernel.features.mesh.gossip import Rumour, State
-from vgd_kernel.features.mesh.settings import Pace, join_address, split_address
+from vgd_kernel.services.mesh.config import Pace, join_address, split_address
+from vgd_kernel.services.mesh.gossip import Rumour, State
 
 PACES: Mapping[Pace, Mapping[str, Any]] = {
     # A suspicion lasts 4 probes once others confirm it, and 12 while nobody does (Lifeguard, IV-B).

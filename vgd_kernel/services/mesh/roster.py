@@ -16,7 +16,7 @@ from statistics import median
 
 import msgspec
 
-from vgd_kernel.features.mesh.gossip import Rumour, State
+from vgd_kernel.services.mesh.gossip import Rumour, State
 from vgd_kernel.services.security.names import Role
 
 RING_NEIGHBOURS = 3

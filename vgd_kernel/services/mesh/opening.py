@@ -7,13 +7,13 @@ import importlib
 import logging
 from typing import TYPE_CHECKING
 
-from vgd_kernel.features.mesh.settings import MeshSettings
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.mesh.config import MeshSettings
 from vgd_kernel.services.security.reasons import JOIN
 from vgd_kernel.system.http import is_loopback
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.mesh.node import Mesh
+    from vgd_kernel.services.mesh.node import Mesh
     from vgd_kernel.services.security.identity import Identity
 
 logger = logging.getLogger(__name__)
@@ -48,8 +48,8 @@ async def open_mesh(
     try:
         for module in ("node", "kinship_gossip", *(["mdns"] if settings.mdns else [])):
             await asyncio.to_thread(importlib.import_module, f"{__package__}.{module}")
-        from vgd_kernel.features.mesh.kinship_gossip import KinshipGossip
-        from vgd_kernel.features.mesh.node import Mesh
+        from vgd_kernel.services.mesh.kinship_gossip import KinshipGossip
+        from vgd_kernel.services.mesh.node import Mesh
 
         mesh = Mesh(settings, identity, KinshipGossip(settings.mesh_pace))
         mesh.belong(cluster)

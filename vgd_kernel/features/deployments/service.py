@@ -1,42 +1,191 @@
-"""What changes a deployment: a new revision, start and stop, more copies, its removal."""
+"""The service behind the surfaces: deploy, start, stop, talk to, look at."""
 
 from __future__ import annotations
 
 import asyncio
 import os
 import re
-from collections.abc import Callable, Mapping
+import time
+from collections.abc import AsyncIterator, Callable, Mapping
+from contextlib import asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from vgd_kernel.engine.differences import DeployKind
-from vgd_kernel.features.deployments.control.catalogue import check_placing
-from vgd_kernel.features.deployments.control.deployment_views import DeploymentViews
+from vgd_kernel.features.deployments.condition import condition_of
+from vgd_kernel.features.deployments.control.adapting import adapt
+from vgd_kernel.features.deployments.control.catalogue import Catalogue, check_placing
+from vgd_kernel.features.deployments.control.cluster import Cluster
+from vgd_kernel.features.deployments.control.controller import Controller
+from vgd_kernel.features.deployments.control.conversing import Conversations
+from vgd_kernel.features.deployments.control.describing import (
+    describe_deployment,
+    describe_worker,
+    state_frame,
+)
+from vgd_kernel.features.deployments.control.journals import Journal, JournalBook
 from vgd_kernel.features.deployments.control.machine_events import Drain, Restart, Want
-from vgd_kernel.features.deployments.control.watching import REMOVED
-from vgd_kernel.features.deployments.errors import UnknownWorkerError
+from vgd_kernel.features.deployments.control.scaling import Scaler
+from vgd_kernel.features.deployments.control.watching import REMOVED, Frame, Watchers
+from vgd_kernel.features.deployments.copies import deployment_of
+from vgd_kernel.features.deployments.errors import (
+    DeploymentStateError,
+    UnknownDeploymentError,
+    UnknownWorkerError,
+)
+from vgd_kernel.features.deployments.gateway.service import Gateway
 from vgd_kernel.features.deployments.origin import Origin, stored_path
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.rollouts.service import Rollouts
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
-from vgd_kernel.features.jobs.moved_nodes import retarget
+from vgd_kernel.features.deployments.vitals import Vitals
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.message import Message
 from vgd_kernel.model.placement import MOST_REPLICAS, Placement
+from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.config import ClusterSettings
+from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.moves import Move
+from vgd_kernel.services.moves.notebook_nodes import retarget
+from vgd_kernel.services.store import Store
+from vgd_kernel.system.tasks import TaskSet
 
 NAME_RULE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
 """Names stand in URLs, file names and logs."""
 
 
-class DeploymentChanges(DeploymentViews):
-    """The part of `Deployments` that writes to the store and tells the controller."""
+REPLAYED = 200
+"""Events that somebody who begins to watch is shown; as many as one live frame holds."""
 
-    rollouts: Rollouts
-    admit: Callable[[str, int, bool], None]
-    _clock: Callable[[], float]
-    root: Path
+NO_LEADER = (
+    "this server reaches no leader, so it cannot tell what runs now; see `vgd servers`, and "
+    "`vgd worker status` on the workers"
+)
+
+
+class Deployments:
+    """Keeps flows running on workers. All calls on the loop that started it.
+
+    Attributes:
+        root: The server's root folder.
+        admit: Raises when a deployment may not have so many copies, or may not start (True).
+        remarks: Further keys of a deployment's JSON, each a function of its name.
+        gateway: The one address of their HTTP routes.
+        rollouts: Judges new revisions, and knows how each one did.
+    """
+
+    def __init__(
+        self,
+        store: Store,
+        settings: ClusterSettings,
+        cluster: Cluster,
+        *,
+        journal_size: int,
+        contexts: ContextSettings | None = None,
+        clock: Callable[[], float] = time.time,
+        root: Path | None = None,
+    ) -> None:
+        """Prepare; `start` does the work.
+
+        Args:
+            store: What survives.
+            settings: When a worker is lost, and how many there are.
+            cluster: Where workers come from; started when it is first needed.
+            journal_size: Records kept per deployment.
+            contexts: Context stores of the flows; the usual ones when absent.
+            clock: Wall-clock seconds.
+            root: The server's root folder; the working directory when absent.
+        """
+        self._store = store
+        self.root = (root or Path()).resolve()
+        self.admit: Callable[[str, int, bool], None] = lambda name, copies, starts: None
+        self._stopped_for: dict[str, str] = {}
+        self.cluster = cluster
+        self._settings = settings
+        self._clock = clock
+        self._journals = JournalBook(store, size=journal_size)
+        self._watchers = Watchers(self._watch_changed)
+        self._catalogue = Catalogue(store)
+        self._tasks = TaskSet("deployments")
+        self._cluster_started = False
+        self.controller = Controller(
+            store,
+            self._catalogue,
+            self._journals,
+            silent_after_s=settings.silent_after_s,
+            own_workers=settings.workers > 0 and not settings.scheduler,
+            contexts=contexts or ContextSettings(),
+            on_frame=self._on_frame,
+            on_show=self._show,
+            on_lost=cluster.lost,
+            on_refused=lambda card, reason: cluster.refused(card, reason),
+        )
+        self._conversations = Conversations(self._catalogue, self.controller)
+        self.gateway = Gateway(self._catalogue, self.controller, self.revision)
+        self.gateway.on_change = self._post_state
+        self.rollouts = Rollouts(store, self._catalogue, self.controller, self._journals, clock)
+        self.rollouts.arrange, self.rollouts.show = self._changed, self._post_state
+        self.rollouts.server_faults = lambda name: self.gateway.describe(name).faults
+        self.remarks: dict[str, Callable[[str], Any]] = {
+            "rollout": self.rollouts.rollout,
+            "verdict": self.rollouts.verdict,
+            "health": self.rollouts.health,
+        }
+
+    async def start(self) -> None:
+        """Take up the deployments of before; workers are started only when one is wanted."""
+        await self.rollouts.load()
+        await self._catalogue.load()
+        found = [self._catalogue.get(name) for name in self._catalogue]
+        for known in found:
+            await self._journals.open(known.row.name)
+        await self.controller.start(found)
+        self._tasks.spawn(self._journals.run())
+        self._tasks.spawn(self.rollouts.run())
+        if any(known.row.desired == "running" for known in found):
+            self.ensure_cluster()
+
+    def ensure_cluster(self) -> None:
+        """Begin to start the workers, once; returns at once."""
+        if not self._cluster_started:
+            self._cluster_started = True
+            self._tasks.spawn(self.cluster.run(self.controller.see))
+            least, most = self._settings.workers, self._settings.most_workers
+            if most > least and not self._settings.scheduler:
+                self._tasks.spawn(adapt(self.cluster, self.controller, Scaler(least, most)))
+
+    async def close(self) -> None:
+        """Stop the own workers, keep what is wanted; deployments start again with the server."""
+        await self.gateway.close()
+        await self._tasks.close()
+        await self.rollouts.write()
+        await self.controller.close()
+        await self.cluster.close()
+        await self._journals.write()
+
+    def _on_frame(self, copy: str, frame: Frame) -> None:
+        name = deployment_of(copy)
+        if name in self._catalogue:
+            self._watchers.post(name, self._conversations.frame(copy, name, frame))
+
+    def _show(self, name: str) -> None:
+        self.rollouts.notice(name)
+        self.gateway.notice(name)
+        self._post_state(name)
+        if self._watchers.watched(name):
+            self._watch_changed(name, True)
+
+    def _post_state(self, name: str) -> None:
+        if name in self._catalogue and self._watchers.watched(name):
+            self._watchers.post(name, state_frame(self.describe(name)))
+
+    def _watch_changed(self, name: str, on: bool) -> None:
+        if name in self._catalogue:
+            self._tasks.spawn(self._conversations.watch(name, on=on))
+
+    # -- changes -------------------------------------------------------------------------------
 
     async def put(
         self,
@@ -287,6 +436,144 @@ class DeploymentChanges(DeploymentViews):
         self.rollouts.notice(name)
         return self.describe(name)
 
+    # -- what there is, and talk with what runs ------------------------------------------------
+
+    def all(self) -> list[dict[str, Any]]:
+        """Return every deployment as JSON, by name."""
+        return [self.describe(name) for name in self._catalogue]
+
+    def is_wanted(self) -> bool:
+        """Tell whether a deployment is to run."""
+        return any(self._catalogue.get(name).row.desired == "running" for name in self._catalogue)
+
+    def describe(self, name: str) -> dict[str, Any]:
+        """Return one deployment as JSON.
+
+        Raises:
+            UnknownDeploymentError: There is none.
+        """
+        known = self._catalogue.get(name)
+        controller, http = self.controller, self.gateway.describe(name)
+        described = describe_deployment(known, controller.machine, controller.vitals, http.faults)
+        described |= {"urls": http.urls, "url_notes": http.notes}
+        if not self.controller.leading.is_held and described["desired"] == "running":
+            for each in (described, *described["partitions"]):
+                state = "waiting" if each["state"] == "starting" else each["state"]
+                each.update(state=state, reason=NO_LEADER)
+                each["condition"] = condition_of(state, NO_LEADER, ())
+        if described["desired"] == "stopped" and name in self._stopped_for:
+            described["reason"] = described["condition"]["reason"] = self._stopped_for[name]
+        return described | {key: remark(name) for key, remark in self.remarks.items()}
+
+    def workers(self) -> dict[str, Any]:
+        """Return the workers, and what keeps more from being found, as JSON."""
+        self.ensure_cluster()
+        machine = self.controller.machine
+        cards = sorted(machine.workers.values(), key=lambda card: card.name)
+        return {
+            "scheduler": self.cluster.scheduler,
+            "dashboard": self.cluster.dashboard,
+            "problem": self.cluster.problem,
+            "refused": [
+                {"name": name, "reason": each.why}
+                for name, each in sorted(machine.rejected.items())
+            ],
+            "workers": [self._describe(card) for card in cards],
+        }
+
+    def _describe(self, card: WorkerCard) -> dict[str, Any]:
+        vitals = self.controller.vitals.get(card.address, Vitals())
+        return describe_worker(card, self.controller.machine, vitals)
+
+    def homes(self, name: str) -> dict[str, list[str]]:
+        """Return the partitions that each node stands in, by its id; nothing when there is one.
+
+        Raises:
+            UnknownDeploymentError: There is none.
+        """
+        return {node: list(parts) for node, parts in self._catalogue.get(name).homes.items()}
+
+    async def revisions(self, name: str) -> list[Revision]:
+        """Return the revisions of a deployment, oldest first."""
+        self._catalogue.get(name)
+        return await asyncio.to_thread(self._store[DeploymentTable].revisions, name)
+
+    async def revision(self, name: str, number: int) -> Revision:
+        """Return one revision.
+
+        Raises:
+            UnknownDeploymentError: There is no such deployment or revision.
+        """
+        newest = self._catalogue.get(name).row.revision
+        found = await asyncio.to_thread(self._store[DeploymentTable].revision, name, number)
+        if found is None:
+            raise UnknownDeploymentError(
+                f'"{name}" has no revision {number}; expected 1 to {newest}. List its revisions.'
+            )
+        return found
+
+    async def send(self, name: str, node: str, msg: Message) -> str:
+        """Hand a message to a node (id or name) of a running deployment; return the node's id.
+
+        Raises:
+            DeploymentStateError: It does not run now.
+            UnknownNodeError: It has no such node.
+            WorkerLostError: Its worker went away meanwhile.
+        """
+        if self._catalogue.get(name).homes:  # which part has it?
+            node = await self.node_id(name, node)
+        if msg and (outdated := self._conversations.workers_without("send-to-button", name, node)):
+            revision = await self.revision(name, self._catalogue.get(name).row.revision)
+            if FlowDocument(revision.flow).find(node)["type"] == "read table":
+                raise DeploymentStateError(
+                    f'Worker "{outdated[0]}" runs release 0.2.0, which drops messages sent to a '
+                    "read table node. Upgrade the worker, or send the message to an inject node "
+                    "that is wired to it."
+                )
+        return await self._conversations.send(name, node, msg)
+
+    async def ask(self, name: str, question: str, args: Mapping[str, Any]) -> Any:
+        """Ask the run of a deployment; see `vgd_kernel.services.inspection`.
+
+        Raises:
+            DeploymentStateError: It does not run now.
+            WorkerLostError: Its worker went away meanwhile.
+            VgdError: What the question raises.
+        """
+        return await self._conversations.ask(name, question, args)
+
+    async def status(self, name: str) -> dict[str, Any]:
+        """Return the deployment with counters and status of each node under ``nodes``."""
+        described = self.describe(name)
+        return {**described, "nodes": await self._conversations.nodes(name)}
+
+    def journal(self, name: str) -> Journal:
+        """Return the messages and log lines of a deployment.
+
+        Raises:
+            UnknownDeploymentError: There is none.
+        """
+        self._catalogue.get(name)
+        journal = self._journals.get(name)
+        assert journal is not None, f"{name}: a known deployment has an open journal"
+        return journal
+
+    async def node_id(self, name: str, node: str) -> str:
+        """Return the id of a node that is given by id or name, in the newest revision."""
+        revision = await self.revision(name, self._catalogue.get(name).row.revision)
+        return str(FlowDocument(revision.flow).find(node)["id"])
+
+    @asynccontextmanager
+    async def watch(self, name: str) -> AsyncIterator[asyncio.Queue[Frame]]:
+        """Give a queue of state and live frames for as long as the block runs.
+
+        The first two are the state and, marked ``replay``, what happened last.
+        """
+        recent = [record.body for record in self.journal(name).recent(REPLAYED)]
+        replay = {"kind": "live", "nodes": {}, "events": recent, "replay": True}
+        async with self._watchers.watch(name, [state_frame(self.describe(name)), replay]) as queue:
+            yield queue
+
 
 def _folder_note(root: Path, before: Origin, after: Origin) -> str:
     """Return what to tell the user if a revision changes the folder; empty otherwise."""
@@ -325,4 +612,4 @@ def _located(root: Path, path: Path) -> Path:
     return path
 
 
-__all__ = ("NAME_RULE", "DeploymentChanges")
+__all__ = ("NAME_RULE", "Deployments")

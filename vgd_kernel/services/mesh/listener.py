@@ -12,7 +12,7 @@ import socket
 import ssl
 from collections.abc import Awaitable, Callable
 
-from vgd_kernel.features.mesh.connection import Stream
+from vgd_kernel.services.mesh.connection import Stream
 from vgd_kernel.system.tasks import TaskSet
 
 HANDSHAKE_LIMIT_S = 10.0

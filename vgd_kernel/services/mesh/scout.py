@@ -17,16 +17,16 @@ from typing import TYPE_CHECKING, Any
 
 from cryptography.hazmat.primitives.hashes import SHA256
 
-from vgd_kernel.features.mesh.gossip import Gossip, Rumour
-from vgd_kernel.features.mesh.paths import DIAL_LIMIT_S, StrangerError
-from vgd_kernel.features.mesh.roster import Member
-from vgd_kernel.features.mesh.settings import MeshSettings, join_address
 from vgd_kernel.model.errors import PeerError
+from vgd_kernel.services.mesh.config import MeshSettings, join_address
+from vgd_kernel.services.mesh.gossip import Gossip, Rumour
+from vgd_kernel.services.mesh.paths import DIAL_LIMIT_S, StrangerError
+from vgd_kernel.services.mesh.roster import Member
 from vgd_kernel.system.files import write_private
 from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.mesh.node import Mesh
+    from vgd_kernel.services.mesh.node import Mesh
 
 ROUND_S = 1.0
 """How often neighbours are probed, and a direct path is tried in place of a relayed one."""
@@ -113,7 +113,7 @@ class Scout:
             await self._tasks.close()
 
     async def _announce(self, host: str, door_port: int) -> None:
-        from vgd_kernel.features.mesh.mdns import announced
+        from vgd_kernel.services.mesh.mdns import announced
 
         mesh = self._mesh
         try:

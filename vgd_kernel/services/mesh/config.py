@@ -94,10 +94,7 @@ def own_address(settings: MeshSettings) -> str:
     return "127.0.0.1"
 
 
-TABLES = {"mesh": MeshSettings}
-
 __all__ = (
-    "TABLES",
     "USUAL_PORT",
     "MeshSettings",
     "Pace",

@@ -18,16 +18,16 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from vgd_kernel.features.mesh.connection import Caller, Stream, answer_requests
-from vgd_kernel.features.mesh.detour import RelayDetour
-from vgd_kernel.features.mesh.gossip import Gossip, Rumour
-from vgd_kernel.features.mesh.listener import Listener
-from vgd_kernel.features.mesh.paths import DIAL_LIMIT_S, Paths
-from vgd_kernel.features.mesh.roster import GossipKey, Greeting, Member, Roster, id_of
-from vgd_kernel.features.mesh.scout import Scout
-from vgd_kernel.features.mesh.settings import USUAL_PORT, MeshSettings, join_address, own_address
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.cluster.card import PROTOCOL
+from vgd_kernel.services.mesh.config import USUAL_PORT, MeshSettings, join_address, own_address
+from vgd_kernel.services.mesh.connection import Caller, Stream, answer_requests
+from vgd_kernel.services.mesh.detour import RelayDetour
+from vgd_kernel.services.mesh.gossip import Gossip, Rumour
+from vgd_kernel.services.mesh.listener import Listener
+from vgd_kernel.services.mesh.paths import DIAL_LIMIT_S, Paths
+from vgd_kernel.services.mesh.roster import GossipKey, Greeting, Member, Roster, id_of
+from vgd_kernel.services.mesh.scout import Scout
 from vgd_kernel.services.security.certificates import number_of
 from vgd_kernel.services.security.names import Peer, Role
 from vgd_kernel.system.tasks import TaskSet

@@ -7,11 +7,11 @@ from mesh.members import Cable, lay, meshes, names
 from ports import free_port
 from waiting import until
 
-from vgd_kernel.features.mesh import node, paths, scout
-from vgd_kernel.features.mesh.connection import MOST_BYTES
-from vgd_kernel.features.mesh.kinship_gossip import KinshipGossip
-from vgd_kernel.features.mesh.scout import NOTED
 from vgd_kernel.model.errors import PeerError
+from vgd_kernel.services.mesh import node, paths, scout
+from vgd_kernel.services.mesh.connection import MOST_BYTES
+from vgd_kernel.services.mesh.kinship_gossip import KinshipGossip
+from vgd_kernel.services.mesh.scout import NOTED
 from vgd_kernel.services.security.authority import Authority
 
 pytestmark = pytest.mark.asyncio

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from vgd_kernel.features.jobs.moved_nodes import retarget_files
 from vgd_kernel.services.moves import Move
+from vgd_kernel.services.moves.notebook_nodes import retarget_files
 
 
 def text_of(path):

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import logging
 
-from vgd_kernel.features.mesh.connection import Stream, splice
-from vgd_kernel.features.mesh.listener import Listener
-from vgd_kernel.features.mesh.paths import Paths
 from vgd_kernel.model.errors import PeerError
+from vgd_kernel.services.mesh.connection import Stream, splice
+from vgd_kernel.services.mesh.listener import Listener
+from vgd_kernel.services.mesh.paths import Paths
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.tasks import TaskSet
 

@@ -1,0 +1,36 @@
+"""What a worker reads of itself and its copies, and the samples that are made of it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from vgd_kernel.features.deployments.copies import copy_labels
+from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
+from vgd_kernel.services.telemetry.readings import Json, process_samples, read_process, run_samples
+from vgd_kernel.services.telemetry.snapshot import Sample
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.worker.host import FlowHost
+
+
+def read_worker(host: FlowHost) -> Json:
+    """Return the reading of a worker: its ``process``, and its ``copies`` by id."""
+    flows = (host.get(name) for name in host.counts())
+    copies = {
+        flow.order.name: flow.run.meter.read(LATENCY_BOUNDS_S, since_deploy=True)
+        | {"revision": flow.order.revision}
+        for flow in flows
+    }
+    return {"process": read_process(), "copies": copies}
+
+
+def worker_samples(host: FlowHost, name: str) -> list[Sample]:
+    """Return what a worker tells of itself and its copies on its own port."""
+    reading = read_worker(host)
+    samples = process_samples(name, reading["process"])
+    for copy, run in reading["copies"].items():
+        samples += run_samples(copy_labels(copy, run["revision"]), run)
+    return samples
+
+
+__all__ = ("read_worker", "worker_samples")

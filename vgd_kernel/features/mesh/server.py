@@ -1,0 +1,20 @@
+"""The picture of the mesh in a server."""
+
+from __future__ import annotations
+
+from vgd_kernel.app import Hooks, Platform
+from vgd_kernel.features.deployments.service import Deployments
+from vgd_kernel.features.mesh.survey import Survey
+
+
+def setup(platform: Platform) -> Hooks:
+    """Provide `Survey`."""
+    # `platform.servers` is replaced after the setup when there are several servers
+    survey = Survey(
+        platform[Deployments], platform.store.folder, servers=lambda: platform.servers()
+    )
+    platform.provide(survey=survey)
+    return Hooks(after_start=survey.start, before_stop=survey.close)
+
+
+__all__ = ("setup",)
