@@ -11,7 +11,6 @@ from patience import PATIENCE_S
 from waiting import until
 
 from vgd_kernel.features.deployments.errors import DeploymentStateError
-from vgd_kernel.features.deployments.rollouts import service
 from vgd_kernel.features.deployments.rollouts import service as rollouts
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.service import Deployments
@@ -219,7 +218,7 @@ async def test_an_ab_test_keeps_the_revision_with_the_better_business_figure(sit
 async def test_a_flow_that_breaks_its_limit_is_unhealthy_and_a_rollback_names_the_last_good(
     site, monkeypatch
 ):
-    monkeypatch.setattr(service, "HEALTH_EVERY_S", 0.0)
+    monkeypatch.setattr(rollouts, "HEALTH_EVERY_S", 0.0)
     fitness = {"measure": "errors", "limit": 5}
     await site.deploy(site.flow("old", fitness=fitness))
     await until(lambda: site.plant["health"]["state"] == "healthy")

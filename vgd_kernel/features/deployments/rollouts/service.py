@@ -473,8 +473,8 @@ class Rollouts:
         is_news = (course.phase, course.ruling) != (before.phase, before.ruling)
         if is_news or split != self._catalogue.splits.get(name) or len(set(beats)) > 1:
             await self._history.write([outcome.model_copy(update=fields)])
-        for field, value in fields.items():
-            setattr(outcome, field, value)
+        for key, value in fields.items():
+            setattr(outcome, key, value)
         self._history.touch(outcome)
         self._tell(outcome, before, course)
         if course.phase == "over":
