@@ -14,6 +14,7 @@ from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
+from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.features.serving.errors import brief
 from vgd_kernel.features.serving.loading import Loaded, load
 from vgd_kernel.features.serving.registry import Registry
@@ -22,6 +23,9 @@ from vgd_kernel.features.serving.rows import Outputs, Rows
 from vgd_kernel.features.serving.versions import Version
 from vgd_kernel.model.errors import VgdError, WorkerLostError
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
+
+_ADDRESS = "vgd_kernel.services.serving.dask_replicas"
+"""Where this module was; Dask workers of earlier releases import the tasks from there."""
 
 WORKER_WAIT_S = 60.0
 """How long the first replica waits for a cluster to have a worker."""
@@ -136,6 +140,7 @@ class DaskReplica:
         return outputs
 
 
+@pickled_as(_ADDRESS)
 class _Batch:
     """The arguments of a task, in a form that Dask does not search for keys and tasks."""
 
@@ -143,6 +148,7 @@ class _Batch:
         self.key, self.version, self.rows = key, version, rows
 
 
+@pickled_as(_ADDRESS)
 def _answer(batch: _Batch, content: bytes | None) -> tuple[str, Outputs | VgdError | None]:
     """Return this worker's address and the outputs; None for them if it needs the file."""
     from distributed import get_worker
@@ -158,6 +164,7 @@ def _answer(batch: _Batch, content: bytes | None) -> tuple[str, Outputs | VgdErr
         return worker, error
 
 
+@pickled_as(_ADDRESS)
 def _unload(key: str) -> None:
     _loaded.pop(key, None)
 

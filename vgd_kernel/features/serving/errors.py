@@ -2,21 +2,29 @@
 
 from __future__ import annotations
 
+from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.model.errors import FlowError, QueueFullError
 
+_ADDRESS = "vgd_kernel.services.serving.errors"
+"""Where this module was; Dask workers pickle these errors, also to clients of earlier releases."""
 
+
+@pickled_as(_ADDRESS)
 class UnknownModelError(FlowError):
     """A model, version or job that is not there."""
 
 
+@pickled_as(_ADDRESS)
 class DataError(FlowError):
     """Data that does not fit the model, or a request that cannot be read."""
 
 
+@pickled_as(_ADDRESS)
 class TooLargeError(DataError):
     """A request beyond a stated limit."""
 
 
+@pickled_as(_ADDRESS)
 class BusyError(QueueFullError):
     """More work waits than there may be; the same request may succeed later."""
 

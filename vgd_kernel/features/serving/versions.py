@@ -8,12 +8,17 @@ from typing import Annotated, Literal
 
 import msgspec
 
+from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.model.errors import FlowError
+
+_ADDRESS = "vgd_kernel.services.serving.versions"
+"""Where this module was; a version is pickled to Dask workers, also those of earlier releases."""
 
 Kind = Literal["onnx", "sklearn", "python", "huggingface"]
 Digest = Annotated[str, msgspec.Meta(pattern=r"\A[0-9a-f]{64}\Z")]
 
 
+@pickled_as(_ADDRESS)
 class Tensor(msgspec.Struct, frozen=True):
     """An input or output as the Open Inference Protocol describes it; -1 is any size."""
 
@@ -22,6 +27,7 @@ class Tensor(msgspec.Struct, frozen=True):
     shape: tuple[int, ...]
 
 
+@pickled_as(_ADDRESS)
 class Signature(msgspec.Struct, frozen=True):
     """What a model takes and gives.
 
@@ -36,6 +42,7 @@ class Signature(msgspec.Struct, frozen=True):
     features: tuple[str, ...] = ()
 
 
+@pickled_as(_ADDRESS)
 class Recipe(msgspec.Struct, frozen=True):
     """How a file becomes a model.
 
@@ -57,6 +64,7 @@ class Recipe(msgspec.Struct, frozen=True):
         return self.kind == "python" or bool(self.trusted)
 
 
+@pickled_as(_ADDRESS)
 class Version(msgspec.Struct, frozen=True):
     """A version of a model; it never changes.
 
