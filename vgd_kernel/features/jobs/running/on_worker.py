@@ -18,7 +18,6 @@ from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running import JobRunner
 from vgd_kernel.features.jobs.running.folder import read_record
 from vgd_kernel.features.jobs.running.node_types import missing_package
-from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.settings import whole_environment
 
@@ -86,6 +85,8 @@ def topic_of(order: Order) -> str:
 @pickled_as("vgd_kernel.app")
 def deliver_here(order: Order) -> Delivery:
     """Carry out the run of a job for a server; called on a worker of its Dask cluster."""
+    from vgd_kernel.features.jobs.running.runner import Runner  # it imports this module
+
     return deliver(order, Runner(FLOW_COMMAND, {**whole_environment(), **order.environment}))
 
 
