@@ -7,7 +7,7 @@ import sys
 import pytest
 from ports import closed_port
 
-from vgd_kernel.features.deployments.ending import has_ended
+from vgd_kernel.features.deployments.control.ending import has_ended
 from vgd_kernel.services.cluster.card import WorkerCard
 
 pytestmark = pytest.mark.asyncio

@@ -1,4 +1,20 @@
-"""Keeps deployments healthy: monitor, analyse, plan, execute, and remember what helped."""
+"""Healing: a loop that finds out what is wrong with deployments, and treats it.
+
+The loop runs on each snapshot of the metrics: monitor, analyze, plan, execute. A *symptom* is
+recorded as an *incident*, and *actions* apply *remedies* to it. The stored incidents are the loop's
+knowledge of what has helped. Remedies can open the circuit breaker that all outgoing calls share
+(`model.circuits`).
+
+- `service`: drives the loop. `incidents`: its data. `store`: its tables.
+- Monitor: `monitor` makes the `readings` of a round.
+- Analyze: `analysis` and `error_rates` find symptoms; `predicting` adds those that `forecasts` and
+  `capacity` see coming.
+- Plan: `machine` decides (pure), `steps` makes remedies concrete, and `guards` limits what happens
+  without a person. `by_hand` finds the step that a person asks for.
+- Execute: `remedies` applies and undoes them. `telling` reports incidents to logs and alerts.
+- Inside a run on a worker: `questions` answers the loop and applies remedies, and `failures` holds
+  failed messages until `quarantine` has stored them.
+"""
 
 from vgd_kernel.feature import Feature
 

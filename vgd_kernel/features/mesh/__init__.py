@@ -1,7 +1,12 @@
-"""Machines that find and watch each other without a server, relay for each other, and are drawn.
+"""The picture of the mesh: which machines there are, what runs on them, and how they are linked.
 
-`node.Mesh` is one member. `survey.Survey` is the server's picture of them all; it also works on one
-machine, where no member is started.
+The leading server asks its workers and the gossip, and keeps the pictures of one day. This also
+works on a single machine, where no member of the mesh is started. Discovery, gossip and relays are
+in `vgd_kernel.services.mesh`.
+
+- `survey`: takes the pictures. `drawing`: makes one from all reports.
+- `picture`: the data, and the changes between two pictures. `history`: their SQLite file.
+- `reading`: a picture as text, for the command line and for `notebook`.
 """
 
 from vgd_kernel.feature import Feature

@@ -2,8 +2,18 @@
 
 A *row* is one case to predict: a list of numbers, an object of features, a text. Every kind of
 model is a function from a list of rows to named outputs with one value for each row, all plain
-data. So rows of many requests make one batch (`batching`), and a batch can go to a thread, a
-sandbox or a Dask worker alike (`replicas`).
+data. So the rows of many requests form one batch, and a batch can go to a thread, a sandbox or a
+Dask worker alike.
+
+- `registry` and `versions`: files by content hash, and their versions. `adding`, `mlflow_exchange`
+  and `mlflow_files` import and export them.
+- `loading`: a file as a function, by `onnx_model`, `sklearn_model`, `function_model` or
+  `hub_model`. `rows` and `tensors` convert the data.
+- `predictor`: the versions in use. `batching`: one queue for each version. `scaling`: how many
+  replicas it needs. `replicas` and `dask_replicas`: where they run.
+- `http_server`, `api`, `open_inference`, `gate`, `jobs` and `metrics`: the HTTP service.
+- `shipping`: the server sends model files to a worker, by hash, before a flow starts there.
+- `nodes`: *predict*, which asks `service`, or a service elsewhere through `remote`.
 """
 
 from vgd_kernel.feature import Feature

@@ -12,6 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.control.catalogue import Catalogue, Known
+from vgd_kernel.features.deployments.control.ending import has_ended
 from vgd_kernel.features.deployments.control.journals import JournalBook
 from vgd_kernel.features.deployments.control.leading import Leading
 from vgd_kernel.features.deployments.control.legacy_faults import watch_legacy, with_faults
@@ -38,7 +39,6 @@ from vgd_kernel.features.deployments.control.machine_events import (
 from vgd_kernel.features.deployments.control.orders import Orders
 from vgd_kernel.features.deployments.control.wirer import Wirer
 from vgd_kernel.features.deployments.copies import deployment_of
-from vgd_kernel.features.deployments.ending import has_ended
 from vgd_kernel.features.deployments.errors import WorkerRefusedError
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, LEASE_S
 from vgd_kernel.features.deployments.link import Link

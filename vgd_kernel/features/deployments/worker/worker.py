@@ -24,13 +24,12 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.announcing import leave_card
 from vgd_kernel.features.deployments.pulse import Pulse
-from vgd_kernel.features.deployments.reaching import Reach
 from vgd_kernel.features.deployments.worker.autonomy import Autonomy
 from vgd_kernel.features.deployments.worker.endpoint import Endpoint
 from vgd_kernel.features.deployments.worker.home import Home
 from vgd_kernel.features.deployments.worker.host import FlowHost
+from vgd_kernel.features.deployments.worker.reaching import Reach
 from vgd_kernel.features.deployments.worker.readings import worker_samples
-from vgd_kernel.features.deployments.worker.table_sharing import share_tables
 from vgd_kernel.features.deployments.worker.worker_options import (
     WorkerOptions,
     name_of,
@@ -38,6 +37,7 @@ from vgd_kernel.features.deployments.worker.worker_options import (
     used_identity,
 )
 from vgd_kernel.features.edge.table_model import EdgeTables
+from vgd_kernel.features.edge.tables.syncing import share_tables
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.services import HeavyWork

@@ -10,11 +10,14 @@ import asyncio
 import logging
 import sqlite3
 from collections.abc import Awaitable, Callable, Collection, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.model.errors import PeerError, VgdError
 from vgd_kernel.system.tasks import TaskSet
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.mesh.node import Mesh
 
 TOPIC = "tables"
 
@@ -153,4 +156,18 @@ def _problems(peer: str, asked: Json, answered: Json, before_s: float, after_s: 
     return problems
 
 
-__all__ = ("TOPIC", "Syncing", "answer", "question", "take")
+def share_tables(tables: TableFile, mesh: Mesh) -> Syncing:
+    """Answer other workers from now on; return what asks them while it runs."""
+
+    async def reply(_: object, asked: Any) -> Any:
+        return await asyncio.to_thread(answer, tables, asked)
+
+    mesh.handle(TOPIC, reply, roles=["worker"])
+    return Syncing(
+        tables,
+        lambda: [member.name for member in mesh.members("worker")],
+        lambda peer, asked: mesh.request(peer, TOPIC, asked),
+    )
+
+
+__all__ = ("TOPIC", "Syncing", "answer", "question", "share_tables", "take")
