@@ -18,13 +18,11 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.telemetry.logs import json_handler, log_deployments
 from vgd_kernel.settings import Settings, read_settings, state_folder, whole_environment
 from vgd_server.forwarding import Forwarder
-from vgd_server.handlers.metrics import ServerMetricsHandler
 from vgd_server.headless_app import HeadlessApp
 from vgd_server.keeper import PlatformKeeper
 from vgd_server.moves import MoveFollower
-from vgd_server.page_proxy import ROUTE, PageProxy
 from vgd_server.people import HUB_SCOPE
-from vgd_server.routes import routes
+from vgd_server.routes import routes, server_routes
 from vgd_server.scheduler_adapter import take_over
 
 SETTING = "vgd_platform"
@@ -90,8 +88,7 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         """Register every route below the server's base URL."""
         for path, handler in routes():
             self.handlers.append((url_path_join("/vgd/api", path), handler))
-        self.handlers.append((ROUTE, PageProxy))  # opened by tickets, not by permissions
-        self.handlers.append(("/metrics", ServerMetricsHandler))
+        self.handlers.extend(server_routes())
 
     async def _start_jupyter_server_extension(self, serverapp: Any) -> None:
         """Take up deployments and jobs of before; a server without them loses no time."""

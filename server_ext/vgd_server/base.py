@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from http.client import responses
-from typing import Any, TypeVar
+from typing import Any, Protocol, TypeVar, runtime_checkable
 
 from jupyter_server.base.handlers import APIHandler
 from pydantic import BaseModel, ConfigDict, ValidationError
@@ -12,53 +12,36 @@ from tornado import web
 
 from vgd_kernel.app import Platform
 from vgd_kernel.features.deployments.errors import (
-    DeploymentStateError,
     UnknownDeploymentError,
-    UnknownWorkerError,
 )
-from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
-from vgd_kernel.features.monitoring.alerting.alert import UnknownAlertError
 from vgd_kernel.model.errors import (
     FlowError,
     FlowInvalidError,
     NodeConfigError,
-    PeerError,
-    PlatformError,
-    UnknownNodeError,
     VgdError,
 )
 from vgd_kernel.model.rights import PERMISSIONS
 from vgd_kernel.model.times import parse_duration
 from vgd_kernel.model.well_formed import well_formed
-from vgd_kernel.services.revisions import UnknownRevisionError
-from vgd_kernel.services.rights.group_files import UnknownFileError
 from vgd_server.auditing import note
-from vgd_server.conflicts import RevisionConflictError
 from vgd_server.people import has_token, person_of
 
 MAX_WAIT_S = 30.0
 """Longest long poll; proxies commonly cut a silent request after 60 s."""
-
-_STATUS: tuple[tuple[type[VgdError], int], ...] = (
-    (UnknownDeploymentError, 404),
-    (UnknownWorkerError, 404),
-    (UnknownJobError, 404),
-    (UnknownAlertError, 404),
-    (UnknownRevisionError, 404),
-    (UnknownNodeError, 404),
-    (UnknownFileError, 404),
-    (DeploymentStateError, 409),
-    (RevisionConflictError, 409),
-    (FlowError, 400),
-    (PeerError, 503),
-    (PlatformError, 503),
-)
 
 
 class Body(BaseModel):
     """Base of request bodies: unknown keys are refused."""
 
     model_config = ConfigDict(extra="forbid", frozen=True)
+
+
+@runtime_checkable
+class NamesFields(Protocol):
+    """An error that says which fields of a request are wrong."""
+
+    def field_problems(self) -> list[dict[str, str]]:
+        """Return one object per wrong field: ``field`` and ``text``."""
 
 
 class BodyError(FlowError):
@@ -72,6 +55,10 @@ class BodyError(FlowError):
         """Keep the text and the problems."""
         super().__init__(text)
         self.problems = problems
+
+    def field_problems(self) -> list[dict[str, str]]:
+        """Return `problems`."""
+        return self.problems
 
 
 BodyT = TypeVar("BodyT", bound=Body)
@@ -162,7 +149,7 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
         """Give VGD's errors the status that says whose fault they are."""
         error = (kwargs.get("exc_info") or (None, None))[1]
         if isinstance(error, VgdError):
-            status_code = next(code for kind, code in _STATUS if isinstance(error, kind))
+            status_code = error.http_status
         super().send_error(status_code, **kwargs)
 
     def write_error(self, status_code: int, **kwargs: Any) -> None:
@@ -208,10 +195,8 @@ def describe_error(status_code: int, error: BaseException | None) -> dict[str, A
         reply: dict[str, Any] = {"message": str(error), "reason": type(error).__name__}
         if isinstance(error, (FlowInvalidError, NodeConfigError)):
             reply["problems"] = [problem.to_json() for problem in error.problems]
-        elif isinstance(error, BodyError):
-            reply["problems"] = error.problems
-        elif isinstance(error, FieldError):
-            reply["problems"] = [{"field": f, "text": text} for f, text in error.problems]
+        elif isinstance(error, NamesFields):
+            reply["problems"] = error.field_problems()
         return reply
     if isinstance(error, web.HTTPError):
         return {"message": error.log_message or standard, "reason": standard.replace(" ", "")}

@@ -17,6 +17,7 @@ from urllib.parse import urlsplit
 
 from vgd_kernel.app import Platform
 from vgd_kernel.feature import parts
+from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.servers.campaign import Leader
 from vgd_kernel.features.servers.gate import Tunnel
 from vgd_kernel.features.servers.member import Duties, Member
@@ -129,7 +130,7 @@ class GroupKeeper:
     def adopt(self, platform: Platform, term: Term) -> None:
         """Have a platform that runs act only while the term is held."""
         platform.servers = self.member.servers
-        controller = platform.deployments.controller
+        controller = platform[Deployments].controller
         controller.leading.follow(term, lambda: self._of_all("scheduler"))
         if controller.trust is not None:
             controller.trust.doors = lambda: self._of_all("door")
@@ -142,7 +143,7 @@ class GroupKeeper:
         platform, self.platform = self.platform, None
         await asyncio.to_thread(platform.store.sequence_by, None)
         platform.servers = list
-        platform.deployments.controller.leading.follow(None)
+        platform[Deployments].controller.leading.follow(None)
         return platform
 
     async def close(self) -> None:
@@ -196,10 +197,10 @@ class GroupKeeper:
         no_term = NoTerm(why_waiting)
         platform = self._make(cluster=NoCluster(why_waiting), sequencer=no_term)
         platform.servers = self.member.servers
-        platform.deployments.controller.leading.follow(no_term)
-        platform.deployments.controller.trust = None
+        platform[Deployments].controller.leading.follow(no_term)
+        platform[Deployments].controller.trust = None
         self._standby = platform
-        await platform.deployments.start()
+        await platform[Deployments].start()
         return platform
 
     async def _stop_platforms(self) -> None:

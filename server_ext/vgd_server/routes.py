@@ -1,20 +1,35 @@
-"""The routes: every handler module says its own paths; here they become patterns."""
+"""Collects the routes of the core (`vgd_server.handlers`) and of every feature (``routes``).
+
+A module lists its path templates below ``/vgd/api`` in ``ROUTES``, each with its handler. Patterns
+for Tornado that are no part of the REST API go in ``SERVER_ROUTES``.
+"""
 
 from __future__ import annotations
 
 import importlib
 import pkgutil
 import re
+from collections.abc import Iterator
 
+from vgd_kernel.feature import parts
 from vgd_server import handlers
+
+
+def _declared(name: str) -> Iterator[tuple[str, type]]:
+    for part in (handlers, *parts("routes")):
+        yield from getattr(part, name, ())
+        for module in pkgutil.iter_modules(getattr(part, "__path__", []), f"{part.__name__}."):
+            yield from getattr(importlib.import_module(module.name), name, ())
+
+
+def server_routes() -> list[tuple[str, type]]:
+    """Return the patterns below the server's base URL, whose handlers check access themselves."""
+    return list(_declared("SERVER_ROUTES"))
 
 
 def templates() -> list[tuple[str, type]]:
     """Return each path template, as in ``openapi.yaml``, with its handler."""
-    found: list[tuple[str, type]] = []
-    for module in sorted(pkgutil.iter_modules(handlers.__path__), key=lambda m: m.name):
-        loaded = importlib.import_module(f"{handlers.__name__}.{module.name}")
-        found += getattr(loaded, "ROUTES", [])
+    found = _declared("ROUTES")
     # a fixed path comes before one with a parameter in its place
     return sorted(found, key=lambda route: [(part.startswith("{"), part) for part in _parts(route)])
 
@@ -32,4 +47,4 @@ def _pattern(template: str) -> str:
     return re.sub(r"{(\w+)}", lambda m: "(.+)" if m[1] == "path" else "([^/]+)", template)
 
 
-__all__ = ("routes", "templates")
+__all__ = ("routes", "server_routes", "templates")

@@ -6,8 +6,8 @@ import json
 import pytest
 from tornado.httpclient import HTTPClientError
 from tornado.websocket import websocket_connect
-from vgd_server import page_proxy
 
+from vgd_kernel.features.deployments.routes import page_proxy
 from vgd_kernel.model.network import HttpServer
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer

@@ -19,6 +19,12 @@ SURFACES = ("cli", "notebook", "preload", "routes", "server")
 
 ASSEMBLED = ("vgd_kernel.app", "vgd_kernel.cli", "vgd_kernel.notebook")
 
+FOR_ROUTES = tuple(
+    f"vgd_server.{name}"
+    for name in ("access", "auditing", "base", "forwarding", "people", "watching")
+)
+"""What the server extension offers to the routes of features."""
+
 
 def is_within(module, *packages):
     return f"{module}.".startswith(tuple(f"{package}." for package in packages))
@@ -39,7 +45,10 @@ def broken_rule(importer, imported, declared):
         if other and is_within(importer, "vgd_kernel"):
             return "the core imports no feature"
     elif is_within(imported, "vgd_server"):
-        return "a feature does not import the server extension"
+        if not is_within(part, "routes") or not is_within(imported, *FOR_ROUTES):
+            return "of the server extension, only a feature's routes import the base of handlers"
+    elif is_within(path, "routes") and not is_within(part, "routes"):
+        return "only routes import routes, which need Tornado"
     elif is_within(imported, *ASSEMBLED) and not is_within(part, *SURFACES):
         return f"only a feature's {', '.join(SURFACES)} may import that"
     elif other and other != own:

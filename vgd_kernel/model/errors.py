@@ -27,7 +27,7 @@ import traceback
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from functools import cached_property
-from typing import Any, Literal
+from typing import Any, ClassVar, Literal
 
 Severity = Literal["error", "warning"]
 ProblemCode = Literal[
@@ -61,6 +61,9 @@ class VgdError(Exception):
     `seen` or `remedy`; code that raises an error with a different text may assign them.
     """
 
+    http_status: ClassVar[int] = 500
+    """The status with which the REST API answers when a route raises this error."""
+
     @cached_property
     def seen(self) -> str:
         """What went wrong, without the advice; suitable for a node's status."""
@@ -80,13 +83,19 @@ def _parts(text: str) -> tuple[str, str]:
 class FlowError(VgdError):
     """Something that the author of a flow can mend."""
 
+    http_status = 400
+
 
 class PeerError(VgdError):
     """The other side of a connection failed or refused."""
 
+    http_status = 503
+
 
 class PlatformError(VgdError):
     """VGD itself is broken or not installed completely."""
+
+    http_status = 503
 
 
 class FlowSyntaxError(FlowError):
@@ -95,6 +104,8 @@ class FlowSyntaxError(FlowError):
 
 class UnknownNodeError(FlowError):
     """A node id, node name or node type that does not exist here."""
+
+    http_status = 404
 
 
 class ExpressionError(FlowError):

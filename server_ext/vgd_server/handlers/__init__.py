@@ -1,1 +1,1 @@
-"""One file per resource; each lists its paths in ``ROUTES``."""
+"""The routes of the core, one file per resource; see `vgd_server.routes`."""

@@ -9,6 +9,7 @@ from tornado import web
 
 from vgd_kernel.app import deployment_services, secret_store
 from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.folders import folder_on_worker
 from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.model.folders import FlowFolder
@@ -47,7 +48,7 @@ class EditorHandler(VGDHandler):
         """Return the folder of the flow file that a form belongs to, as a deployment has it."""
         if not isinstance(source, str):
             return None
-        deployments = (await self.platform()).deployments
+        deployments = (await self.platform())[Deployments]
         origin = await deployments.origin_of(source, None) or Origin()
         return folder_on_worker(origin, deployments.root, is_local=True)
 

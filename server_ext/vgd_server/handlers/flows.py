@@ -16,8 +16,13 @@ from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import installed
 from vgd_server.access import allowed
 from vgd_server.base import Body, BodyError, VGDHandler
-from vgd_server.conflicts import RevisionConflictError
 from vgd_server.flow_files import flows_of, flows_on_disk
+
+
+class RevisionConflictError(FlowError):
+    """A file was saved by somebody else since it was loaded."""
+
+    http_status = 409
 
 
 class FlowBody(Body):

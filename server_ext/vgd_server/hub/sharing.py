@@ -9,9 +9,9 @@ from pathlib import Path, PurePosixPath
 from typing import Protocol
 
 from vgd_kernel.features.audit.log import AuditLog
+from vgd_kernel.features.hub.shares import Shares
 from vgd_kernel.features.hub.sharing import Share, Thing
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.services.rights.shares import Shares
 from vgd_kernel.system.tasks import cancel_and_wait, every
 
 LOOK_EVERY_S = 15.0

@@ -169,7 +169,7 @@ def test_what_a_server_lacks_to_be_one_of_several_is_named(program, listen, text
 
 def test_one_server_imports_nothing_of_several(tmp_path):
     code = (
-        "import sys, vgd_server.keeper, vgd_server.handlers.servers, vgd_kernel.cli.serve\n"
+        "import sys, vgd_server.keeper, vgd_kernel.features.servers.routes, vgd_kernel.cli.serve\n"
         "from vgd_kernel.services.cluster import deployments\n"
         "print([name for name in sys.modules if 'etcd' in name or 'services.servers' in name])"
     )

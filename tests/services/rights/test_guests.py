@@ -5,9 +5,9 @@ import re
 import pytest
 from vgd_server.routes import templates
 
+from vgd_kernel.features.hub.guests import permissions_for
 from vgd_kernel.features.hub.sharing import KINDS, SharePlan, granted_by
 from vgd_kernel.model.rights import PERMISSIONS, ROLES
-from vgd_kernel.services.rights.guests import permissions_for
 
 ABOUT_NOTHING = {"me", "palette", "flows/check", "jobs", "deployments", "flows"}
 

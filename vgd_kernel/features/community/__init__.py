@@ -2,4 +2,4 @@
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature()
+FEATURE = Feature(requires=("audit",))

@@ -8,13 +8,19 @@ from vgd_kernel.model.errors import FlowError, WorkerLostError
 class UnknownDeploymentError(FlowError):
     """A deployment, or a revision of one, that is not there."""
 
+    http_status = 404
+
 
 class UnknownWorkerError(FlowError):
     """A worker that is not there."""
 
+    http_status = 404
+
 
 class DeploymentStateError(FlowError):
     """Something was asked of a deployment that its state does not allow."""
+
+    http_status = 409
 
 
 class RouteConflictError(DeploymentStateError):

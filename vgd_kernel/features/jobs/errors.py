@@ -10,6 +10,8 @@ from vgd_kernel.model.errors import FlowError
 class UnknownJobError(FlowError):
     """A job or a run that is not there."""
 
+    http_status = 404
+
 
 class FieldError(FlowError):
     """Fields of a job that cannot be used.
@@ -27,6 +29,10 @@ class FieldError(FlowError):
     def field(self) -> str:
         """Name of the first field."""
         return self.problems[0][0]
+
+    def field_problems(self) -> list[dict[str, str]]:
+        """Return the problems as the REST API reports them."""
+        return [{"field": field, "text": text} for field, text in self.problems]
 
 
 __all__ = ("FieldError", "UnknownJobError")

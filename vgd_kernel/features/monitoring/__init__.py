@@ -2,4 +2,4 @@
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("deployments", "edge", "jobs"))
+FEATURE = Feature(requires=("deployments", "edge", "jobs", "tables"))

@@ -37,6 +37,8 @@ MIGRATIONS = (
 class UnknownRevisionError(FlowError):
     """A flow has no revision of this number."""
 
+    http_status = 404
+
 
 @dataclass(frozen=True, slots=True)
 class FlowRevision:

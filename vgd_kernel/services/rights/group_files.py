@@ -21,6 +21,8 @@ SETTINGS = "vgd.toml"
 class UnknownFileError(FlowError):
     """There is no such file or folder."""
 
+    http_status = 404
+
 
 def check_size(name: str, size_bytes: int) -> None:
     """Refuse a file that is too large.

@@ -14,6 +14,8 @@ from vgd_kernel.model.errors import FlowError
 class UnknownAlertError(FlowError):
     """There is no such alert or silence."""
 
+    http_status = 404
+
 
 @dataclass(slots=True)
 class Alert:

@@ -1,0 +1,1 @@
+"""REST routes for deployments and their workers."""

@@ -1,0 +1,77 @@
+"""Dask's dashboard of the own cluster: its pages and WebSockets, for who may see the workers."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING
+
+from jupyter_server.base.handlers import JupyterHandler
+from jupyter_server.base.websocket import WebSocketMixin
+from tornado import web, websocket
+from vgd_server.access import allowed_socket
+from vgd_server.forwarding import API, ElsewhereError, Forwarder, relay, send_on, target, who_asks
+from yarl import URL
+
+from vgd_kernel.app import Platform
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.model.errors import VgdError
+from vgd_kernel.services.finding import ServerPlace
+
+if TYPE_CHECKING:
+    import aiohttp
+
+
+class DashboardHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):  # type: ignore[misc]  # jupyter_server has no types here
+    """``/dashboard/{path}``: the scheduler's HTTP server, or that of the server that has it."""
+
+    auth_resource = "vgd"
+    _pump: asyncio.Task[None] | None = None
+    _source: aiohttp.ClientWebSocketResponse
+
+    @allowed_socket("workers:read")
+    async def get(self, path: str) -> None:
+        """Hand on a page, a file or a WebSocket."""
+        forwarder: Forwarder = self.settings["vgd_forwarder"]
+        try:
+            place, url, headers = await self._find()
+            if self.request.headers.get("Upgrade", "").lower() != "websocket":
+                await forwarder.forward(self, place, headers, url=url)
+                return
+            self._source = await forwarder.connect(self, place, headers, url=url)
+        except VgdError as error:
+            raise web.HTTPError(503, str(error)) from None
+        await super().get(path)
+
+    async def _find(self) -> tuple[ServerPlace, URL, dict[str, str]]:
+        """Return who answers, at which address, and what it is told of who asks."""
+        try:
+            platform: Platform = await self.settings["vgd_platform"].get()
+        except ElsewhereError as elsewhere:
+            place = elsewhere.place
+            return place, target(place, self.request.uri), who_asks(self, place)
+        platform[Deployments].ensure_cluster()
+        base = await platform[Deployments].cluster.open_dashboard()
+        rest = self.request.uri.partition(f"/{API}dashboard/")[2]
+        return ServerPlace(base, ""), URL(base + rest, encoded=True), {}
+
+    def select_subprotocol(self, subprotocols: list[str]) -> str | None:
+        """Answer with what the other end has chosen: bokeh's protocol."""
+        return self._source.protocol
+
+    def open(self, *arguments: str) -> None:
+        """Begin to hand on frames."""
+        super().open(*arguments)
+        self._pump = asyncio.get_running_loop().create_task(relay(self._source, self))
+
+    async def on_message(self, message: str | bytes) -> None:
+        """Hand on a frame of the page."""
+        await send_on(message, self._source)
+
+    def on_close(self) -> None:
+        """End the frames."""
+        if self._pump is not None:
+            self._pump.cancel()
+        super().on_close()
+
+
+ROUTES = [("/dashboard/{path}", DashboardHandler)]

@@ -1,0 +1,168 @@
+"""Deployments: what runs, and what is to run."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any
+
+from tornado import web
+from vgd_server.access import allowed, has_permission, refusal
+from vgd_server.base import Body, VGDHandler
+
+from vgd_kernel.app import Platform, check_flow
+from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.homes import MAIN
+from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
+from vgd_kernel.model import FlowDocument, installed
+from vgd_kernel.model.graph import refuse
+from vgd_kernel.model.placement import Placement
+
+
+class DeploymentBody(Body):
+    """A flow to be deployed."""
+
+    flow: list[dict[str, Any]]
+    placement: Placement | None = None
+    environment: dict[str, str] | None = None
+    strict: bool = False
+    kind: DeployKind = "nodes"
+    rollout: RolloutPlan | None = None
+    source: str | None = None
+    folder: str | None = None
+
+
+class ScaleBody(Body):
+    """How many copies of a partition there are to be."""
+
+    replicas: int
+    partition: str = MAIN
+
+
+class RollbackBody(Body):
+    """The revision to go back to."""
+
+    revision: int
+
+
+async def guard_stage(handler: VGDHandler, platform: Platform, name: str) -> None:
+    """Refuse who may not promote, when a deployment is that of a stage."""
+    outcome = platform[Deployments].rollouts.outcome(name)
+    if outcome and outcome.stage and not await has_permission(handler, "deployments:promote"):
+        raise web.HTTPError(403, refusal("deployments:promote"))
+
+
+class DeploymentsHandler(VGDHandler):
+    """``/deployments``."""
+
+    @allowed("deployments:read")
+    async def get(self) -> None:
+        """Return all deployments."""
+        platform = await self.platform()
+        self.answer({"deployments": platform[Deployments].all()})
+
+
+class DeploymentHandler(VGDHandler):
+    """``/deployments/{name}``."""
+
+    @allowed("deployments:read")
+    async def get(self, name: str) -> None:
+        """Return one deployment."""
+        platform = await self.platform()
+        self.answer(platform[Deployments].describe(name))
+
+    @allowed("deployments:change")
+    async def put(self, name: str) -> None:
+        """Deploy a flow: a new revision, which is started. One with errors is refused.
+
+        With ``strict`` for every error, be it an unknown type or a wire that leads nowhere.
+        """
+        body = self.body(DeploymentBody)
+        document = FlowDocument(body.flow)
+        refuse(await asyncio.to_thread(check_flow, document, installed()), strict=body.strict)
+        platform = await self.platform()
+        await guard_stage(self, platform, name)
+        deployed = await platform[Deployments].put(
+            name,
+            body.flow,
+            placement=body.placement,
+            environment=body.environment,
+            owner=self.user,
+            strict=body.strict,
+            kind=body.kind,
+            rollout=body.rollout,
+            origin=await platform[Deployments].origin_of(body.source, body.folder),
+        )
+        self.answer(deployed, 201 if deployed["revision"] == 1 else 200)
+
+    @allowed("deployments:change")
+    async def delete(self, name: str) -> None:
+        """Stop a deployment and forget it."""
+        platform = await self.platform()
+        await guard_stage(self, platform, name)
+        await platform[Deployments].remove(name)
+        self.set_status(204)
+        self.finish()
+
+
+class NodesHandler(VGDHandler):
+    """``/deployments/{name}/nodes``."""
+
+    @allowed("deployments:read")
+    async def get(self, name: str) -> None:
+        """Return which partitions each node of a deployment stands in."""
+        platform = await self.platform()
+        self.answer({"nodes": platform[Deployments].homes(name)})
+
+
+class StartHandler(VGDHandler):
+    """``/deployments/{name}/start``."""
+
+    @allowed("deployments:run")
+    async def post(self, name: str) -> None:
+        """Want a deployment running."""
+        platform = await self.platform()
+        self.answer(await platform[Deployments].set_desired(name, running=True))
+
+
+class StopHandler(VGDHandler):
+    """``/deployments/{name}/stop``."""
+
+    @allowed("deployments:run")
+    async def post(self, name: str) -> None:
+        """Want a deployment stopped."""
+        platform = await self.platform()
+        self.answer(await platform[Deployments].set_desired(name, running=False))
+
+
+class ScaleHandler(VGDHandler):
+    """``/deployments/{name}/scale``."""
+
+    @allowed("deployments:change")
+    async def post(self, name: str) -> None:
+        """Have more or fewer copies of a partition, while the others run on."""
+        body = self.body(ScaleBody)
+        platform = await self.platform()
+        self.answer(await platform[Deployments].scale(name, body.partition, body.replicas))
+
+
+class RollbackHandler(VGDHandler):
+    """``/deployments/{name}/rollback``."""
+
+    @allowed("deployments:change")
+    async def post(self, name: str) -> None:
+        """Deploy an older revision again, as a new revision."""
+        body = self.body(RollbackBody)
+        platform = await self.platform()
+        self.answer(await platform[Deployments].rollback(name, body.revision, owner=self.user))
+
+
+ROUTES = [
+    ("/deployments", DeploymentsHandler),
+    ("/deployments/{name}", DeploymentHandler),
+    ("/deployments/{name}/nodes", NodesHandler),
+    ("/deployments/{name}/start", StartHandler),
+    ("/deployments/{name}/stop", StopHandler),
+    ("/deployments/{name}/scale", ScaleHandler),
+    ("/deployments/{name}/rollback", RollbackHandler),
+]

@@ -1,0 +1,36 @@
+"""The picture of the mesh, now and over the last day."""
+
+from __future__ import annotations
+
+import msgspec
+from vgd_server.access import allowed
+from vgd_server.base import VGDHandler
+
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.mesh.survey import Survey
+
+
+class MeshHandler(VGDHandler):
+    """``/mesh``."""
+
+    @allowed("workers:read")
+    async def get(self) -> None:
+        """Return machines and links, now or at a time; the first call starts the own cluster."""
+        at_s = self.query_number("at", -1.0)
+        platform = await self.platform()
+        platform[Deployments].ensure_cluster()
+        picture = await (platform[Survey].now() if at_s < 0 else platform[Survey].at(at_s))
+        self.answer(msgspec.to_builtins(picture))
+
+
+class MeshHistoryHandler(VGDHandler):
+    """``/mesh/history``."""
+
+    @allowed("workers:read")
+    async def get(self) -> None:
+        """Return what has changed over the last day."""
+        platform = await self.platform()
+        self.answer(await platform[Survey].timeline())
+
+
+ROUTES = [("/mesh", MeshHandler), ("/mesh/history", MeshHistoryHandler)]

@@ -1,0 +1,86 @@
+"""Messages into and out of a deployment."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from pydantic import Field
+from vgd_server.access import allowed
+from vgd_server.base import MAX_WAIT_S, Body, VGDHandler, wants_marked_numbers
+
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.model.preview import with_null_cells
+from vgd_kernel.model.serialise import with_null_numbers
+from vgd_kernel.services.exact import without_exact
+
+
+class MessageBody(Body):
+    """A message for a node, given by id or name; an empty message presses an inject node."""
+
+    node: str
+    msg: dict[str, Any] = Field(default_factory=dict)
+
+
+class QuestionBody(Body):
+    """A question for a node, given by id or name, or about people and threads."""
+
+    node: str = ""
+    question: str
+    args: dict[str, Any] = Field(default_factory=dict)
+
+
+class MessagesHandler(VGDHandler):
+    """``/deployments/{name}/messages``."""
+
+    @allowed("deployments:read")
+    async def get(self, name: str) -> None:
+        """Return what reached the debug nodes after a number; wait for the first one if asked."""
+        deployments = (await self.platform())[Deployments]
+        node = self.get_query_argument("node", "")
+        after = int(self.query_number("after", 0))
+        wait_s = self.query_number("wait_s", 0, most=MAX_WAIT_S, unit="s")
+        is_marked = wants_marked_numbers(self)
+        journal = deployments.journal(name)
+        id = await deployments.node_id(name, node) if node else ""
+        found = await journal.wait("debug", after=after, node=id, timeout_s=wait_s)
+        bodies = [record.body for record in found]
+        if not is_marked:
+            bodies = [
+                {**body, **{key: with_null_numbers(body[key]) for key in ("msg", "value")}}
+                for body in bodies
+            ]
+        if self.get_query_argument("exact", "") != "true":
+            bodies = [without_exact(body) for body in bodies]
+        messages = [{"seq": record.seq, **body} for record, body in zip(found, bodies, strict=True)]
+        self.answer({"messages": messages, "next": found[-1].seq if found else after})
+
+    @allowed("deployments:run")
+    async def post(self, name: str) -> None:
+        """Hand a message to a node."""
+        body = self.body(MessageBody)
+        deployments = (await self.platform())[Deployments]
+        self.answer({"node": await deployments.send(name, body.node, body.msg)}, 202)
+
+
+class QuestionsHandler(VGDHandler):
+    """``/deployments/{name}/questions``."""
+
+    @allowed("deployments:run")
+    async def post(self, name: str) -> None:
+        """Return what a running node answers."""
+        body = self.body(QuestionBody)
+        is_marked = wants_marked_numbers(self)
+        deployments = (await self.platform())[Deployments]
+        if not body.node and body.question.startswith(("calls.", "graph.", "person.")):
+            value = await deployments.ask(name, body.question, body.args)
+        else:
+            node = await deployments.node_id(name, body.node)
+            asked = {"node": node, "name": body.question, "args": body.args}
+            value = await deployments.ask(name, "node.do", asked)
+        self.answer({"value": value if is_marked else with_null_cells(value)})
+
+
+ROUTES = [
+    ("/deployments/{name}/messages", MessagesHandler),
+    ("/deployments/{name}/questions", QuestionsHandler),
+]

@@ -1,0 +1,42 @@
+"""Moving one copy of a deployment to another worker."""
+
+from __future__ import annotations
+
+from vgd_server.access import allowed
+from vgd_server.base import Body, VGDHandler
+
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.control.machine_events import Move
+from vgd_kernel.features.deployments.copies import partition_of
+from vgd_kernel.features.deployments.homes import MAIN
+from vgd_kernel.model.errors import FlowError
+
+
+class MoveBody(Body):
+    """Which copy."""
+
+    replica: int
+    partition: str = MAIN
+
+
+class MoveHandler(VGDHandler):
+    """``/deployments/{name}/move``."""
+
+    @allowed("workers:change")
+    async def post(self, name: str) -> None:
+        """Have a copy run on the best other worker that fits; without one it stays."""
+        body = self.body(MoveBody)
+        deployments = (await self.platform())[Deployments]
+        deployments.describe(name)
+        item = deployments.controller.machine.items.get(name)
+        copies = {(partition_of(c.id), c.replica): c.id for c in (item.wanted() if item else ())}
+        if (body.partition, body.replica) not in copies:
+            raise FlowError(
+                f'"{name}" has no copy {body.replica} of the partition "{body.partition}"; '
+                "expected one of those that the deployment lists."
+            )
+        await deployments.controller.post(Move(copies[body.partition, body.replica])).wait()
+        self.answer(deployments.describe(name))
+
+
+ROUTES = [("/deployments/{name}/move", MoveHandler)]

@@ -1,0 +1,230 @@
+"""Dashboards and other pages of flows, served through this server with their WebSockets.
+
+A page is code of a flow and its packages, so it must not act as the person who looks at it. It is
+served in a sandbox (``Content-Security-Policy``), where it has no origin and no cookies of Jupyter.
+What lets it in is a *ticket* in its address, which opens one path of one flow and nothing else;
+`pages`, next to this module, hands tickets out. Where another server keeps the deployment, a ticket
+here stands for a ticket there.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import posixpath
+import re
+import secrets
+import time
+from collections.abc import Awaitable, Callable, Hashable, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+from urllib.parse import unquote
+
+from jupyter_server.auth.decorator import allow_unauthenticated
+from tornado import web, websocket
+from vgd_server.forwarding import Forwarder, relay, send_on
+from vgd_server.people import HEADER
+from yarl import URL
+
+from vgd_kernel.model.errors import PeerError, VgdError
+from vgd_kernel.services.finding import ServerPlace
+
+if TYPE_CHECKING:
+    import aiohttp
+
+ROUTE = r"/vgd/api/pages/([\w-]+)(/.*)"
+
+TICKET_S = 12 * 3600.0
+"""A ticket lasts for a shift; a display on a wall uses the flows' own port."""
+
+MOST_TICKETS = 1000
+"""Beyond these the oldest is forgotten."""
+
+_HEADERS = {
+    "Content-Security-Policy": (
+        "sandbox allow-scripts allow-forms allow-modals allow-popups allow-downloads"
+    ),
+    "Access-Control-Allow-Origin": "*",  # to itself, a page without an origin is a stranger
+    "Access-Control-Allow-Headers": "*",
+    "Access-Control-Allow-Methods": "*",
+    "Referrer-Policy": "no-referrer",
+    "X-Content-Type-Options": "nosniff",
+    "Cache-Control": "private, no-cache",
+}
+
+_STORAGE = b"<script>%s</script>" % Path(__file__).with_name("page_storage.js").read_bytes()
+_HEAD = re.compile(rb"<head(\s[^>]*)?>", re.IGNORECASE)
+
+
+@dataclass(frozen=True, slots=True)
+class Upstream:
+    """Who serves the pages of a ticket.
+
+    Attributes:
+        url: What their paths are put behind; no slash at its end.
+        headers: That tell another server who asks; none for a flow's own port.
+    """
+
+    url: str
+    headers: Mapping[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
+class Ticket:
+    """What a ticket opens.
+
+    Attributes:
+        path: This one and all below it; no slash at its end.
+        upstream: Finds who serves it now, as deployments move; raises a `VgdError`.
+        ends_s: On the monotonic clock.
+    """
+
+    path: str
+    upstream: Callable[[], Awaitable[Upstream]]
+    ends_s: float
+
+
+class Tickets:
+    """The tickets of one server; they end with it."""
+
+    def __init__(self) -> None:
+        """Begin without any."""
+        self._names: dict[Hashable, str] = {}
+        self._tickets: dict[str, Ticket] = {}
+
+    def issue(self, key: Hashable, path: str, upstream: Callable[[], Awaitable[Upstream]]) -> str:
+        """Return a ticket; the same for the same key while it lasts, so browsers can cache."""
+        name = self._names.pop(key, "")
+        if self.get(name) is None:
+            self._tickets.pop(name, None)
+            name = secrets.token_urlsafe(24)
+        self._names[key] = name
+        self._tickets[name] = Ticket(path, upstream, time.monotonic() + TICKET_S)
+        if len(self._names) > MOST_TICKETS:
+            del self._tickets[self._names.pop(next(iter(self._names)))]
+        return name
+
+    def get(self, name: str) -> Ticket | None:
+        """Return a ticket that still lasts."""
+        ticket = self._tickets.get(name)
+        return ticket if ticket is not None and time.monotonic() < ticket.ends_s else None
+
+
+def tickets_of(settings: dict[str, Any]) -> Tickets:
+    """Return the tickets of a web application."""
+    tickets: Tickets = settings.setdefault("vgd_tickets", Tickets())
+    return tickets
+
+
+class PageProxy(websocket.WebSocketHandler):
+    """``/pages/{ticket}/{path}``."""
+
+    _pump: asyncio.Task[None] | None = None
+    _source: aiohttp.ClientWebSocketResponse
+    _path = ""
+    _is_last_hop = _is_front_page = False
+
+    def set_default_headers(self) -> None:
+        """Put every answer into the sandbox, errors too."""
+        for name, value in _HEADERS.items():
+            self.set_header(name, value)
+
+    def check_origin(self, origin: str) -> bool:
+        """Take any: the page has none, and no cookie counts here."""
+        return True
+
+    def check_xsrf_cookie(self) -> None:
+        """Ask for none: a request without the ticket can do nothing."""
+
+    @allow_unauthenticated  # type: ignore[untyped-decorator]  # jupyter_server has no types here
+    async def get(self, ticket: str, path: str) -> None:
+        """Hand on a request, or open a WebSocket."""
+        forwarder: Forwarder = self.settings["vgd_forwarder"]
+        try:
+            upstream, url = await self._find(ticket)
+            place = ServerPlace(upstream.url, "")
+            if self.request.headers.get("Upgrade", "").lower() != "websocket":
+                await forwarder.forward(self, place, upstream.headers, url=url)
+                return
+            self._source = await forwarder.connect(self, place, upstream.headers, url=url)
+        except PeerError:
+            raise web.HTTPError(503, "The flow is not running.") from None
+        except VgdError as error:
+            raise web.HTTPError(503, "%s", error) from None
+        await super().get(ticket, path)
+
+    post = put = patch = delete = get
+
+    @allow_unauthenticated  # type: ignore[untyped-decorator]  # jupyter_server has no types here
+    def options(self, ticket: str, path: str) -> None:
+        """Answer a browser's preflight."""
+        self.set_status(204)
+
+    async def _find(self, name: str) -> tuple[Upstream, URL]:
+        ticket = tickets_of(self.settings).get(name)
+        if ticket is None or not self._may_come_by_the_hub():
+            raise web.HTTPError(404, "This address has expired. Open the page from the canvas.")
+        self._path = self.request.path.partition(f"/pages/{name}")[2]
+        plain = posixpath.normpath(unquote(self._path).replace("\\", "/"))
+        if not f"{plain}/".startswith(f"{ticket.path}/"):
+            raise web.HTTPError(404, "This address opens only %s.", ticket.path)
+        self._is_front_page = plain == (ticket.path or "/")
+        upstream = await ticket.upstream()
+        self._is_last_hop = not upstream.headers
+        query = f"?{self.request.query}" if self.request.query else ""
+        return upstream, URL(f"{upstream.url}{self._path}{query}", encoded=True)
+
+    def _may_come_by_the_hub(self) -> bool:
+        """Refuse browsers that come by the hub's service: it drops the sandbox of an answer."""
+        try:
+            person = json.loads(self.request.headers.get(HEADER, "null"))
+            return person is None or "deployments:run" in person["permissions"]
+        except (ValueError, KeyError, TypeError):
+            return False
+
+    def finish(self, chunk: Any = None) -> asyncio.Future[None]:
+        """Fit an answer of the flow to its place here."""
+        if self._is_front_page and self.get_status() in (404, 503):
+            self.set_header("Refresh", "3")  # its nodes may be starting, or start again later
+        if self._is_last_hop:
+            location = self._headers.get("Location", "")
+            if location.startswith("/") and not location.startswith("//"):
+                up = "../" * (self._path.count("/") - 1)
+                self.set_header("Location", f"./{up}{location[1:]}")
+            is_page = self._headers.get("Content-Type", "").startswith("text/html")
+            if is_page and isinstance(chunk, bytes):
+                chunk = _HEAD.sub(lambda head: head[0] + _STORAGE, chunk, count=1)
+        return super().finish(chunk)
+
+    def write_error(self, status_code: int, **kwargs: Any) -> None:
+        """Say in plain text why there is no page."""
+        error = (kwargs.get("exc_info") or (None, None))[1]
+        text = error.get_message() if isinstance(error, web.HTTPError) else None
+        self.set_header("Content-Type", "text/plain; charset=utf-8")
+        self.finish(text or self._reason)
+
+    def select_subprotocol(self, subprotocols: list[str]) -> str | None:
+        """Answer with what the flow has chosen."""
+        return self._source.protocol
+
+    def open(self, *arguments: str, **named: str) -> None:
+        """Begin to hand on frames."""
+        self._pump = asyncio.get_running_loop().create_task(relay(self._source, self))
+
+    async def on_message(self, message: str | bytes) -> None:
+        """Hand on a frame of the page."""
+        try:
+            await send_on(message, self._source)
+        except ConnectionError:
+            self.close()
+
+    def on_close(self) -> None:
+        """End the frames."""
+        if self._pump is not None:
+            self._pump.cancel()
+
+
+SERVER_ROUTES = [(ROUTE, PageProxy)]  # opened by tickets, not by permissions
+
+__all__ = ("SERVER_ROUTES", "PageProxy", "Tickets", "Upstream", "tickets_of")

@@ -1,0 +1,51 @@
+"""Revisions of a deployment: immutable, numbered from 1."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from vgd_server.access import allowed
+from vgd_server.base import VGDHandler
+
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.store.deployments import Revision
+
+
+class RevisionsHandler(VGDHandler):
+    """``/deployments/{name}/revisions``."""
+
+    @allowed("deployments:read")
+    async def get(self, name: str) -> None:
+        """Return all revisions, oldest first, without their flows."""
+        platform = await self.platform()
+        revisions = await platform[Deployments].revisions(name)
+        self.answer({"revisions": [_describe(revision) for revision in revisions]})
+
+
+class RevisionHandler(VGDHandler):
+    """``/deployments/{name}/revisions/{revision}``."""
+
+    @allowed("deployments:read")
+    async def get(self, name: str, number: str) -> None:
+        """Return one revision with its flow."""
+        platform = await self.platform()
+        revision = await platform[Deployments].revision(name, self.path_number("revision", number))
+        self.answer({**_describe(revision), "flow": revision.flow})
+
+
+def _describe(revision: Revision) -> dict[str, Any]:
+    return {
+        "number": revision.number,
+        "strict": revision.strict,
+        "labels": dict(revision.placement.labels),
+        "environment": sorted(revision.environment),  # names only: values may be secret
+        "owner": revision.owner,
+        "created": revision.created,
+        "nodes": len(revision.flow),
+    }
+
+
+ROUTES = [
+    ("/deployments/{name}/revisions", RevisionsHandler),
+    ("/deployments/{name}/revisions/{revision}", RevisionHandler),
+]

@@ -1,0 +1,127 @@
+"""Rollouts in progress, how revisions did, and promotions to stages."""
+
+from __future__ import annotations
+
+from pydantic import Field
+from vgd_server.access import allowed
+from vgd_server.base import Body, VGDHandler
+
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
+from vgd_kernel.features.deployments.rollouts.outcomes import MOST_DAYS
+from vgd_kernel.features.deployments.rollouts.stages import Promotion, prepare, promote
+from vgd_kernel.features.deployments.routes.deployments import guard_stage
+from vgd_kernel.model.placement import Placement
+
+DAYS = 30.0
+"""What figures are about unless the query says otherwise."""
+
+
+class StageBody(Body):
+    """A stage, and what is to be set for it."""
+
+    to: str
+    placement: Placement | None = None
+    environment: dict[str, str] = Field(default_factory=dict)
+
+
+class PromotionBody(StageBody):
+    """A promotion to be carried out."""
+
+    rollout: RolloutPlan = Field(default_factory=RolloutPlan)
+    revision: int | None = None
+
+
+class FinishHandler(VGDHandler):
+    """``/deployments/{name}/rollout/finish``."""
+
+    @allowed("deployments:change")
+    async def post(self, name: str) -> None:
+        """End a rollout, and keep the new revision."""
+        platform = await self.platform()
+        await guard_stage(self, platform, name)
+        self.answer(await platform[Deployments].end_rollout(name, keep=True, owner=self.user))
+
+
+class AbortHandler(VGDHandler):
+    """``/deployments/{name}/rollout/abort``."""
+
+    @allowed("deployments:change")
+    async def post(self, name: str) -> None:
+        """End a rollout, and go back to the revision before."""
+        platform = await self.platform()
+        self.answer(await platform[Deployments].end_rollout(name, keep=False, owner=self.user))
+
+
+class HistoryHandler(VGDHandler):
+    """``/deployments/{name}/history``."""
+
+    @allowed("deployments:read")
+    async def get(self, name: str) -> None:
+        """Return how each revision did, and the figures of the last days."""
+        platform = await self.platform()
+        self.answer(platform[Deployments].rollouts.history(name, _days(self)))
+
+
+class OverviewHandler(VGDHandler):
+    """``/history``."""
+
+    @allowed("deployments:read")
+    async def get(self) -> None:
+        """Return the revisions and figures of all deployments in the last days."""
+        platform = await self.platform()
+        self.answer(platform[Deployments].rollouts.overview(_days(self)))
+
+
+class PreviewHandler(VGDHandler):
+    """``/deployments/{name}/promotion/preview``."""
+
+    @allowed("deployments:promote")
+    async def post(self, name: str) -> None:
+        """Return what a promotion would change, and what stands in its way."""
+        self.answer((await _prepare(self, name, self.body(StageBody))).to_json())
+
+
+class PromotionHandler(VGDHandler):
+    """``/deployments/{name}/promotion``."""
+
+    @allowed("deployments:promote")
+    async def post(self, name: str) -> None:
+        """Give the newest revision to a stage."""
+        body, platform = self.body(PromotionBody), await self.platform()
+        promotion = await _prepare(self, name, body)
+        self.answer(
+            await promote(
+                platform[Deployments],
+                promotion,
+                plan=body.rollout,
+                owner=self.user,
+                revision=body.revision,
+            )
+        )
+
+
+async def _prepare(handler: VGDHandler, name: str, body: StageBody) -> Promotion:
+    platform = await handler.platform()
+    return await prepare(
+        platform[Deployments],
+        platform.secrets,
+        name,
+        body.to,
+        placement=body.placement,
+        environment=body.environment,
+    )
+
+
+def _days(handler: VGDHandler) -> float:
+    return handler.query_number("days", DAYS, most=MOST_DAYS, unit="d") or DAYS
+
+
+ROUTES = [
+    ("/history", OverviewHandler),
+    ("/deployments/{name}/history", HistoryHandler),
+    ("/deployments/{name}/rollout/finish", FinishHandler),
+    ("/deployments/{name}/rollout/abort", AbortHandler),
+    ("/deployments/{name}/promotion", PromotionHandler),
+    ("/deployments/{name}/promotion/preview", PreviewHandler),
+]

@@ -1,0 +1,173 @@
+"""The WebSocket of a deployment: state and live frames out, commands and questions in."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from typing import TYPE_CHECKING, Any
+
+from jupyter_server.base.handlers import JupyterHandler
+from jupyter_server.base.websocket import WebSocketMixin
+from tornado import web, websocket
+from vgd_server.access import allowed_socket, has_permission
+from vgd_server.auditing import note
+from vgd_server.base import BodyError, describe_error, wants_marked_numbers
+from vgd_server.forwarding import (
+    ElsewhereError,
+    Forwarder,
+    changing_action,
+    enter_named_space,
+    relay,
+    who_asks,
+)
+from vgd_server.people import may_change
+
+from vgd_kernel.app import Platform
+from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.model.errors import FlowError, VgdError
+from vgd_kernel.model.preview import with_null_cells
+from vgd_kernel.model.serialise import with_null_numbers
+from vgd_kernel.services.inspection import describe, read_only_questions
+
+if TYPE_CHECKING:
+    import aiohttp
+
+
+class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):  # type: ignore[misc]  # jupyter_server has no types here
+    """``/deployments/{name}/stream``."""
+
+    auth_resource = "vgd"
+    _pump: asyncio.Task[None] | None = None
+    _name = ""
+    only_looks = False
+    _marks_numbers = False
+    _elsewhere: aiohttp.ClientWebSocketResponse | None = None
+
+    @allowed_socket("deployments:read")
+    async def get(self, name: str) -> None:
+        """Upgrade to a WebSocket, when there is such a deployment."""
+        self.only_looks = not may_change(self)
+        try:
+            self._marks_numbers = wants_marked_numbers(self)
+        except BodyError as error:
+            raise web.HTTPError(400, "%s", error) from None
+        try:
+            enter_named_space(self)
+            platform: Platform = await self.settings["vgd_platform"].get()
+            platform[Deployments].describe(name)
+        except ElsewhereError as elsewhere:
+            self._elsewhere = await self._connect(elsewhere)
+        except VgdError as error:
+            raise web.HTTPError(404, str(error)) from None
+        self._name = name
+        await super().get(name)
+
+    async def _connect(self, elsewhere: ElsewhereError) -> aiohttp.ClientWebSocketResponse:
+        """Open the stream of the server that runs the deployment; frames are handed on as is."""
+        forwarder: Forwarder = self.settings["vgd_forwarder"]
+        place = elsewhere.place
+        try:
+            return await forwarder.connect(self, place, who_asks(self, place))
+        except VgdError as error:
+            raise web.HTTPError(404, str(error)) from None
+
+    def open(self, *arguments: str) -> None:
+        """Begin to send frames."""
+        super().open(*arguments)
+        frames = self._send_frames() if self._elsewhere is None else relay(self._elsewhere, self)
+        self._pump = asyncio.get_running_loop().create_task(frames)
+
+    async def _send_frames(self) -> None:
+        platform: Platform = await self.settings["vgd_platform"].get()
+        try:
+            async with platform[Deployments].watch(self._name) as frames:
+                while True:
+                    await self._write_frame(await frames.get())
+        except websocket.WebSocketClosedError:
+            return
+        except VgdError as error:
+            self.close(1011, str(error)[:120])
+
+    async def _write_frame(self, frame: dict[str, Any]) -> None:
+        if not self._marks_numbers:
+            # A replay holds whole messages. Other frames hold previews, a format of marked values
+            # in which only the cells of tables are plain JSON.
+            frame = with_null_numbers(frame) if frame.get("replay") else with_null_cells(frame)
+        await self.write_message(json.dumps(frame))
+
+    async def on_message(self, message: str | bytes) -> None:
+        """Carry out a command, or answer a question.
+
+        An error of a command is answered with a frame ``{"kind": "notice", ...}``.
+        """
+        # a hub's service knows the user by a token, so it cannot tell that a cookie has asked
+        if self._elsewhere is not None and not (self.only_looks and changing_action(message)):
+            await self._elsewhere.send_str(str(message))
+            return
+        try:
+            frame = json.loads(message)
+            if frame["kind"] == "ask":
+                await self._answer(frame)
+            else:
+                await self._command(frame)
+        except VgdError as error:
+            await self._tell(describe_error(400, error))
+        except (ValueError, KeyError, TypeError, AttributeError) as error:
+            text = (
+                f"the frame cannot be read ({type(error).__name__}: {error}); expected "
+                '{"kind": "command", "command": NAME, ...}. Correct the sender.'
+            )
+            await self._tell({"message": text, "reason": "BadFrame"})
+
+    async def _answer(self, frame: dict[str, Any]) -> None:
+        """Answer a question; who may only look may ask those that change nothing."""
+        answer: dict[str, Any] = {"kind": "answer", "id": str(frame["id"])}
+        question = str(frame["question"])
+        try:
+            if question not in read_only_questions() and not await has_permission(
+                self, "deployments:run"
+            ):
+                text = f"you may view this deployment but not {question}; ask its owner"
+                raise FlowError(text)
+            deployments = (await self.settings["vgd_platform"].get())[Deployments]
+            answer["value"] = await deployments.ask(self._name, question, dict(frame["args"]))
+        except VgdError as error:
+            answer["error"] = describe(error)
+        await self._write_frame(answer)
+
+    async def _command(self, frame: dict[str, Any]) -> None:
+        command = frame["command"]
+        if not await has_permission(self, "deployments:run"):
+            text = f"you may view this deployment but not {command}; ask its owner"
+            if self.only_looks:
+                text = (
+                    f"saw {command} over a connection without a token; expected one, as for a "
+                    "request that changes something. Reload the page, or send a token."
+                )
+            await self._tell({"message": text, "reason": "Forbidden"})
+            return
+        deployments = (await self.settings["vgd_platform"].get())[Deployments]
+        match command:
+            case "run" | "deploy":
+                await deployments.set_desired(self._name, running=True)
+            case "stop":
+                await deployments.set_desired(self._name, running=False)
+            case "press":
+                await deployments.send(self._name, str(frame["node"]), {})
+            case "send":
+                await deployments.send(self._name, str(frame["node"]), dict(frame["msg"]))
+            case _:
+                raise ValueError(f"no command {command!r}")
+        note(self, "deployments:run", f"{command} {self.request.path}", 200)
+
+    async def _tell(self, error: dict[str, Any]) -> None:
+        await self.write_message(json.dumps({"kind": "notice", "level": "error", **error}))
+
+    def on_close(self) -> None:
+        """End the frames."""
+        if self._pump is not None:
+            self._pump.cancel()
+        super().on_close()
+
+
+ROUTES = [("/deployments/{name}/stream", StreamHandler)]

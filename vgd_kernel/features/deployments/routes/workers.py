@@ -1,0 +1,38 @@
+"""The workers that can host deployments."""
+
+from __future__ import annotations
+
+from vgd_server.access import allowed
+from vgd_server.base import Body, VGDHandler
+
+from vgd_kernel.features.deployments.control.deployments import Deployments
+
+
+class WorkersHandler(VGDHandler):
+    """``/workers``."""
+
+    @allowed("workers:read")
+    async def get(self) -> None:
+        """Return the workers; the first call starts the own cluster."""
+        platform = await self.platform()
+        self.answer(platform[Deployments].workers())
+
+
+class DrainBody(Body):
+    """Whether a worker is to be emptied, or to be used again."""
+
+    on: bool = True
+
+
+class DrainHandler(VGDHandler):
+    """``/workers/{name}/drain``."""
+
+    @allowed("workers:change")
+    async def post(self, name: str) -> None:
+        """Move what runs on a worker elsewhere, and place nothing new there."""
+        body = self.body(DrainBody)
+        platform = await self.platform()
+        self.answer(await platform[Deployments].drain(name, on=body.on))
+
+
+ROUTES = [("/workers", WorkersHandler), ("/workers/{name}/drain", DrainHandler)]

@@ -1,0 +1,147 @@
+"""Healing: incidents and their actions, rules for remedies, and messages that were set aside."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from pydantic import Field
+from tornado import web
+from vgd_server.access import allowed, has_permission, refusal
+from vgd_server.base import Body, VGDHandler
+
+from vgd_kernel.features.healing.guards import Mode
+from vgd_kernel.features.healing.incidents import Remedy
+from vgd_kernel.features.healing.service import Healing
+
+_OF_WORKERS = ("add_worker", "restart_worker")
+
+
+class ActionBody(Body):
+    """A remedy that a person wants carried out, or only rehearsed."""
+
+    flow: str
+    remedy: Remedy
+    target: str = Field(default="", max_length=2000)
+    dry_run: bool = False
+
+
+class RuleBody(Body):
+    """What may be done; ``*`` stands for every deployment or remedy."""
+
+    flow: str = "*"
+    remedy: Remedy | Literal["*"] = "*"
+    mode: Mode | Literal["default"]
+
+
+class ResendBody(Body):
+    """What is sent in place of a message, and to which other node; neither is needed."""
+
+    msg: dict[str, Any] | None = None
+    node: str = ""
+
+
+class _Treating(VGDHandler):
+    async def check(self, remedy: str) -> None:
+        """Refuse a remedy that starts or ends workers to who may not change them."""
+        if remedy in _OF_WORKERS and not await has_permission(self, "workers:change"):
+            raise web.HTTPError(403, refusal("workers:change"))
+
+
+class HealingHandler(VGDHandler):
+    """``/healing``."""
+
+    @allowed("deployments:read")
+    async def get(self) -> None:
+        """Return incidents, rules, forecasts and the capacity."""
+        since, flow = self.query_number("since", 0), self.get_query_argument("flow", "")
+        self.answer((await self.platform())[Healing].overview(since=since, flow=flow))
+
+
+class ActionsHandler(_Treating):
+    """``/healing/actions``."""
+
+    @allowed("deployments:change")
+    async def post(self) -> None:
+        """Carry out a remedy, or say what that would do."""
+        body = self.body(ActionBody)
+        await self.check(body.remedy)
+        healing = (await self.platform())[Healing]
+        self.answer(
+            await healing.request(
+                body.flow, body.remedy, body.target, by=self.user, dry_run=body.dry_run
+            )
+        )
+
+
+class ApplyHandler(_Treating):
+    """``/healing/actions/{action}/apply``."""
+
+    @allowed("deployments:change")
+    async def post(self, action: str) -> None:
+        """Carry out an action that waits."""
+        healing = (await self.platform())[Healing]
+        await self.check(healing.remedy_of(action))
+        self.answer(await healing.apply(action, by=self.user))
+
+
+class UndoHandler(_Treating):
+    """``/healing/actions/{action}/undo``."""
+
+    @allowed("deployments:change")
+    async def post(self, action: str) -> None:
+        """Take an action back."""
+        healing = (await self.platform())[Healing]
+        await self.check(healing.remedy_of(action))
+        self.answer(await healing.undo(action, by=self.user))
+
+
+class RulesHandler(_Treating):
+    """``/healing/rules``."""
+
+    @allowed("deployments:change")
+    async def put(self) -> None:
+        """Set or remove a rule."""
+        body = self.body(RuleBody)
+        await self.check(body.remedy)
+        healing = (await self.platform())[Healing]
+        mode = None if body.mode == "default" else body.mode
+        self.answer({"rules": await healing.set_rule(body.flow, body.remedy, mode, by=self.user)})
+
+
+class SetAsideHandler(VGDHandler):
+    """``/deployments/{name}/set-aside``."""
+
+    @allowed("deployments:read")
+    async def get(self, name: str) -> None:
+        """Return the messages that were set aside."""
+        self.answer({"messages": await (await self.platform())[Healing].quarantine.messages(name)})
+
+
+class SetAsideMessageHandler(VGDHandler):
+    """``/deployments/{name}/set-aside/{message}``."""
+
+    @allowed("deployments:run")
+    async def post(self, name: str, message: str) -> None:
+        """Send a message again, as it is or mended."""
+        body, id = self.body(ResendBody), self.path_number("message", message)
+        quarantine = (await self.platform())[Healing].quarantine
+        self.answer({"node": await quarantine.send(name, id, body.msg, node=body.node)})
+
+    @allowed("deployments:run")
+    async def delete(self, name: str, message: str) -> None:
+        """Drop a message."""
+        id = self.path_number("message", message)
+        await (await self.platform())[Healing].quarantine.drop(name, id)
+        self.set_status(204)
+        self.finish()
+
+
+ROUTES = [
+    ("/healing", HealingHandler),
+    ("/healing/actions", ActionsHandler),
+    ("/healing/actions/{action}/apply", ApplyHandler),
+    ("/healing/actions/{action}/undo", UndoHandler),
+    ("/healing/rules", RulesHandler),
+    ("/deployments/{name}/set-aside", SetAsideHandler),
+    ("/deployments/{name}/set-aside/{message}", SetAsideMessageHandler),
+]

@@ -1,0 +1,1 @@
+"""REST routes for shares, usage, limits and the files of a group."""

@@ -1,0 +1,72 @@
+"""The files of a group's space: it has no JupyterLab of its own to put them there."""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+from pathlib import Path
+
+from pydantic import Base64Bytes
+from tornado import web
+from vgd_server.access import allowed, has_permission, refusal
+from vgd_server.base import Body, VGDHandler
+from vgd_server.people import person_of
+
+from vgd_kernel.features.hub.spaces.entry import GROUP
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.services.rights.group_files import GroupFiles
+
+
+class FileBody(Body):
+    """The content of a file."""
+
+    content: Base64Bytes
+
+
+class _Handler(VGDHandler):
+    def files(self) -> GroupFiles:
+        """Return the files of the group; those of a person hold more than flows and jobs need."""
+        if not person_of(self).space.startswith(GROUP):
+            raise FlowError(
+                "this is not the space of a group; expected one such as @plant, in a JupyterHub. "
+                "Name it with --space. Your own files are in JupyterLab's file browser."
+            )
+        return GroupFiles(Path(self.contents_manager.root_dir))
+
+
+class FilesHandler(_Handler):
+    """``/files``."""
+
+    @allowed("flows:read")
+    async def get(self) -> None:
+        """Return what is in a folder."""
+        folder = self.get_query_argument("folder", "")
+        self.answer(await asyncio.to_thread(self.files().listing, folder))
+
+
+class FileHandler(_Handler):
+    """``/files/{path}``; a notebook is code that jobs run, so writing needs ``jobs:change``."""
+
+    @allowed("flows:read")
+    async def get(self, path: str) -> None:
+        """Return a file; a backup holds the secrets, which who may add jobs can read anyway."""
+        if ".vgd.tar.gz" in path.lower() and not await has_permission(self, "jobs:change"):
+            raise web.HTTPError(403, refusal("jobs:change"))
+        content = await asyncio.to_thread(self.files().read, path)
+        self.answer({"path": path, "content": base64.b64encode(content).decode()})
+
+    @allowed("jobs:change")
+    async def put(self, path: str) -> None:
+        """Save a file, in place of one that is there."""
+        files, body = self.files(), self.body(FileBody)
+        self.answer(await asyncio.to_thread(files.write, path, body.content))
+
+    @allowed("jobs:change")
+    async def delete(self, path: str) -> None:
+        """Delete a file."""
+        await asyncio.to_thread(self.files().remove, path)
+        self.set_status(204)
+        self.finish()
+
+
+ROUTES = [("/files", FilesHandler), ("/files/{path}", FileHandler)]

@@ -1,0 +1,56 @@
+"""Shares and spaces. A hub's service answers these (`vgd_server.hub.share_routes`).
+
+A server in a hub hands them on. Elsewhere everybody sees all that their role allows, and there is
+nobody to share with.
+"""
+
+from __future__ import annotations
+
+from vgd_server.access import allowed
+from vgd_server.base import VGDHandler
+
+from vgd_kernel.model.errors import FlowError
+
+ALONE = (
+    "this server is not part of a JupyterHub, so it knows nobody to share with; expected the "
+    "server or a terminal of a hub's user. Here, give people a role ([[rights.users]] in vgd.toml)."
+)
+
+
+class SpacesHandler(VGDHandler):
+    """``/spaces``."""
+
+    @allowed("spaces:read")
+    async def get(self) -> None:
+        """Return the spaces that the user belongs in, and what is shared with them."""
+        await self.platform()
+        self.answer({"user": self.user, "spaces": [], "shared": [], "reports": ""})
+
+
+class SharesHandler(VGDHandler):
+    """``/shares``."""
+
+    @allowed("spaces:read")
+    async def get(self) -> None:
+        """Return what this space shares."""
+        await self.platform()
+        self.answer({"shares": []})
+
+    @allowed("spaces:share")
+    async def post(self) -> None:
+        """Share something."""
+        await self.platform()
+        raise FlowError(ALONE)
+
+
+class ShareHandler(VGDHandler):
+    """``/shares/{id}``."""
+
+    @allowed("spaces:share")
+    async def delete(self, id: str) -> None:
+        """Withdraw a share."""
+        await self.platform()
+        raise FlowError(ALONE)
+
+
+ROUTES = [("/spaces", SpacesHandler), ("/shares", SharesHandler), ("/shares/{id}", ShareHandler)]

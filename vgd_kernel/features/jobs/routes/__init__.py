@@ -1,0 +1,1 @@
+"""REST routes for jobs, their runs and their reports."""

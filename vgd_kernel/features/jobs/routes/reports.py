@@ -1,0 +1,132 @@
+"""The report of a job: a page for people, and its files."""
+
+from __future__ import annotations
+
+import asyncio
+import mimetypes
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote
+
+from jupyter_server.base.handlers import JupyterHandler
+from vgd_server.access import allowed
+from vgd_server.base import BodyError, VGDHandler
+from vgd_server.people import person_of
+
+from vgd_kernel.features.jobs.enclosing import file_stem
+from vgd_kernel.features.jobs.errors import UnknownJobError
+from vgd_kernel.features.jobs.model import ENDED, Job, JobRun
+from vgd_kernel.features.jobs.routes.report_page import POLICY, no_report_page, report_page
+from vgd_kernel.features.jobs.run_report import RunReport, report_url
+from vgd_kernel.features.jobs.service import Schedule
+from vgd_kernel.features.jobs.settings import ScheduleSettings
+from vgd_kernel.model.errors import VgdError
+
+FORMATS = ("page", "html", "pdf", "link")
+
+MOST_BYTES = 100_000_000
+"""Of one file of a report; each server on its way holds it in memory."""
+
+
+class ReportHandler(VGDHandler):
+    """``/jobs/{id}/report``."""
+
+    content_security_policy = POLICY
+
+    @allowed("jobs:read")
+    async def get(self, id: str) -> None:
+        """Return the report of the newest run that succeeded, or of the one that is named."""
+        platform = await self.platform()
+        job, form = await platform[Schedule].get(id), self._format()
+        if form not in FORMATS:
+            text = f"the format is {form[:40]!r}; expected one of {', '.join(FORMATS)}."
+            raise BodyError(text, [{"field": "format", "text": "is unknown"}])
+        named = self.get_query_argument("run", "")
+        if form == "link":
+            self.answer({"url": report_url(self._addresses(), id, named)})
+            return
+        runs = await platform[Schedule].runs(id)
+        run = _chosen(job, runs, named)
+        report = RunReport(Path(self.contents_manager.root_dir), job.name, run)
+        if name := self.get_query_argument("file", ""):
+            self._download(name.rpartition("/")[2], await asyncio.to_thread(_file, report, name))
+        elif form == "page":
+            page, files = await asyncio.to_thread(lambda: (report.page(), report.files()))
+            error = "" if person_of(self).is_guest else run.error
+            self.set_header("Content-Type", "text/html; charset=utf-8")
+            self.finish(report_page(job, run, page, files=files, runs=runs, error=error))
+        else:
+            content = await asyncio.to_thread(report.pdf if form == "pdf" else report.page)
+            self._download(f"{file_stem(job.name)}.{form}", content)
+
+    def _addresses(self) -> ScheduleSettings:
+        """Return the settings; where they name no address, with the one that was asked."""
+        settings: ScheduleSettings = self.settings["vgd_settings"]()[ScheduleSettings]
+        if settings.public_url or settings.space_name:
+            return settings
+        asked = f"{self.request.protocol}://{self.request.host}{self.base_url}"
+        return settings.model_copy(update={"public_url": asked})
+
+    def _format(self) -> str:
+        return str(self.get_query_argument("format", "page"))
+
+    def _download(self, name: str, content: bytes) -> None:
+        self.set_header("Content-Type", mimetypes.guess_type(name)[0] or "application/octet-stream")
+        self.set_header("Content-Disposition", f"attachment; filename*=utf-8''{quote(name)}")
+        self.finish(content)
+
+    def set_default_headers(self) -> None:
+        """Answer with JSON unless something else is said."""
+        super().set_default_headers()
+        self.set_header("Content-Type", "application/json")
+
+    def finish(self, *args: Any, **kwargs: Any) -> Any:
+        """Keep the type of the answer, also of one that another server gave."""
+        return super().finish(*args, set_content_type=self._headers["Content-Type"], **kwargs)
+
+    def get_login_url(self) -> str:
+        """Send a person who followed a link to the log-in; programs are refused."""
+        is_browser = "text/html" in self.request.headers.get("Accept", "")
+        return str(JupyterHandler.get_login_url(self) if is_browser else super().get_login_url())
+
+    def write_error(self, status_code: int, **kwargs: Any) -> None:
+        """Tell who opens the page in a page."""
+        error = (kwargs.get("exc_info") or (None, None))[1]
+        if isinstance(error, VgdError) and self._format() == "page":
+            self.set_header("Content-Type", "text/html; charset=utf-8")
+            self.finish(no_report_page(str(error)[0].upper() + str(error)[1:]))
+        else:
+            super().write_error(status_code, **kwargs)
+
+
+def _chosen(job: Job, runs: list[JobRun], named: str) -> JobRun:
+    for run in runs:
+        if (run.id == named and run.state in ENDED) if named else run.state == "succeeded":
+            return run
+    if named:
+        raise UnknownJobError(
+            f"the job {job.name} has no finished run {named[:40]!r}; it keeps its last "
+            f"{job.keep.runs}. Leave out the run to get the newest report."
+        )
+    raise UnknownJobError(
+        f"the job {job.name} has no report yet, as none of its runs has succeeded. Come back after "
+        "its next run."
+    )
+
+
+def _file(report: RunReport, name: str) -> bytes:
+    files = report.files()
+    if name not in files:
+        raise UnknownJobError(
+            f"the report has no file {name[:200]!r}; it has: {', '.join(files) or 'none'}."
+        )
+    if files[name].stat().st_size > MOST_BYTES:
+        raise BodyError(
+            f"{name} has more than {MOST_BYTES // 10**6} MB, the most that is handed out here. Ask "
+            "the owner of the job for it.",
+            [],
+        )
+    return files[name].read_bytes()
+
+
+ROUTES = [("/jobs/{id}/report", ReportHandler)]

@@ -1,0 +1,189 @@
+"""Runs of jobs."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from pydantic import Field
+from vgd_server.access import allowed
+from vgd_server.base import MAX_WAIT_S, Body, BodyError, VGDHandler
+
+from vgd_kernel.features.jobs.service import Schedule
+from vgd_kernel.model.trace_context import TraceContext
+
+MOST_DAYS = 370
+"""Moments in one question: the days of a year, and some."""
+
+LAST = 1e11
+"""The year 5138."""
+
+
+class RunBody(Body):
+    """A run that is asked for."""
+
+    parameters: dict[str, Any] = Field(default_factory=dict)
+    resume: str = ""
+    within: str = ""
+    due_time: str = ""
+
+
+class BackfillBody(Body):
+    """A past range that is to be run."""
+
+    start: str
+    end: str = ""
+    rerun: bool = False
+    dry_run: bool = False
+
+
+class RunsHandler(VGDHandler):
+    """``/jobs/{id}/runs``."""
+
+    @allowed("jobs:read")
+    async def get(self, id: str) -> None:
+        """Return the runs of a job, newest first."""
+        runs = await (await self.platform())[Schedule].runs(id)
+        self.answer({"runs": [run.model_dump(mode="json") for run in runs]})
+
+    @allowed("jobs:run")
+    async def post(self, id: str) -> None:
+        """Run a job once, now."""
+        body = self.body(RunBody)
+        schedule = (await self.platform())[Schedule]
+        cause = f"asked by {self.user}"
+        trace = TraceContext.parse(self.request.headers)
+        run = await schedule.run_now(
+            id,
+            body.parameters,
+            cause=cause,
+            resumes=body.resume,
+            within=body.within,
+            due_time=body.due_time,
+            traceparent=trace.headers()["traceparent"] if trace and trace.is_sampled else "",
+        )
+        warnings = await schedule.undeclared(id, body.parameters)
+        told = {"warnings": warnings} if warnings else {}
+        self.answer({**run.model_dump(mode="json"), **told}, 202)
+
+
+class RunHandler(VGDHandler):
+    """``/jobs/{id}/runs/{run}``."""
+
+    @allowed("jobs:read")
+    async def get(self, id: str, run: str) -> None:
+        """Return one run; wait for its end if asked."""
+        schedule = (await self.platform())[Schedule]
+        await schedule.run(id, run)
+        wait_s = self.query_number("wait_s", 0, most=MAX_WAIT_S, unit="s")
+        await schedule.wait(run, timeout_s=wait_s)
+        self.answer((await schedule.run(id, run)).model_dump(mode="json"))
+
+
+class CancelHandler(VGDHandler):
+    """``/jobs/{id}/runs/{run}/cancel``."""
+
+    @allowed("jobs:run")
+    async def post(self, id: str, run: str) -> None:
+        """End a run and return it; one that has ended stays as it is."""
+        schedule = (await self.platform())[Schedule]
+        await schedule.run(id, run)
+        await schedule.cancel(run, reason=f"cancelled by {self.user}")
+        self.answer((await schedule.run(id, run)).model_dump(mode="json"))
+
+
+class RunLogHandler(VGDHandler):
+    """``/jobs/{id}/runs/{run}/log``."""
+
+    @allowed("jobs:read")
+    async def get(self, id: str, run: str) -> None:
+        """Return what a run printed after a number of bytes."""
+        after = int(self.query_number("after", 0))
+        self.answer(await (await self.platform())[Schedule].log(id, run, after=after))
+
+
+class BackfillsHandler(VGDHandler):
+    """``/jobs/{id}/backfills``."""
+
+    @allowed("jobs:read")
+    async def get(self, id: str) -> None:
+        """Return the backfills of a job with their progress, newest first."""
+        schedule = (await self.platform())[Schedule]
+        self.answer({"backfills": await schedule.backfills.of(await schedule.get(id))})
+
+    @allowed("jobs:run")
+    async def post(self, id: str) -> None:
+        """Run a job for each due time of a past range, or show what would run."""
+        body = self.body(BackfillBody)
+        schedule = (await self.platform())[Schedule]
+        answer = await schedule.backfills.start(
+            await schedule.get(id), **body.model_dump(), cause=f"backfill by {self.user}"
+        )
+        self.answer(answer, 200 if answer["backfill"] is None else 202)
+
+
+class CancelBackfillHandler(VGDHandler):
+    """``/jobs/{id}/backfills/{backfill}/cancel``."""
+
+    @allowed("jobs:run")
+    async def post(self, id: str, backfill: str) -> None:
+        """Cancel the queued and running runs of a backfill."""
+        schedule = (await self.platform())[Schedule]
+        job = await schedule.get(id)
+        self.answer(await schedule.backfills.cancel(job, backfill, f"cancelled by {self.user}"))
+
+
+class CalendarHandler(VGDHandler):
+    """``/runs``."""
+
+    @allowed("jobs:read")
+    async def get(self) -> None:
+        """Return the runs of all jobs in a span of time."""
+        begin = self.query_number("from", 0)
+        end = self.query_number("to", LAST)
+        runs = await (await self.platform())[Schedule].calendar.runs(begin, end)
+        self.answer({"runs": [run.model_dump(mode="json") for run in runs]})
+
+
+class DaysHandler(VGDHandler):
+    """``/runs/days``."""
+
+    @allowed("jobs:read")
+    async def get(self) -> None:
+        """Return how many runs there are on each day of a calendar."""
+        text = self.get_query_argument("at", "")
+        try:
+            bounds = sorted(float(moment) for moment in text.split(","))
+        except ValueError:
+            bounds = []
+        if not 2 <= len(bounds) <= MOST_DAYS or not 0 <= bounds[0] <= bounds[-1] <= LAST:
+            raise BodyError(
+                f"the query has at={text[:80]!r}; expected 2 to {MOST_DAYS} moments in seconds "
+                "since the epoch, with commas between them. Correct the request.",
+                [{"field": "at", "text": "no list of moments"}],
+            )
+        self.answer({"days": await (await self.platform())[Schedule].calendar.days(bounds)})
+
+
+class ComingHandler(VGDHandler):
+    """``/runs/coming``."""
+
+    @allowed("jobs:read")
+    async def get(self) -> None:
+        """Return the runs that the clock will start in a span of time."""
+        begin = self.query_number("from", 0)
+        end = self.query_number("to", 0)
+        found = await (await self.platform())[Schedule].calendar.coming(begin, end)
+        self.answer({"coming": [{"job": job, "due": due} for job, due in found]})
+
+
+ROUTES = [
+    ("/jobs/{id}/backfills", BackfillsHandler),
+    ("/jobs/{id}/backfills/{backfill}/cancel", CancelBackfillHandler),
+    ("/jobs/{id}/runs", RunsHandler),
+    ("/jobs/{id}/runs/{run}", RunHandler),
+    ("/jobs/{id}/runs/{run}/cancel", CancelHandler),
+    ("/jobs/{id}/runs/{run}/log", RunLogHandler),
+    ("/runs", CalendarHandler),
+    ("/runs/days", DaysHandler),
+    ("/runs/coming", ComingHandler),
+]

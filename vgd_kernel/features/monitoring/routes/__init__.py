@@ -1,0 +1,1 @@
+"""REST routes for metrics, time series and alerts."""

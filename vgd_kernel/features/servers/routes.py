@@ -1,0 +1,60 @@
+"""The servers that share the state. Each answers for itself: these are asked when nobody leads."""
+
+from __future__ import annotations
+
+from pydantic import Field
+from vgd_server.access import allowed
+from vgd_server.base import Body, VGDHandler
+
+from vgd_kernel.model.times import Hours
+
+
+class ServersHandler(VGDHandler):
+    """``/servers``."""
+
+    @allowed("servers:read")
+    async def get(self) -> None:
+        """Return the servers, and why changes wait; none while there is one."""
+        self.answer(await self.settings["vgd_platform"].describe_servers())
+
+    @allowed("servers:change")
+    async def delete(self) -> None:
+        """Go on as the only server."""
+        force = self.get_query_argument("force", "") == "true"
+        await self.settings["vgd_platform"].dissolve(force=force)
+        self.set_status(204)
+        self.finish()
+
+
+class ServerHandler(VGDHandler):
+    """``/servers/{name}``."""
+
+    @allowed("servers:change")
+    async def delete(self, name: str) -> None:
+        """Remove another server."""
+        await self.settings["vgd_platform"].remove_server(name)
+        self.set_status(204)
+        self.finish()
+
+
+class TokenBody(Body):
+    """How long a token can be used."""
+
+    hours: Hours = Field(default=1.0, gt=0, le=24 * 30)
+
+
+class TokensHandler(VGDHandler):
+    """``/server-tokens``."""
+
+    @allowed("servers:change")
+    async def post(self) -> None:
+        """Make a token with which one server can join; the first one starts etcd here."""
+        lifetime_s = self.body(TokenBody).hours * 3600
+        self.answer({"token": await self.settings["vgd_platform"].invite(lifetime_s)}, 201)
+
+
+ROUTES = [
+    ("/servers", ServersHandler),
+    ("/servers/{name}", ServerHandler),
+    ("/server-tokens", TokensHandler),
+]
