@@ -17,7 +17,7 @@ from urllib.parse import urlsplit
 
 from vgd_kernel.app import Platform
 from vgd_kernel.feature import parts
-from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.servers.campaign import Leader
 from vgd_kernel.features.servers.gate import Tunnel
 from vgd_kernel.features.servers.member import Duties, Member

@@ -13,7 +13,7 @@ from vgd_server.forwarding import API, ElsewhereError, Forwarder, relay, send_on
 from yarl import URL
 
 from vgd_kernel.app import Platform
-from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.finding import ServerPlace
 

@@ -11,11 +11,11 @@ from vgd_server.base import Body, VGDHandler
 
 from vgd_kernel.app import Platform, check_flow
 from vgd_kernel.engine.differences import DeployKind
-from vgd_kernel.features.deployments.control.deployments import Deployments
-from vgd_kernel.features.deployments.homes import MAIN
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.graph import refuse
+from vgd_kernel.model.homes import MAIN
 from vgd_kernel.model.placement import Placement
 
 

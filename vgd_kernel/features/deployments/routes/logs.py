@@ -5,7 +5,7 @@ from __future__ import annotations
 from vgd_server.access import allowed
 from vgd_server.base import MAX_WAIT_S, VGDHandler
 
-from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.service import Deployments
 
 
 class LogsHandler(VGDHandler):

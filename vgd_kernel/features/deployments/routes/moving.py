@@ -5,11 +5,11 @@ from __future__ import annotations
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 
-from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.control.machine_events import Move
 from vgd_kernel.features.deployments.copies import partition_of
-from vgd_kernel.features.deployments.homes import MAIN
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.homes import MAIN
 
 
 class MoveBody(Body):

@@ -21,9 +21,9 @@ from yarl import URL
 
 from vgd_kernel.app import Platform
 from vgd_kernel.features.agents.offers import address_of_entry
-from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.errors import UnknownDeploymentError
 from vgd_kernel.features.deployments.routes.pages import PageBody, below_root, deployed_upstream
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.errors import (
     PeerError,
     UnknownNodeError,

@@ -7,7 +7,7 @@ from typing import Any
 from vgd_server.access import allowed
 from vgd_server.base import VGDHandler
 
-from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.deployments import Revision
 
 

@@ -6,11 +6,11 @@ from pydantic import Field
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 
-from vgd_kernel.features.deployments.control.deployments import Deployments
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.rollouts.outcomes import MOST_DAYS
 from vgd_kernel.features.deployments.rollouts.stages import Promotion, prepare, promote
 from vgd_kernel.features.deployments.routes.deployments import guard_stage
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.placement import Placement
 
 DAYS = 30.0

@@ -23,7 +23,7 @@ from vgd_server.forwarding import (
 from vgd_server.people import may_change
 
 from vgd_kernel.app import Platform
-from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.preview import with_null_cells
 from vgd_kernel.model.serialise import with_null_numbers

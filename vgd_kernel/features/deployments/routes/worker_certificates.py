@@ -9,7 +9,7 @@ from pydantic import Field
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 
-from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.security.certificates import to_pem

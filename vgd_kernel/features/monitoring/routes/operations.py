@@ -10,7 +10,7 @@ from typing import Any, cast
 from vgd_server.access import allowed
 from vgd_server.base import BodyError, VGDHandler
 
-from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.monitoring.alerts import Alerts
 from vgd_kernel.features.monitoring.collector import Collector
 from vgd_kernel.features.monitoring.series.blocks import Statistic

@@ -6,7 +6,7 @@ import msgspec
 from vgd_server.access import allowed
 from vgd_server.base import VGDHandler
 
-from vgd_kernel.features.deployments.control.deployments import Deployments
+from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.mesh.survey import Survey
 
 
