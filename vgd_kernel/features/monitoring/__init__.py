@@ -15,4 +15,4 @@ the plain ports and pay nothing (`engine.tracer`).
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("deployments", "edge", "jobs"))
+FEATURE = Feature(requires=("deployments", "edge", "jobs", "tables"))
