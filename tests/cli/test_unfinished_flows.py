@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from vgd_kernel.cli import flow_process
 from vgd_kernel.cli.main import main
+from vgd_kernel.features.jobs.cli import flow_process
 from vgd_kernel.features.jobs.running.parameters import TargetError
 
 HEATING: list[dict[str, Any]] = [
