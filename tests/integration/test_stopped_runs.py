@@ -11,7 +11,7 @@ from waiting import wait_until
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running.folder import LOG
 from vgd_kernel.features.jobs.running.output_limits import MOST_PRINTED
-from vgd_kernel.features.jobs.running.run_log import MOST_LOG_BYTES, TAIL_BYTES
+from vgd_kernel.features.jobs.running.process import MOST_LOG_BYTES, TAIL_BYTES
 from vgd_kernel.features.jobs.running.runner import Runner
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]

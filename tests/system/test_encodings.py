@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.features.documents.reading.decoding import decode
+from vgd_kernel.features.documents.reading.reader import decode
 from vgd_kernel.features.tables.nodes._formats.encodings import decoded, encoding_of
 
 

@@ -17,7 +17,7 @@ from waiting import until
 
 from vgd_kernel.engine.context_store import NamedStore, ScopeStore
 from vgd_kernel.features.community import installation
-from vgd_kernel.features.community.contexts import context_handlers
+from vgd_kernel.features.community.reports import context_handlers
 from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.js.kinds import BigInt, FunctionValue, ObjectValue

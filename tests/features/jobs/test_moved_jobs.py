@@ -6,8 +6,8 @@ import pytest
 
 from vgd_kernel.features.jobs.execution import MOVED
 from vgd_kernel.features.jobs.files import look
-from vgd_kernel.features.jobs.running.empty_flows import refuse_empty
 from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.features.jobs.running.runner import refuse_empty
 from vgd_kernel.features.jobs.store.job_files import JobFileTable
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument

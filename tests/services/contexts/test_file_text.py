@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.services.contexts.file_text import read_text, write_text
+from vgd_kernel.services.contexts.local_files import read_text, write_text
 
 json_values = st.recursive(
     st.none() | st.booleans() | st.integers(-(2**53), 2**53) | st.text(),

@@ -8,7 +8,7 @@ needs it, and its code is not confined.
   and `guest_classes` and `forms` generate a class and a form for each.
 - Running: `companion` owns the process, `flat_flow` is what it is given to run, and `seats` tracks
   its nodes and their messages. `culprits` decides which node to leave out after a crash.
-- Bridges to the run: `codec`, `contexts`, `reports`, `web`.
+- Bridges to the run: `reports` and `web`. Their other ends are in ``scripts``.
 - `palette`: searching npm and installing packages, starting at `palette.manager`.
 """
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any, get_args
 
-from vgd_kernel.features.community.contexts import context_handlers
 from vgd_kernel.features.community.flat_flow import NO_TAB
 from vgd_kernel.model.context import ContextStore
 from vgd_kernel.model.errors import FlowError
@@ -125,4 +124,20 @@ class Reports:
         return True
 
 
-__all__ = ("NodeJsError", "Reports")
+# The contexts of a run for code in Node.js; the other end is ``scripts/contexts.js``.
+
+
+def context_handlers(find: Callable[[Any], ContextStore]) -> dict[str, Callable[..., Any]]:
+    """Return the handlers that answer for contexts.
+
+    Args:
+        find: Returns the store of a scope, as the script names it.
+    """
+    return {
+        "context.get": lambda scope, store, path: find(scope).get(path, store),
+        "context.set": lambda scope, store, path, value: find(scope).set(path, value, store),
+        "context.keys": lambda scope, store: find(scope).keys(store),
+    }
+
+
+__all__ = ("NodeJsError", "Reports", "context_handlers")

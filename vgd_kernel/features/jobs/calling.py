@@ -6,16 +6,16 @@ import asyncio
 import contextlib
 import errno
 import logging
+import shutil
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.checks import Checks
-from vgd_kernel.features.jobs.cleaning import remove_copies
 from vgd_kernel.features.jobs.model import FileTrigger, Job, JobRun, Progress, TimeTrigger
 from vgd_kernel.features.jobs.running import JobRunner
 from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
-from vgd_kernel.features.jobs.running.folder import LOG, files_of, new_folder
+from vgd_kernel.features.jobs.running.folder import LOG, RUNS, files_of, new_folder
 from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import notebook_results, read_results
@@ -192,4 +192,30 @@ def reason_of(job: Job, error: BaseException) -> str:
     return f"{type(error).__name__}: {error}"
 
 
-__all__ = ("Calls", "reason_of")
+# Removes what runs left on disk when they are not kept any more.
+
+
+def remove_copies(root: Path, dropped: Iterable[JobRun]) -> None:
+    """Remove the folders of runs, and nothing that lies anywhere else.
+
+    Args:
+        root: The server's folder, resolved.
+        dropped: Runs that are not known any more.
+    """
+    for run in dropped:
+        # before runs had folders of their own, the executed copy stood there alone
+        path = root / (run.folder or run.output)
+        if path == root or path.parent.name != RUNS or path.is_symlink():
+            continue
+        if not path.resolve().is_relative_to(root):
+            continue
+        try:
+            if path.is_dir():
+                shutil.rmtree(path)
+            else:
+                path.unlink(missing_ok=True)
+        except OSError as error:
+            logger.warning("%s of a run that is not kept stays on disk: %s", path, error)
+
+
+__all__ = ("Calls", "reason_of", "remove_copies")

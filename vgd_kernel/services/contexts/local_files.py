@@ -8,6 +8,7 @@ there, so that it is whole at any time. Source: Node-RED, ``context/localfilesys
 from __future__ import annotations
 
 import itertools
+import json
 import logging
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
@@ -15,7 +16,8 @@ from typing import Any
 
 from vgd_kernel.model.context_backend import ScopeId
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.contexts.file_text import read_text, write_text
+from vgd_kernel.model.js.values import to_json_text
+from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.services.contexts.write_behind import WriteBehind
 from vgd_kernel.system.files import write_whole
 
@@ -184,4 +186,47 @@ def _stamp(path: Path) -> _Stamp | None:
     return found.st_ino, found.st_mtime_ns, found.st_size
 
 
-__all__ = ("LocalFiles",)
+# The text of a context file, as Node-RED writes it: JSON, four spaces, Buffers as lists.
+#
+# What contains itself is left out at the second place, as Node-RED does.
+
+
+def write_text(values: Mapping[Any, Any]) -> tuple[str, bool]:
+    """Return the text of a scope, and whether something in it contains itself.
+
+    Raises:
+        ValueError: It is nested deeper than JSON texts can be here (200 levels).
+    """
+    try:
+        return to_json_text(values, 4), False
+    except ValueError:
+        return to_json_text(_cut(values, ()), 4), True
+
+
+def _cut(value: Any, around: tuple[int, ...]) -> Any:
+    if not isinstance(value, (dict, list, tuple)):
+        return value
+    if id(value) in around:
+        return UNDEFINED
+    around = (*around, id(value))
+    if isinstance(value, dict):
+        return {key: _cut(item, around) for key, item in value.items()}
+    return [_cut(item, around) for item in value]
+
+
+def read_text(text: str) -> dict[str, Any]:
+    """Return the values of a scope.
+
+    Raises:
+        ValueError: The text is no JSON object.
+    """
+    try:
+        values = json.loads(text) if text else {}
+    except RecursionError:
+        raise ValueError("it is nested too deeply") from None
+    if not isinstance(values, dict):
+        raise ValueError(f"it holds a {type(values).__name__}")
+    return values
+
+
+__all__ = ("LocalFiles", "read_text", "write_text")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import html
 import logging
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from typing import Any, Protocol
 
 from vgd_kernel.model.errors import FlowError
@@ -19,7 +19,6 @@ from vgd_kernel.model.network import (
 )
 from vgd_kernel.model.streamed_body import StreamedBody
 from vgd_kernel.services.network.answers import Answer, Receive, Send, send_answer, until_gone
-from vgd_kernel.services.network.apps import Apps
 from vgd_kernel.services.network.asgi_socket import AsgiSocket
 from vgd_kernel.services.network.bodies import LIMIT_BYTES, UPLOAD_LIMIT_BYTES, is_parsed, read_body
 from vgd_kernel.services.network.claims import Claim
@@ -383,12 +382,51 @@ class Routes:
             await opened.close()
 
 
-__all__ = (
-    "WATCH_AFTER_S",
-    "Answer",
-    "Deliver",
-    "Mount",
-    "Receive",
-    "Routes",
-    "Serve",
-)
+# Whole ASGI applications below paths of the flows' port: dashboards, a chat page, MCP.
+
+
+class Apps:
+    """Applications by prefix; the longest prefix of a path has it."""
+
+    def __init__(self) -> None:
+        """Begin without any."""
+        self._apps: dict[str, AsgiApp] = {}
+
+    def __bool__(self) -> bool:
+        """Tell whether there is any."""
+        return bool(self._apps)
+
+    def __iter__(self) -> Iterator[str]:
+        """Iterate over the prefixes."""
+        return iter(self._apps)
+
+    def add(self, prefix: str, app: AsgiApp) -> Callable[[], None]:
+        """Add an application; return what removes it.
+
+        Raises:
+            FlowError: The prefix is taken.
+        """
+        prefix = prefix.strip("/") and "/" + prefix.strip("/")
+        if prefix in self._apps:
+            raise FlowError(
+                f"another node serves {prefix or '/'} already; expected one for each path. Give "
+                "one of them another path."
+            )
+        self._apps[prefix] = app
+
+        def remove() -> None:
+            if self._apps.get(prefix) is app:
+                del self._apps[prefix]
+
+        return remove
+
+    def find(self, path: str) -> tuple[str, AsgiApp] | None:
+        """Return the prefix and the application of a path, None when none has it."""
+        prefixes = [each for each in self._apps if f"{path}/".startswith(f"{each}/")]
+        if not path or not prefixes:
+            return None
+        longest = max(prefixes, key=len)
+        return longest, self._apps[longest]
+
+
+__all__ = ("WATCH_AFTER_S", "Answer", "Deliver", "Mount", "Receive", "Routes", "Serve")

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.features.nodered.runtime.sharing import MOST_BYTES, SharedValues
+from vgd_kernel.features.nodered.runtime.entry_texts import MOST_BYTES, SharedValues
 
 
 def shared(*entries: Any) -> list[Any]:

@@ -7,20 +7,21 @@ import logging
 import random
 import secrets
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Self
 
 from vgd_kernel.features.agents.calls import Call, CallFailedError, Connection, Reply, Target
 from vgd_kernel.features.agents.routing.credentials import Credentials
-from vgd_kernel.features.agents.routing.inquiries import Inquiries
 from vgd_kernel.features.agents.routing.protocols import find_protocol, load_protocol
 from vgd_kernel.features.agents.routing.retries import Retries
 from vgd_kernel.model.breaker import Breaker
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.node import FindService
+from vgd_kernel.model.people import Question
 from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.trace_context import TraceContext
+from vgd_kernel.system.rpc import PendingRequests
 
 logger = logging.getLogger(__name__)
 
@@ -198,6 +199,35 @@ def _final(error: CallFailedError, summary: dict[str, Any]) -> CallFailedError:
 
 def _ms(seconds: float) -> float:
     return round(seconds * 1000, 2)
+
+
+# Questions to a person that a call waits for: a sign-in, or what a server wants to know.
+
+
+class Inquiries:
+    """Unlike other questions these end with the call, so those of before a restart are closed."""
+
+    def __init__(self, ctx: Context) -> None:
+        """Take the context of a node that asks people nothing else."""
+        self._ctx = ctx
+        self._pending = PendingRequests()
+        self._people = ctx.people(self._take)
+        for question in self._people.open():
+            ctx.spawn(self._people.withdraw(question.id))
+
+    async def ask(self, text: str, *, choices: Sequence[str] = (), details: Any = None) -> Any:
+        """Return a person's answer; cancelling withdraws the question."""
+        ctx = self._ctx
+        question = Question(ctx.new_id(), ctx.id, text, choices, details, ctx.time())
+        try:
+            with self._pending.expect(question.id) as answer:
+                await self._people.put(question)
+                return await answer
+        finally:
+            await self._people.withdraw(question.id)
+
+    async def _take(self, question: Question, answer: Any) -> None:
+        self._pending.settle(question.id, answer)
 
 
 __all__ = ("RouterLink",)

@@ -2,20 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections import deque
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
+from weakref import WeakSet
 
-from vgd_kernel.features.agents.calls import Target
-from vgd_kernel.features.agents.routing.caller import NodeCaller
+from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Target
+from vgd_kernel.features.agents.router import Link
+from vgd_kernel.features.agents.routing.dead_letters import DeadLetters, plain_message, summary_of
 from vgd_kernel.features.agents.routing.link import RouterLink
 from vgd_kernel.model.circuits import Circuits
 from vgd_kernel.model.context import Context
-from vgd_kernel.model.message import Message
+from vgd_kernel.model.message import Message, clone_value
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.secrecy import redact
+from vgd_kernel.model.trace_context import TraceContext
+
+RECENT_CALLS = 50
+"""Of one node; more than a panel shows at a glance."""
 
 
 class CallRouter:
@@ -53,6 +60,85 @@ class CallRouter:
     ) -> NodeCaller:
         """See `Router`."""
         return NodeCaller(ctx, send_again)
+
+
+# The calls of one node, as people see them: status, recent calls, dead letters.
+
+
+class NodeCaller:
+    """Implements `agents.router.Caller`; `agents.questions` asks its offers."""
+
+    def __init__(
+        self, ctx: Context, send_again: Callable[[Message], Awaitable[Any]] | None
+    ) -> None:
+        """Take up the dead letters of before, and offer the questions."""
+        self._ctx = ctx
+        self._recent: deque[dict[str, Any]] = deque(maxlen=RECENT_CALLS)
+        self._links: WeakSet[Link] = WeakSet()
+        self._note = ("", False)
+        self._failure = ""
+        self._status: tuple[Any, ...] = ()
+        self._letters = None if send_again is None else DeadLetters(ctx, send_again, self._show)
+        ctx.offer("recent calls", lambda: list(self._recent), reads=True)
+        if self._letters is not None:
+            ctx.offer("dead letters", self._list, reads=True)
+            ctx.offer("send letters again", self._send_again)
+            ctx.offer("drop letters", self._letters.drop)
+        self._show()
+
+    async def call(self, link: Link, call: Call, msg: Message) -> Reply:
+        """See `Caller`."""
+        self._links.add(link)
+        trace = TraceContext.of(msg) if "_msgid" in msg else TraceContext.parse(msg)
+        try:
+            reply = await link.call(call, trace)
+        except CallFailedError as error:
+            self._record(msg, {**summary_of(error), "code": error.code})
+            raise
+        self._record(msg, reply.properties["call"])
+        return reply
+
+    async def keep(self, msg: Message, error: CallFailedError) -> None:
+        """See `Caller`."""
+        if self._letters is not None:
+            await self._letters.keep(msg, error)
+
+    def lasting(self, msg: Message) -> Message:
+        """See `Caller`."""
+        return plain_message(msg)[0]
+
+    def show(self, text: str, *, is_problem: bool = False) -> None:
+        """See `Caller`."""
+        self._note = text, is_problem
+        self._show()
+
+    def _record(self, msg: Message, call: dict[str, Any]) -> None:
+        ctx = self._ctx
+        about = {"node": ctx.id, "time": ctx.time(), "msgid": msg.get("_msgid", "")}
+        self._recent.append(clone_value(call) | about)
+        code = call.get("code", "")
+        self._failure = "circuit open" if code == "ECIRCUITOPEN" else code
+        self._show()
+
+    def _list(self, most: int = 1000) -> list[dict[str, Any]]:
+        return self._letters.newest(most) if self._letters else []
+
+    def _send_again(self, ids: Sequence[str] | None = None) -> list[str]:
+        sent = self._letters.send_again(ids) if self._letters else []
+        if sent:  # who sends again has usually mended the target
+            for link in self._links:
+                link.try_now()
+        return sent
+
+    def _show(self) -> None:
+        (note, is_problem), count = self._note, len(self._letters or ())
+        letters = f"{count} dead letter{'s' * (count > 1)}" if count else ""
+        text = ", ".join(filter(None, (note or self._failure, letters)))
+        is_red = is_problem or count or self._failure
+        status = (("red", "ring", text) if is_red else ("blue", "dot", text)) if text else ()
+        if status != self._status:
+            self._status = status
+            self._ctx.status(*status)
 
 
 __all__ = ("CallRouter",)

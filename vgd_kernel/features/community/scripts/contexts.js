@@ -1,4 +1,4 @@
-// Context values are Python's (../contexts.py), and are asked for in the middle of a call.
+// Context values are Python's (../reports.py), and are asked for in the middle of a call.
 //
 // Node-RED hands out the stored object itself, and code relies on it: `flow.get("list").push(1)`.
 // So within one turn of the event loop a key gives the same object, and what has changed in it by

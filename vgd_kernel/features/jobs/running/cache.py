@@ -15,7 +15,6 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.running.folder import RUNS
-from vgd_kernel.features.jobs.running.local_code import local_code
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.run_variables import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
@@ -27,6 +26,12 @@ MOST_KEPT = 1000
 
 _DATING_NODES = re.compile(r"""write table|WriteTable|\breport\\?["']|\bReport\(""")
 """The node types that fill in `DATE_PLACEHOLDER`; without one, that text is part of an f-string."""
+
+
+_USES = re.compile(
+    r"\bimport(?:\b|_module)|__import__|%run\b|\bsource\(|sys\.path\b|\.flow\.json|^\s*!"
+)
+_SUFFIXES = (".py", ".ipynb", ".R", ".sh", ".flow.json")
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,6 +157,51 @@ def _canvas_changes(notebook: Path, data: Mapping[str, Any]) -> list[Any]:
         file.read_text("utf-8", "replace") for file in sorted(notebook.parent.glob("*.canvas.json"))
     ]
     return [*changes, notebook.name, *files] if files else changes
+
+
+# The code that a notebook uses from its folder, found without running it.
+
+
+def local_code(notebook: Path, sources: list[str]) -> dict[str, str]:
+    """Return the source of each local file that a notebook may use, by its relative path.
+
+    These are the modules, packages, scripts, flows and notebooks in its folder that are named on a
+    line that imports or runs something, there or in another such file. So it errs toward too many.
+
+    Args:
+        notebook: The notebook.
+        sources: Its own code.
+    """
+    folder, pending = notebook.parent, list(sources)
+    code: dict[str, str] = {}
+    seen, children = {RUNS}, {child.name for child in folder.iterdir()}
+    while pending:
+        # the code of a node is a string in the code of its flow
+        lines = pending.pop().replace("\\\n", " ").replace("\\n", "\n").splitlines()
+        uses = " ".join(filter(_USES.search, lines))
+        for name in set(re.findall(r"[\w-]+", uses)) - seen:
+            seen.add(name)
+            package = folder.glob(f"{name}/**/*") if name in children else ()
+            for file in (*folder.glob(f"{name}.*"), *package):
+                path = file.relative_to(folder)
+                if file != notebook and _is_code(path) and file.is_file():
+                    code[path.as_posix()] = source = _source_of(file)
+                    pending.append(source)
+    return code
+
+
+def _is_code(path: Path) -> bool:
+    is_copy = any(part == RUNS or part.startswith(".") for part in path.parent.parts)
+    return path.name.endswith(_SUFFIXES) and not is_copy
+
+
+def _source_of(file: Path) -> str:
+    try:
+        if file.suffix == ".ipynb":  # without its outputs
+            return "\n".join(code_of(read_notebook(file)))
+        return file.read_bytes().decode(errors="backslashreplace")
+    except (OSError, TargetError):
+        return ""  # if the notebook does use it, its run says so
 
 
 __all__ = ("Cache", "Found", "dates_files", "key_of", "reads_due_time")

@@ -8,14 +8,15 @@ objects, which all that follows sees at a glance.
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Sequence
-from typing import Any
+from array import array
+from bisect import bisect_left
+from collections.abc import Callable, Collection, Sequence
+from typing import Any, NamedTuple
 
 import msgspec
 
 from vgd_kernel.engine.collector import without_collector
-from vgd_kernel.features.nodered.runtime.array_text import UNREADABLE, ArrayText, Part, split_array
-from vgd_kernel.features.nodered.runtime.sharing import SharedValues
+from vgd_kernel.features.nodered.runtime.long_texts import common_ends
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry, check_entries
 from vgd_kernel.services.json_text import read_json, write_json
@@ -26,6 +27,19 @@ _SECRETS = b'"credentials"'
 """In the text of an entry that may hold secrets, which are not kept in clear text."""
 
 _OBJECT = msgspec.json.Decoder(dict[str, msgspec.Raw])
+
+
+UNREADABLE = (msgspec.MsgspecError, RecursionError, UnicodeDecodeError)
+"""Raised for texts that are no array, or only the slow reader can read."""
+
+split_array = msgspec.json.Decoder(list[msgspec.Raw]).decode
+"""Returns the texts of the items of a JSON array, which costs a tenth of reading them."""
+
+
+MOST_BYTES = 400
+"""A larger value is hardly there twice."""
+
+_encode = msgspec.msgpack.encode  # as JSON, but 1, 1.0 and true are different
 
 
 def read_entries(text: bytes, what: str) -> Any:
@@ -164,4 +178,142 @@ def accepted(entries: Any) -> list[Entry]:
     return checked
 
 
-__all__ = ("EntryTexts", "accepted", "read_entries")
+# The text of a JSON array that comes again and again: which of its items are other ones now.
+
+
+class Part(NamedTuple):
+    """What stands in place of some items.
+
+    Attributes:
+        first: Position of the first item that may be another one.
+        last: Position after the last of them, in the former text.
+        old: Their texts.
+        new: The texts that stand there now.
+        begin: Where the text of the new items begins, with the comma before it.
+    """
+
+    first: int
+    last: int
+    old: list[bytes]
+    new: list[bytes]
+    begin: int
+
+
+class ArrayText:
+    """The last text of an array."""
+
+    def __init__(self) -> None:
+        """Start with an empty one."""
+        self._text = b"[]"
+        self._ends = array("Q")  # where the items end
+
+    def compare(self, text: bytes) -> Part:
+        """Return what another text has in place of the items of this one.
+
+        Raises:
+            msgspec.MsgspecError: One of `UNREADABLE`.
+        """
+        ends, shift = self._ends, len(text) - len(self._text)
+        if text == self._text:
+            return Part(len(ends), len(ends), [], [], 0)
+        same, same_at_end = common_ends(self._text, text)
+        first = bisect_left(ends, same)
+        last = bisect_left(ends, len(self._text) - same_at_end) + 1
+        if last > len(ends):
+            return Part(0, len(ends), _items(self._text), _items(text), 0)
+        begin, end = ends[first - 1] if first else 0, ends[last - 1]
+        old, new = _rest(self._text[begin:end]), _rest(text[begin : end + shift])
+        return Part(first, last, old, new, begin)
+
+    def take(self, text: bytes, part: Part, secret: Collection[int]) -> None:
+        """Keep another text from now on.
+
+        Args:
+            text: The text; its items are objects.
+            part: What `compare` returned for it.
+            secret: Positions in ``part.new`` of items whose texts are not kept.
+        """
+        shift, end, ends = len(text) - len(self._text), part.begin, array("Q")
+        for number, item in enumerate(part.new):
+            begin = text.index(b"{", end)
+            end = begin + len(item)
+            ends.append(end)
+            if number in secret:
+                text = b"".join((text[:begin], b"0".ljust(len(item)), text[end:]))
+        after = self._ends[part.last :]
+        if shift:
+            after = array("Q", [each + shift for each in after])
+        self._text, self._ends = text, self._ends[: part.first] + ends + after
+
+
+def _items(text: bytes) -> list[bytes]:
+    return [bytes(item) for item in split_array(text)]
+
+
+def _rest(text: bytes) -> list[bytes]:
+    """Return the items of a part of an array's text, which begins with its bracket or a comma."""
+    return _items(text + b"]") if text.lstrip()[:1] == b"[" else _items(b"[0" + text + b"]")[1:]
+
+
+# Equal values of the entries of a document as one object.
+#
+# The texts, ids and small lists of thousands of nodes are mostly the same: types, "msg", "str",
+# empty lists, the ids that wires name. One object for all that are equal takes 40 % off what a
+# document weighs; nobody may change values of entries, which is what makes that possible.
+
+
+class SharedValues:
+    """The values that there are, of the entries that came so far."""
+
+    def __init__(self) -> None:
+        """Start without any."""
+        self._texts: dict[str, str] = {}
+        self._others: dict[bytes, Any] = {}
+        self._kinds: dict[tuple[str, ...], type] = {}
+
+    def share(self, entry: Any) -> Any:
+        """Return an equal entry that consists of what is there already.
+
+        Args:
+            entry: As it was read just now, used up by this; what is no object stays as it is.
+        """
+        if entry.__class__ is not dict:
+            return entry
+        texts = self._texts
+        for key, value in entry.items():
+            kind = value.__class__
+            if kind is str:
+                entry[key] = texts.setdefault(value, value)
+            elif kind is list or kind is dict:
+                data = _encode(value)
+                if len(data) <= MOST_BYTES:
+                    known = self._others.setdefault(data, value)
+                    if known is value and key == "wires":
+                        _share_ids(value, texts)
+                    entry[key] = known
+        return self._with_shared_keys(entry)
+
+    def _with_shared_keys(self, entry: dict[str, Any]) -> dict[str, Any]:
+        """Return an equal dict that is 200 bytes smaller.
+
+        Python lets the attributes of a class's objects share their keys (PEP 412), so there is a
+        class for the entries with the same keys.
+        """
+        keys = tuple(entry)
+        if any(key.startswith("__") for key in keys):
+            return entry
+        kind = self._kinds.get(keys) or self._kinds.setdefault(keys, type("Entry", (), {}))
+        made = kind()
+        for key, value in entry.items():
+            setattr(made, key, value)
+        shared: dict[str, Any] = vars(made)
+        return shared
+
+
+def _share_ids(wires: Any, texts: dict[str, str]) -> None:
+    for targets in wires if isinstance(wires, list) else ():
+        if isinstance(targets, list):
+            targets[:] = [texts.setdefault(t, t) if t.__class__ is str else t for t in targets]
+
+
+__all__ = ("MOST_BYTES", "EntryTexts", "SharedValues", "accepted", "read_entries")
