@@ -15,6 +15,7 @@ from vgd_kernel.cli import progress
 
 SCRIPT = """
 from vgd_kernel.cli.progress import Progress
+from vgd_kernel.features.jobs.cli import watching
 with Progress("training", unit="cells", after_s={after_s}) as show:
     show(3, of=12, text="fit")
     show(12, of=12, text="done")
@@ -75,6 +76,6 @@ def test_a_run_of_a_job_is_waited_for_and_its_progress_shown(
         def wait_run(self, job: str, run: str, *, timeout_s: float) -> Any:
             return next(self.answers)
 
-    done = progress.watch_run(Server(), "j", "r", timeout_s=9)  # type: ignore[arg-type]
+    done = watching.watch_run(Server(), "j", "r", timeout_s=9)  # type: ignore[arg-type]
     assert done["state"] == "succeeded"
     assert shown == [(0, None, "queued"), (3, 12, "cell 4: fit")]
