@@ -8,7 +8,7 @@ needs it, and its code is not confined.
   and `guest_classes` and `forms` generate a class and a form for each.
 - Running: `companion` owns the process, `flat_flow` is what it is given to run, and `seats` tracks
   its nodes and their messages. `culprits` decides which node to leave out after a crash.
-- Bridges to the run: `codec`, `contexts`, `reports`, `web`.
+- Bridges to the run: `reports` (what nodes send and report) and `web` (HTTP and WebSockets).
 - `palette`: searching npm and installing packages, starting at `palette.manager`.
 """
 

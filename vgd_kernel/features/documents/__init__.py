@@ -5,8 +5,8 @@ and the faiss file beside it are derived from that table. Retrieved text marks i
 session as untrusted; after that, an agent's tool that changes something needs a person's approval.
 
 - `model`: documents in messages, and the interfaces that nodes see.
-- `reading`: files and web pages as text, starting at `reading.reader`. `reading.decoding` guesses
-  the encoding with `vgd_kernel.system.encodings`, as *read table* does.
+- `reading`: files and web pages as text, starting at `reading.reader`. The encoding is guessed
+  by `vgd_kernel.system.encodings`, as for *read table*.
 - `vectors`: the store (`vectors.store`), search by vector (`vectors.nearest`) and by words
   (`vectors.words`), and the local embedding and reranking models (`vectors.encoders`).
 - `notebook`: the same store as a Python object.

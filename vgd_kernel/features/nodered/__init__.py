@@ -5,12 +5,12 @@ stays in the main process. HTTP and WebSocket nodes of all processes share the m
 
 - `flows_file`: assembles the parts.
 - `runtime`: the flows and their run (`runtime.runtime`), Node-RED's user directory
-  (`runtime.files`), and its credential encryption (`runtime.credentials`, `runtime.cipher`).
+  (`runtime.files`), and the encrypted credentials file (`runtime.vault`).
 - `admin`: the API. `admin.table` lists each route with its permission, and `admin.access` checks
   tokens and passwords.
 - `processes`: `processes.reach` and `processes.bonds` find what tabs share, `processes.planner`
   assigns them to processes, and `processes.spread` presents the result as one run.
-- `share_process`: the entry point of a child process.
+- `cli.serve`: the command. `cli.share_process`: the entry point of a child process.
 """
 
 from vgd_kernel.feature import Feature
