@@ -22,7 +22,7 @@ RESOURCE = "vgd"
 """What Authorizers know us by."""
 
 
-def allowed(permission: str) -> Callable[[MethodT], MethodT]:
+def allowed(permission: str, *, share: str = "") -> Callable[[MethodT], MethodT]:
     """Let only users call a method who have a permission.
 
     The server's Authorizer must grant the permission's action (``read``, ``write``, ``execute``)
@@ -31,13 +31,15 @@ def allowed(permission: str) -> Callable[[MethodT], MethodT]:
 
     Args:
         permission: One of `vgd_kernel.model.rights.PERMISSIONS`.
+        share: The kind of share that opens the method to a hub's guests, who are refused without
+            it; see `vgd_kernel.features.hub.guests`.
     """
-    return _guarded(permission, web.authenticated)
+    return _guarded(permission, share, web.authenticated)
 
 
-def allowed_socket(permission: str) -> Callable[[MethodT], MethodT]:
+def allowed_socket(permission: str, *, share: str = "") -> Callable[[MethodT], MethodT]:
     """Do the same for the opening of a WebSocket, which cannot be sent to a login page."""
-    return _guarded(permission, ws_authenticated)
+    return _guarded(permission, share, ws_authenticated)
 
 
 async def permissions(handler: Any) -> list[str]:
@@ -57,7 +59,7 @@ async def _is_authorized(handler: Any, permission: str) -> bool:
     return bool(await ensure_async(authorizer.is_authorized(handler, user, action, RESOURCE)))
 
 
-def _guarded(permission: str, authenticated: Any) -> Callable[[MethodT], MethodT]:
+def _guarded(permission: str, share: str, authenticated: Any) -> Callable[[MethodT], MethodT]:
     assert permission in PERMISSIONS, f"{permission!r} is not a permission of model/rights.py"
 
     def decorate(unwatched: MethodT) -> MethodT:
@@ -80,7 +82,7 @@ def _guarded(permission: str, authenticated: Any) -> Callable[[MethodT], MethodT
                 return await forwarder.forward(self, place, who_asks(self, place))
 
         guarded = authenticated(authorized(PERMISSIONS[permission].action, RESOURCE)(checked))
-        guarded.permission = permission
+        guarded.permission, guarded.share = permission, share
         return cast("MethodT", guarded)
 
     return decorate

@@ -22,7 +22,7 @@ from vgd_server.headless_app import HeadlessApp
 from vgd_server.keeper import PlatformKeeper
 from vgd_server.moves import MoveFollower
 from vgd_server.people import HUB_SCOPE
-from vgd_server.routes import routes, server_routes
+from vgd_server.routes import routes, server_routes, watches
 from vgd_server.scheduler_adapter import take_over
 
 SETTING = "vgd_platform"
@@ -54,6 +54,7 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         self._log_with_the_server(settings)
         self.settings["vgd_settings"] = settings
         self.settings[SETTING] = PlatformKeeper(self.serverapp, environment, settings)
+        self.settings["vgd_watches"] = watches()
         self.settings["vgd_forwarder"] = Forwarder()
         hub_token = environment.get("JUPYTERHUB_API_TOKEN", "")
         self.settings["vgd_moves"] = MoveFollower(self.serverapp, hub_token)

@@ -1,7 +1,8 @@
 """Collects the routes of the core (`vgd_server.handlers`) and of every feature (``routes``).
 
 A module lists its path templates below ``/vgd/api`` in ``ROUTES``, each with its handler. Patterns
-for Tornado that are no part of the REST API go in ``SERVER_ROUTES``.
+for Tornado that are no part of the REST API go in ``SERVER_ROUTES``. ``WATCHES`` says how the
+audit log describes changes; see `vgd_server.watching.Watch`.
 """
 
 from __future__ import annotations
@@ -27,6 +28,11 @@ def server_routes() -> list[tuple[str, type]]:
     return list(_declared("SERVER_ROUTES"))
 
 
+def watches() -> dict[str, type]:
+    """Return the class that describes changes for each kind of thing that routes change."""
+    return dict(_declared("WATCHES"))
+
+
 def templates() -> list[tuple[str, type]]:
     """Return each path template, as in ``openapi.yaml``, with its handler."""
     found = _declared("ROUTES")
@@ -47,4 +53,4 @@ def _pattern(template: str) -> str:
     return re.sub(r"{(\w+)}", lambda m: "(.+)" if m[1] == "path" else "([^/]+)", template)
 
 
-__all__ = ("routes", "server_routes", "templates")
+__all__ = ("routes", "server_routes", "templates", "watches")

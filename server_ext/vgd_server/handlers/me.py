@@ -10,7 +10,7 @@ from vgd_server.people import person_of
 class MeHandler(VGDHandler):
     """``/me``."""
 
-    @allowed("spaces:read")
+    @allowed("spaces:read", share="any")
     async def get(self) -> None:
         """Return the user's name and permissions, and the space that they are in."""
         person = person_of(self)

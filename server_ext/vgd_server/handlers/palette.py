@@ -13,7 +13,7 @@ from vgd_server.base import VGDHandler
 class PaletteHandler(VGDHandler):
     """``/palette``."""
 
-    @allowed("flows:read")
+    @allowed("flows:read", share="any")
     async def get(self) -> None:
         """Return every node type with its form."""
         types = await asyncio.to_thread(lambda: palette(installed()))

@@ -25,7 +25,10 @@ from vgd_server.hub.page import page_of
 from vgd_server.hub.running_spaces import RunningSpaces
 from vgd_server.hub.share_routes import BelongingHandler, ShareHandler, SharesHandler, belonging
 from vgd_server.people import HEADER, Person, looking
+from vgd_server.routes import templates
 from vgd_server.watching import change_in
+
+GUEST_ROUTES = guests.GuestRoutes(templates())
 
 WITHDRAWN = 4403
 """Code with which a WebSocket is closed when the rights of its user change."""
@@ -70,11 +73,11 @@ class _Entering(FromHub):
     ) -> frozenset[str]:
         """Return the permissions that shares give for this request."""
         method = str(self.request.method)
-        permissions = guests.permissions_for(grants, method, path)
+        permissions = GUEST_ROUTES.permissions_for(grants, method, path)
         edited = {name for (_, name), may in grants.items() if "jobs:change" in may}
         if not edited or "jobs:change" in whole:
             return permissions
-        if f"{method} {path}" in guests.FORMS:
+        if GUEST_ROUTES.is_form(method, path):
             in_query = self.get_query_argument("target", "")
             asked = in_query if method == "GET" else self._fields().get("target")
             jobs = (await self.look_up(space, "jobs") or {}).get("jobs", ())
@@ -177,7 +180,7 @@ class SpaceHandler(_Entering, websocket.WebSocketHandler):
     async def _update_shares(self, person: Person, response: bytes) -> None:
         """Let shares follow what the space has deleted or moved."""
         method, path, who = self.request.method, self._path, person.username
-        thing = guests.thing_of("GET", path) if method == "DELETE" else None
+        thing = GUEST_ROUTES.thing_of("GET", path) if method == "DELETE" else None
         if thing and (thing[0] == "flow" or path.count("/") == 1):
             await self.sharing.forget(person.space, thing, who=who)
         elif (method, path) == ("POST", "moves") and (move := json.loads(response))["path"]:
@@ -216,7 +219,9 @@ class SpaceHandler(_Entering, websocket.WebSocketHandler):
     def _check(self, user: User | None) -> None:
         assert self._person is not None
         if user is not None:
-            shared = guests.permissions_for(self.grants_in(self._space, user), "GET", self._path)
+            shared = GUEST_ROUTES.permissions_for(
+                self.grants_in(self._space, user), "GET", self._path
+            )
             if self.whole_of(self._space, user) | shared == set(self._person.permissions):
                 self._user = user
                 return

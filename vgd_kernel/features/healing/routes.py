@@ -8,6 +8,7 @@ from pydantic import Field
 from tornado import web
 from vgd_server.access import allowed, has_permission, refusal
 from vgd_server.base import Body, VGDHandler
+from vgd_server.watching import Watch
 
 from vgd_kernel.features.healing.guards import Mode
 from vgd_kernel.features.healing.incidents import Remedy
@@ -136,6 +137,7 @@ class SetAsideMessageHandler(VGDHandler):
         self.finish()
 
 
+WATCHES = [("healing", Watch)]
 ROUTES = [
     ("/healing", HealingHandler),
     ("/healing/actions", ActionsHandler),

@@ -1,44 +1,22 @@
 """What a guest may ask of a space: somebody who is there only for things shared with them. Pure.
 
-A request counts for a thing only if its route stands in a table here, so a new route is closed to
-guests until somebody enters it.
+A route is closed to guests unless it says ``@allowed(permission, share=...)``, with one of:
+
+- a `Kind`: the request is about the thing that the first parameter of its path names, and gets the
+  permissions that the guest's shares give for that thing (`SharePlan.grants`);
+- ``"any"``: open to every guest; of the lists they get what `shown` leaves;
+- ``"form"``: what the form of a job asks. It names a file, which must be that of a job that the
+  guest may edit.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 from urllib.parse import unquote
 
-from vgd_kernel.features.hub.sharing import Grants, Kind, Thing
-
-_ABOUT_ONE: Mapping[Kind, tuple[str, ...]] = {
-    "report": ("GET jobs/*/report",),
-    "job": (
-        "GET jobs/*", "PATCH jobs/*", "POST jobs/*/pause", "POST jobs/*/resume",
-        "GET jobs/*/runs", "POST jobs/*/runs", "GET jobs/*/runs/*", "GET jobs/*/runs/*/log",
-        "POST jobs/*/runs/*/cancel", "GET jobs/*/backfills", "POST jobs/*/backfills",
-        "POST jobs/*/backfills/*/cancel",
-    ),
-    "deployment": (
-        "GET deployments/*", "PUT deployments/*", "GET deployments/*/nodes",
-        "GET deployments/*/status", "GET deployments/*/stream", "GET deployments/*/logs",
-        "GET deployments/*/messages", "POST deployments/*/messages", "GET deployments/*/history",
-        "GET deployments/*/revisions", "GET deployments/*/revisions/*", "POST deployments/*/start",
-        "POST deployments/*/stop", "POST deployments/*/scale", "POST deployments/*/rollback",
-        "POST deployments/*/questions", "POST deployments/*/rollout/*",
-    ),
-}  # fmt: skip
-
-_ABOUT_NOTHING = {
-    "GET me": "spaces:read",
-    "GET palette": "flows:read",
-    "POST flows/check": "flows:read",
-    "GET jobs": "jobs:read",
-    "GET deployments": "deployments:read",
-    "GET flows": "flows:read",
-}
-"""Open to every guest; of the lists they get what `shown` leaves."""
+from vgd_kernel.features.hub.sharing import KINDS, Grants, Kind, Thing
 
 LISTS: Mapping[str, tuple[Kind, str]] = {
     "jobs": ("job", "id"),
@@ -47,50 +25,56 @@ LISTS: Mapping[str, tuple[Kind, str]] = {
 }
 """Paths of lists: the kind of their rows, and the field that names one."""
 
-FORMS = frozenset({"GET jobs/form", "POST jobs/check"})
-"""What the form of a job asks. They name a file, which must be that of a job one may edit."""
-
 _REVEALING = ("job", "file", "topic")
 """Triggers that would hand a job what happens elsewhere in the space."""
 
 
-def thing_of(method: str, path: str) -> Thing | None:
-    """Return what a request is about, None when it is not about one thing that can be shared.
+class GuestRoutes:
+    """The routes that shares open. Paths are below ``vgd/api/``, as they were sent."""
 
-    Args:
-        method: Of the request.
-        path: Below ``vgd/api/``, as it was sent.
+    def __init__(self, templates: Iterable[tuple[str, type]]) -> None:
+        """Read the declarations of handlers, given with their path templates."""
+        self._open: dict[str, str] = {}
+        self._forms: set[str] = set()
+        self._about_one: list[tuple[re.Pattern[str], Kind]] = []
+        for template, handler in templates:
+            for name, method in vars(handler).items():
+                route = f"{name.upper()} {template.removeprefix('/')}"
+                share: Any = getattr(method, "share", "")
+                if share == "any":
+                    self._open[route] = method.permission
+                elif share == "form":
+                    self._forms.add(route)
+                elif share in KINDS:
+                    pattern = "/".join(map(_pattern_of, route.split("/")))
+                    self._about_one.append((re.compile(pattern), share))
 
-    >>> thing_of("POST", "deployments/line%201/stop")
-    ('deployment', 'line 1')
-    >>> thing_of("DELETE", "deployments/pumps") is None
-    True
-    """
-    if f"{method} {path}" in FORMS or f"{method} {path}" in _ABOUT_NOTHING:
+    def is_form(self, method: str, path: str) -> bool:
+        """Tell whether a request is one that the form of a job makes."""
+        return f"{method} {path}" in self._forms
+
+    def thing_of(self, method: str, path: str) -> Thing | None:
+        """Return what a request is about, None unless it is one thing that can be shared."""
+        request = f"{method} {path}"
+        if request in self._forms or request in self._open:
+            return None
+        for pattern, kind in self._about_one:
+            if match := pattern.fullmatch(request):
+                return kind, unquote(match[1])
         return None
-    parts = path.split("/")
-    if parts[0] == "flows" and method in ("GET", "PUT"):
-        return "flow", unquote(path.removeprefix("flows/"))
-    for kind, routes in _ABOUT_ONE.items():
-        if any(_matches(route, method, parts) for route in routes):
-            return kind, unquote(parts[1])
-    return None
+
+    def permissions_for(self, grants: Grants, method: str, path: str) -> frozenset[str]:
+        """Return the permissions with which a guest's request goes to the space; none: refused."""
+        if grants and (permission := self._open.get(f"{method} {path}")):
+            return frozenset({permission})
+        thing = self.thing_of(method, path)
+        return frozenset() if thing is None else grants.get(thing, frozenset())
 
 
-def _matches(route: str, method: str, parts: list[str]) -> bool:
-    verb, _, template = route.partition(" ")
-    pattern = template.split("/")
-    if verb != method or len(pattern) != len(parts):
-        return False
-    return all(each in ("*", part) for each, part in zip(pattern, parts, strict=True))
-
-
-def permissions_for(grants: Grants, method: str, path: str) -> frozenset[str]:
-    """Return the permissions with which a guest's request goes to the space; none: it does not."""
-    if grants and (permission := _ABOUT_NOTHING.get(f"{method} {path}")):
-        return frozenset({permission})
-    thing = thing_of(method, path)
-    return frozenset() if thing is None else grants.get(thing, frozenset())
+def _pattern_of(segment: str) -> str:
+    if segment == "{path}":
+        return "(.*)"
+    return "([^/]*)" if segment.startswith("{") else re.escape(segment)
 
 
 def shown(grants: Grants, path: str, rows: Iterable[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
@@ -116,4 +100,4 @@ def _told_flows(notify: Any) -> set[str]:
     return {to for row in rows if (to := str(row.get("to"))).startswith("flow:")}
 
 
-__all__ = ("FORMS", "LISTS", "overreach", "permissions_for", "shown", "thing_of")
+__all__ = ("LISTS", "GuestRoutes", "overreach", "shown")

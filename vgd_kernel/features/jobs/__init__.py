@@ -21,7 +21,7 @@ out.
 from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
-    requires=("deployments", "tables"),
+    requires=("audit", "deployments", "tables"),
     public=(
         "notebook.job:Job",
         "notebook.job:jobs",

@@ -8,11 +8,14 @@ from typing import Any
 from tornado import web
 from vgd_server.access import allowed, has_permission, refusal
 from vgd_server.base import Body, VGDHandler
+from vgd_server.watching import StoredWatch, node_facts
 
 from vgd_kernel.app import Platform, check_flow
 from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.features.audit.differences import NODES, Facts, Hidden
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.service import Deployments
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.homes import MAIN
@@ -55,7 +58,7 @@ async def guard_stage(handler: VGDHandler, platform: Platform, name: str) -> Non
 class DeploymentsHandler(VGDHandler):
     """``/deployments``."""
 
-    @allowed("deployments:read")
+    @allowed("deployments:read", share="any")
     async def get(self) -> None:
         """Return all deployments."""
         platform = await self.platform()
@@ -65,13 +68,13 @@ class DeploymentsHandler(VGDHandler):
 class DeploymentHandler(VGDHandler):
     """``/deployments/{name}``."""
 
-    @allowed("deployments:read")
+    @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Return one deployment."""
         platform = await self.platform()
         self.answer(platform[Deployments].describe(name))
 
-    @allowed("deployments:change")
+    @allowed("deployments:change", share="deployment")
     async def put(self, name: str) -> None:
         """Deploy a flow: a new revision, which is started. One with errors is refused.
 
@@ -108,7 +111,7 @@ class DeploymentHandler(VGDHandler):
 class NodesHandler(VGDHandler):
     """``/deployments/{name}/nodes``."""
 
-    @allowed("deployments:read")
+    @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Return which partitions each node of a deployment stands in."""
         platform = await self.platform()
@@ -118,7 +121,7 @@ class NodesHandler(VGDHandler):
 class StartHandler(VGDHandler):
     """``/deployments/{name}/start``."""
 
-    @allowed("deployments:run")
+    @allowed("deployments:run", share="deployment")
     async def post(self, name: str) -> None:
         """Want a deployment running."""
         platform = await self.platform()
@@ -128,7 +131,7 @@ class StartHandler(VGDHandler):
 class StopHandler(VGDHandler):
     """``/deployments/{name}/stop``."""
 
-    @allowed("deployments:run")
+    @allowed("deployments:run", share="deployment")
     async def post(self, name: str) -> None:
         """Want a deployment stopped."""
         platform = await self.platform()
@@ -138,7 +141,7 @@ class StopHandler(VGDHandler):
 class ScaleHandler(VGDHandler):
     """``/deployments/{name}/scale``."""
 
-    @allowed("deployments:change")
+    @allowed("deployments:change", share="deployment")
     async def post(self, name: str) -> None:
         """Have more or fewer copies of a partition, while the others run on."""
         body = self.body(ScaleBody)
@@ -149,7 +152,7 @@ class ScaleHandler(VGDHandler):
 class RollbackHandler(VGDHandler):
     """``/deployments/{name}/rollback``."""
 
-    @allowed("deployments:change")
+    @allowed("deployments:change", share="deployment")
     async def post(self, name: str) -> None:
         """Deploy an older revision again, as a new revision."""
         body = self.body(RollbackBody)
@@ -157,6 +160,37 @@ class RollbackHandler(VGDHandler):
         self.answer(await platform[Deployments].rollback(name, body.revision, owner=self.user))
 
 
+class DeploymentWatch(StoredWatch):
+    """Describes changes of deployments for the audit log."""
+
+    async def begin(self) -> None:
+        """Read the deployment; a promotion changes that of the stage."""
+        if self.subject.action == "promoted":
+            self.key += f".{self.body.get('to')}"
+        await super().begin()
+
+    async def read(self, key: str) -> Facts | None:
+        """Return what is wanted of a deployment."""
+        table = (await self.handler.platform()).store[DeploymentTable]
+
+        def read() -> Facts | None:
+            row = table.get(key)
+            revision = None if row is None else table.revision(key, row.revision)
+            if row is None or revision is None:
+                return None
+            return {
+                "revision": row.revision,
+                "state": row.desired,
+                "replicas": dict(row.replicas),
+                "placement": revision.placement.model_dump(exclude_defaults=True),
+                "environment": {name: Hidden(text) for name, text in revision.environment.items()},
+                NODES: node_facts(revision.flow),
+            }
+
+        return await asyncio.to_thread(read)
+
+
+WATCHES = [("deployment", DeploymentWatch)]
 ROUTES = [
     ("/deployments", DeploymentsHandler),
     ("/deployments/{name}", DeploymentHandler),

@@ -11,7 +11,7 @@ from vgd_kernel.features.deployments.service import Deployments
 class LogsHandler(VGDHandler):
     """``/deployments/{name}/logs``."""
 
-    @allowed("deployments:read")
+    @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Return the lines after a number; wait for the first one if asked."""
         deployments = (await self.platform())[Deployments]

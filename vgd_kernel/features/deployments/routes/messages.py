@@ -32,7 +32,7 @@ class QuestionBody(Body):
 class MessagesHandler(VGDHandler):
     """``/deployments/{name}/messages``."""
 
-    @allowed("deployments:read")
+    @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Return what reached the debug nodes after a number; wait for the first one if asked."""
         deployments = (await self.platform())[Deployments]
@@ -54,7 +54,7 @@ class MessagesHandler(VGDHandler):
         messages = [{"seq": record.seq, **body} for record, body in zip(found, bodies, strict=True)]
         self.answer({"messages": messages, "next": found[-1].seq if found else after})
 
-    @allowed("deployments:run")
+    @allowed("deployments:run", share="deployment")
     async def post(self, name: str) -> None:
         """Hand a message to a node."""
         body = self.body(MessageBody)
@@ -65,7 +65,7 @@ class MessagesHandler(VGDHandler):
 class QuestionsHandler(VGDHandler):
     """``/deployments/{name}/questions``."""
 
-    @allowed("deployments:run")
+    @allowed("deployments:run", share="deployment")
     async def post(self, name: str) -> None:
         """Return what a running node answers."""
         body = self.body(QuestionBody)

@@ -14,7 +14,7 @@ from vgd_kernel.features.deployments.store.deployments import Revision
 class RevisionsHandler(VGDHandler):
     """``/deployments/{name}/revisions``."""
 
-    @allowed("deployments:read")
+    @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Return all revisions, oldest first, without their flows."""
         platform = await self.platform()
@@ -25,7 +25,7 @@ class RevisionsHandler(VGDHandler):
 class RevisionHandler(VGDHandler):
     """``/deployments/{name}/revisions/{revision}``."""
 
-    @allowed("deployments:read")
+    @allowed("deployments:read", share="deployment")
     async def get(self, name: str, number: str) -> None:
         """Return one revision with its flow."""
         platform = await self.platform()

@@ -35,7 +35,7 @@ class PromotionBody(StageBody):
 class FinishHandler(VGDHandler):
     """``/deployments/{name}/rollout/finish``."""
 
-    @allowed("deployments:change")
+    @allowed("deployments:change", share="deployment")
     async def post(self, name: str) -> None:
         """End a rollout, and keep the new revision."""
         platform = await self.platform()
@@ -46,7 +46,7 @@ class FinishHandler(VGDHandler):
 class AbortHandler(VGDHandler):
     """``/deployments/{name}/rollout/abort``."""
 
-    @allowed("deployments:change")
+    @allowed("deployments:change", share="deployment")
     async def post(self, name: str) -> None:
         """End a rollout, and go back to the revision before."""
         platform = await self.platform()
@@ -56,7 +56,7 @@ class AbortHandler(VGDHandler):
 class HistoryHandler(VGDHandler):
     """``/deployments/{name}/history``."""
 
-    @allowed("deployments:read")
+    @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Return how each revision did, and the figures of the last days."""
         platform = await self.platform()

@@ -11,7 +11,7 @@ from vgd_kernel.features.deployments.service import Deployments
 class StatusHandler(VGDHandler):
     """``/deployments/{name}/status``."""
 
-    @allowed("deployments:read")
+    @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Return the deployment and, while it runs, each node's counters and status."""
         deployments = (await self.platform())[Deployments]

@@ -43,7 +43,7 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
     _marks_numbers = False
     _elsewhere: aiohttp.ClientWebSocketResponse | None = None
 
-    @allowed_socket("deployments:read")
+    @allowed_socket("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
         """Upgrade to a WebSocket, when there is such a deployment."""
         self.only_looks = not may_change(self)

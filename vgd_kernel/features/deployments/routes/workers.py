@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
+from vgd_server.watching import Watch
 
 from vgd_kernel.features.deployments.service import Deployments
 
@@ -35,4 +36,5 @@ class DrainHandler(VGDHandler):
         self.answer(await platform[Deployments].drain(name, on=body.on))
 
 
+WATCHES = [("worker", Watch)]
 ROUTES = [("/workers", WorkersHandler), ("/workers/{name}/drain", DrainHandler)]

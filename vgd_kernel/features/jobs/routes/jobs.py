@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import asyncio
 from dataclasses import asdict
 from typing import Any
 
 from pydantic import ConfigDict
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
+from vgd_server.watching import MOST_NAME, StoredWatch
 
+from vgd_kernel.features.audit.differences import Facts
+from vgd_kernel.features.jobs.model import JobPlan, trigger_text
 from vgd_kernel.features.jobs.preview import defaults
 from vgd_kernel.features.jobs.service import Schedule
+from vgd_kernel.features.jobs.store.jobs import JobTable
 
 
 class JobFields(Body):
@@ -22,7 +27,7 @@ class JobFields(Body):
 class JobsHandler(VGDHandler):
     """``/jobs``."""
 
-    @allowed("jobs:read")
+    @allowed("jobs:read", share="any")
     async def get(self) -> None:
         """Return all jobs."""
         jobs = await (await self.platform())[Schedule].describe_all()
@@ -40,7 +45,7 @@ class JobsHandler(VGDHandler):
 class FormHandler(VGDHandler):
     """``/jobs/form``."""
 
-    @allowed("jobs:read")
+    @allowed("jobs:read", share="form")
     async def get(self) -> None:
         """Return what a job of a file can be given."""
         target = self.get_query_argument("target", "")
@@ -50,7 +55,7 @@ class FormHandler(VGDHandler):
 class CheckHandler(VGDHandler):
     """``/jobs/check``."""
 
-    @allowed("jobs:read")
+    @allowed("jobs:read", share="form")
     async def post(self) -> None:
         """Tell what is wrong with a job that is being written, and when it would run."""
         fields = self.body(JobFields).model_extra or {}
@@ -62,12 +67,12 @@ class CheckHandler(VGDHandler):
 class JobHandler(VGDHandler):
     """``/jobs/{id}``."""
 
-    @allowed("jobs:read")
+    @allowed("jobs:read", share="job")
     async def get(self, id: str) -> None:
         """Return one job."""
         self.answer(await (await self.platform())[Schedule].describe(id))
 
-    @allowed("jobs:change")
+    @allowed("jobs:change", share="job")
     async def patch(self, id: str) -> None:
         """Change fields of a job; absent ones stay."""
         fields = self.body(JobFields).model_extra or {}
@@ -91,7 +96,7 @@ async def _changed(schedule: Schedule, id: str) -> dict[str, Any]:
 class PauseHandler(VGDHandler):
     """``/jobs/{id}/pause``."""
 
-    @allowed("jobs:run")
+    @allowed("jobs:run", share="job")
     async def post(self, id: str) -> None:
         """Run a job only on demand from now on."""
         schedule = (await self.platform())[Schedule]
@@ -102,7 +107,7 @@ class PauseHandler(VGDHandler):
 class ResumeHandler(VGDHandler):
     """``/jobs/{id}/resume``."""
 
-    @allowed("jobs:run")
+    @allowed("jobs:run", share="job")
     async def post(self, id: str) -> None:
         """Let a paused job run by its trigger again."""
         schedule = (await self.platform())[Schedule]
@@ -110,6 +115,34 @@ class ResumeHandler(VGDHandler):
         self.answer(await schedule.describe(id))
 
 
+class JobWatch(StoredWatch):
+    """Describes changes of jobs for the audit log."""
+
+    async def read(self, key: str) -> Facts | None:
+        """Return a job's fields, with its trigger in words."""
+        stored = await asyncio.to_thread((await self.handler.platform()).store[JobTable].get, key)
+        if stored is None:
+            return None
+        fields = stored.job.model_dump(mode="json", exclude={"id", "created"})
+        if stored.job.trigger.kind == "job":
+            fields["trigger"]["job"] = ((await self.read(stored.job.trigger.job)) or {}).get("name")
+        return {**fields, "trigger": trigger_text(fields["trigger"])}
+
+    async def change(self, after: Facts | None) -> dict[str, Any]:
+        """Return the change under the job's name and id."""
+        if not (self.before and after):
+            self.before, after = _unusual(self.before), _unusual(after)
+        name = str((after or self.before or {}).get("name", self.key))
+        return await super().change(after) | {"id": self.key[:MOST_NAME], "name": name[:MOST_NAME]}
+
+
+def _unusual(job: Facts | None) -> Facts | None:
+    """Return what was said of a job that is added or removed, without the defaults."""
+    usual = JobPlan(target="?").model_dump(mode="json")
+    return job and {name: value for name, value in job.items() if value != usual.get(name)}
+
+
+WATCHES = [("job", JobWatch)]
 ROUTES = [
     ("/jobs", JobsHandler),
     ("/jobs/check", CheckHandler),

@@ -33,7 +33,7 @@ class ReportHandler(VGDHandler):
 
     content_security_policy = POLICY
 
-    @allowed("jobs:read")
+    @allowed("jobs:read", share="report")
     async def get(self, id: str) -> None:
         """Return the report of the newest run that succeeded, or of the one that is named."""
         platform = await self.platform()

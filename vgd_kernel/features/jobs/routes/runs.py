@@ -39,13 +39,13 @@ class BackfillBody(Body):
 class RunsHandler(VGDHandler):
     """``/jobs/{id}/runs``."""
 
-    @allowed("jobs:read")
+    @allowed("jobs:read", share="job")
     async def get(self, id: str) -> None:
         """Return the runs of a job, newest first."""
         runs = await (await self.platform())[Schedule].runs(id)
         self.answer({"runs": [run.model_dump(mode="json") for run in runs]})
 
-    @allowed("jobs:run")
+    @allowed("jobs:run", share="job")
     async def post(self, id: str) -> None:
         """Run a job once, now."""
         body = self.body(RunBody)
@@ -69,7 +69,7 @@ class RunsHandler(VGDHandler):
 class RunHandler(VGDHandler):
     """``/jobs/{id}/runs/{run}``."""
 
-    @allowed("jobs:read")
+    @allowed("jobs:read", share="job")
     async def get(self, id: str, run: str) -> None:
         """Return one run; wait for its end if asked."""
         schedule = (await self.platform())[Schedule]
@@ -82,7 +82,7 @@ class RunHandler(VGDHandler):
 class CancelHandler(VGDHandler):
     """``/jobs/{id}/runs/{run}/cancel``."""
 
-    @allowed("jobs:run")
+    @allowed("jobs:run", share="job")
     async def post(self, id: str, run: str) -> None:
         """End a run and return it; one that has ended stays as it is."""
         schedule = (await self.platform())[Schedule]
@@ -94,7 +94,7 @@ class CancelHandler(VGDHandler):
 class RunLogHandler(VGDHandler):
     """``/jobs/{id}/runs/{run}/log``."""
 
-    @allowed("jobs:read")
+    @allowed("jobs:read", share="job")
     async def get(self, id: str, run: str) -> None:
         """Return what a run printed after a number of bytes."""
         after = int(self.query_number("after", 0))
@@ -104,13 +104,13 @@ class RunLogHandler(VGDHandler):
 class BackfillsHandler(VGDHandler):
     """``/jobs/{id}/backfills``."""
 
-    @allowed("jobs:read")
+    @allowed("jobs:read", share="job")
     async def get(self, id: str) -> None:
         """Return the backfills of a job with their progress, newest first."""
         schedule = (await self.platform())[Schedule]
         self.answer({"backfills": await schedule.backfills.of(await schedule.get(id))})
 
-    @allowed("jobs:run")
+    @allowed("jobs:run", share="job")
     async def post(self, id: str) -> None:
         """Run a job for each due time of a past range, or show what would run."""
         body = self.body(BackfillBody)
@@ -124,7 +124,7 @@ class BackfillsHandler(VGDHandler):
 class CancelBackfillHandler(VGDHandler):
     """``/jobs/{id}/backfills/{backfill}/cancel``."""
 
-    @allowed("jobs:run")
+    @allowed("jobs:run", share="job")
     async def post(self, id: str, backfill: str) -> None:
         """Cancel the queued and running runs of a backfill."""
         schedule = (await self.platform())[Schedule]

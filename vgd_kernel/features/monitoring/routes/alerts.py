@@ -7,6 +7,7 @@ from typing import Annotated
 from pydantic import Field
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
+from vgd_server.watching import Watch
 
 from vgd_kernel.features.monitoring.alerts import Alerts
 from vgd_kernel.model.times import Seconds
@@ -82,6 +83,7 @@ class SilenceHandler(VGDHandler):
         self.finish()
 
 
+WATCHES = [("silence", Watch)]
 ROUTES = [
     ("/alerts", AlertsHandler),
     ("/alerts/{id}/acknowledge", AcknowledgeHandler),

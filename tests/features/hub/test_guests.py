@@ -3,12 +3,14 @@
 import re
 
 import pytest
+from vgd_server.access import allowed
 from vgd_server.routes import templates
 
-from vgd_kernel.features.hub.guests import permissions_for
+from vgd_kernel.features.hub.guests import GuestRoutes
 from vgd_kernel.features.hub.sharing import KINDS, SharePlan, granted_by
 from vgd_kernel.model.rights import PERMISSIONS, ROLES
 
+ROUTES = GuestRoutes(templates())
 ABOUT_NOTHING = {"me", "palette", "flows/check", "jobs", "deployments", "flows"}
 
 
@@ -20,7 +22,7 @@ def open_routes(kind, may, *, name="mine", role="admin"):
         path = re.sub(r"{\w+}", name, template).removeprefix("/")
         for method in vars(handler).keys() & {"get", "put", "post", "patch", "delete"}:
             needed = vars(handler)[method].permission
-            if needed in permissions_for(grants, method.upper(), path):
+            if needed in ROUTES.permissions_for(grants, method.upper(), path):
                 requests[method.upper(), path] = needed
     return requests
 
@@ -49,3 +51,23 @@ def test_each_level_opens_more_than_the_one_before(kind):
 def test_a_report_is_all_that_its_reader_gets():
     paths = {path for _, path in open_routes("report", "look")}
     assert paths - ABOUT_NOTHING == {"jobs/mine/report"}
+
+
+def test_a_request_is_about_what_its_path_names():
+    assert ROUTES.thing_of("POST", "deployments/line%201/stop") == ("deployment", "line 1")
+    assert ROUTES.thing_of("PUT", "flows/plant/pumps.json") == ("flow", "plant/pumps.json")
+    assert ROUTES.thing_of("GET", "jobs/form") is None
+
+
+def test_a_route_without_a_known_share_is_closed():
+    class Handler:
+        @allowed("jobs:read")
+        async def get(self, id): ...
+
+        @allowed("jobs:run", share="jobs")
+        async def post(self, id): ...
+
+    routes = GuestRoutes([("/jobs/{id}/notes", Handler)])
+    grants = SharePlan(kind="job", name="mine", to="ben", may="edit").grants()
+    for method in ("GET", "POST"):
+        assert not routes.permissions_for(grants, method, "jobs/mine/notes")
