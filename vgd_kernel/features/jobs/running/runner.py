@@ -18,13 +18,11 @@ from vgd_kernel.features.jobs.running.folder import (
     KERNEL_START_VARIABLE,
     NOTEBOOK_VARIABLE,
     files_of,
-    read_record,
-    write_record,
 )
 from vgd_kernel.features.jobs.running.going import Going
 from vgd_kernel.features.jobs.running.kernels import kernel_of
 from vgd_kernel.features.jobs.running.node_types import text_for_worker
-from vgd_kernel.features.jobs.running.on_worker import Order
+from vgd_kernel.features.jobs.running.orders import Order
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.process import carry_out
 from vgd_kernel.features.jobs.running.processes import Processes
@@ -35,6 +33,7 @@ from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE
 from vgd_kernel.model.services import RESUMED_SINCE
 from vgd_kernel.model.tracing import TRACE_VARIABLE
+from vgd_kernel.services.run_record import read_record, write_record
 
 NOTEBOOK_COMMAND = (
     sys.executable, "-P", "-m", "vgd_kernel.features.jobs.running.notebook_process",
