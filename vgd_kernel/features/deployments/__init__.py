@@ -32,6 +32,6 @@ lists its ``CAPABILITIES``, so a server can also use workers of the previous rel
 from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
-    requires=("agents", "ai", "edge", "serving"),
+    requires=("agents", "ai", "audit", "edge", "serving"),
     public=("notebook.deployment:Deployment", "notebook.deployment:deployments"),
 )
