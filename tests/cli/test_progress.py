@@ -12,10 +12,10 @@ from typing import Any
 import pytest
 
 from vgd_kernel.cli import progress
+from vgd_kernel.features.jobs.cli import watching
 
 SCRIPT = """
 from vgd_kernel.cli.progress import Progress
-from vgd_kernel.features.jobs.cli import watching
 with Progress("training", unit="cells", after_s={after_s}) as show:
     show(3, of=12, text="fit")
     show(12, of=12, text="done")
