@@ -1,0 +1,200 @@
+"""A feature is added by adding its folder, and removed by removing it."""
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import httpx
+import pytest
+from processes import VGD
+from servers import TOKEN, always_up
+
+import vgd_kernel
+
+GREETER = {
+    "__init__.py": """
+from vgd_kernel.feature import Feature
+
+FEATURE = Feature(public=("notebook.greeting:GREETING",))
+""",
+    "settings.py": """
+from pydantic import BaseModel
+
+class GreeterSettings(BaseModel):
+    greeting: str = "Hello"
+
+TABLES = {"greeter": GreeterSettings}
+""",
+    "service.py": """
+class Greeter:
+    def __init__(self, greeting): self.greeting = greeting
+    def greet(self, name): return f"{self.greeting}, {name}"
+""",
+    "run_services.py": """
+from vgd_kernel.features.greeter.service import Greeter
+from vgd_kernel.features.greeter.settings import GreeterSettings
+
+def services(settings):
+    return {Greeter: Greeter(settings[GreeterSettings].greeting)}
+""",
+    "nodes/__init__.py": "",
+    "nodes/greet.py": """
+from vgd_kernel.features.greeter.service import Greeter
+from vgd_kernel.model import Node, NodeSpec
+
+class Greet(Node):
+    spec = NodeSpec(type="greet", category="function", color="#E2D96E", icon="function")
+
+    def start(self, ctx):
+        greeter = ctx.service(Greeter)
+        return lambda msg: ctx.send({**msg, "payload": greeter.greet(msg["payload"])})
+""",
+    "server.py": """
+from vgd_kernel.app import Hooks
+from vgd_kernel.features.greeter.service import Greeter
+from vgd_kernel.features.greeter.settings import GreeterSettings
+
+def setup(platform):
+    platform.provide(greeter=Greeter(platform.settings[GreeterSettings].greeting))
+    return Hooks(start=(platform.root / "started").touch)
+""",
+    "routes.py": """
+from vgd_kernel.features.greeter.service import Greeter
+from vgd_server.access import allowed
+from vgd_server.base import VGDHandler
+
+class GreetingHandler(VGDHandler):
+    @allowed("deployments:read")
+    async def get(self, name):
+        self.answer({"text": (await self.platform())[Greeter].greet(name)})
+
+ROUTES = [("/greetings/{name}", GreetingHandler)]
+""",
+    "client.py": """
+from vgd_kernel.services.base_client import BaseClient
+
+class Calls(BaseClient):
+    def greet(self, name): return self._call("GET", f"greetings/{name}")["text"]
+""",
+    "cli/__init__.py": "",
+    "cli/greet.py": """
+from vgd_kernel.cli.remote import server
+
+NAME, HELP, PERMISSION = "greet", "greet somebody", "deployments:read"
+
+def add_arguments(parser): parser.add_argument("name")
+
+def run(arguments):
+    print(server().greet(arguments.name))
+    return 0
+""",
+    "questions.py": """
+from vgd_kernel.services.inspection import ReadOnly
+
+def attach(inspection): inspection.questions.add({"greet.run": ReadOnly(lambda: "Hello, run")})
+""",
+    "notebook/__init__.py": "",
+    "notebook/greeting.py": "GREETING = 'Hello'",
+    "notebook/flow_methods.py": """
+from vgd_kernel.notebook.base_flow import BaseFlow
+
+class Methods(BaseFlow):
+    def greet(self): return f"Hello, {self.name}"
+""",
+    "notebook/run_methods.py": """
+from vgd_kernel.notebook.base_run import BaseRun
+
+class Methods(BaseRun):
+    def greet(self): return self._inquire("greet.run")
+""",
+    "notebook/canvas.py": """
+def attach(desk): desk.questions.add({"greet.canvas": lambda: "Hello, canvas"})
+""",
+}
+
+USES_GREETER = """
+import asyncio, json, sys
+import vgd_kernel as vgd
+flow = vgd.Flow("flow")
+heavy = sorted({"dask", "distributed", "httpx", "pandas", "anywidget"} & set(sys.modules))
+from vgd_kernel.notebook.desk import Desk
+from vgd_kernel.services.inspection import read_only_questions
+flow.add("greet", id="greet") >> flow.add("debug", id="out")
+canvas = asyncio.run(Desk(flow, print).questions.answer("greet.canvas", {}))
+with flow.run() as run:
+    messages = run.messages("out")
+    run.send("greet", {"payload": "node"})
+    node = next(messages.follow(120))["payload"]
+    greetings = [vgd.GREETING, flow.greet(), run.greet(), canvas, node]
+print(json.dumps([heavy, greetings, "GREETING" in dir(vgd), "greet.run" in read_only_questions()]))
+"""
+
+DEPLOYS = """
+import json
+import vgd_kernel as vgd
+from vgd_kernel.model import installed
+flow = vgd.Flow("echo")
+flow.add("junction", id="in") >> flow.add("debug", id="out")
+client = vgd.connect()
+client.deploy("echo", flow.entries())
+assert client.settle("echo", timeout_s=120)["state"] == "running"
+client.send("echo", "in", {"payload": 42})
+echo = client.messages("echo", "out", wait_s=30)["messages"][0]["value"]
+names = {*dir(client), *dir(vgd.Deployment), *installed().classes}
+print(json.dumps([echo, sorted(names & {"deploy", "heal", "healing", "libp2p in"})]))
+"""
+
+
+def install(folder, *, without=(), added=None):
+    """Link the package into a folder with other features; return the environment that uses it."""
+    source, target = Path(vgd_kernel.__file__).parent, folder / "site/vgd_kernel"
+    (target / "features").mkdir(parents=True)
+    for path in (*source.iterdir(), *(source / "features").iterdir()):
+        if path.name not in ("features", *without):
+            (target / path.relative_to(source)).symlink_to(path)
+    for name, text in (added or {}).items():
+        file = target / "features/greeter" / name
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(text)
+    (folder / "root").mkdir()
+    state = str(folder / "state")
+    return {**os.environ, "PYTHONPATH": str(target.parent), "VGD_STATE_DIR": state}
+
+
+def output_of(command, server, environment):
+    environment = {**environment, "VGD_SERVER_URL": server.api, "VGD_SERVER_TOKEN": TOKEN}
+    done = subprocess.run(
+        command, cwd=server.folder, env=environment, capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+@pytest.mark.integration
+def test_a_new_folder_adds_a_setting_a_node_a_route_a_command_and_notebook_objects(tmp_path):
+    environment = install(tmp_path, added=GREETER)
+    (tmp_path / "root/vgd.toml").write_text('[greeter]\ngreeting = "Hi"\n')
+    with always_up(tmp_path / "root", environment) as server:
+        assert output_of((*VGD, "greet", "Ada"), server, environment) == "Hi, Ada\n"
+        assert (tmp_path / "root/started").exists()
+        printed = output_of((sys.executable, "-P", "-c", USES_GREETER), server, environment)
+    greetings = ["Hello", "Hello, flow", "Hello, run", "Hello, canvas", "Hi, node"]
+    assert json.loads(printed) == [[], greetings, True, True]
+
+
+@pytest.mark.integration
+def test_without_healing_and_libp2p_a_server_starts_and_runs_a_deployment(tmp_path):
+    environment = {**install(tmp_path, without=("healing", "libp2p")), "VGD_WORKERS": "1"}
+    with always_up(tmp_path / "root", environment) as server:
+        printed = output_of((sys.executable, "-P", "-c", DEPLOYS), server, environment)
+        commands = output_of((*VGD, "--help"), server, environment).split()
+        statuses = [
+            httpx.get(f"{server.api.rstrip('/')}/vgd/api/{path}?token={TOKEN}").status_code
+            for path in ("deployments", "healing")
+        ]
+    assert json.loads(printed) == [42, ["deploy"]]
+    assert {"deploy", "heal", "libp2p"}.intersection(commands) == {"deploy"}
+    assert statuses == [200, 404]
+    assert not any("Traceback" in line for line in server.lines)
