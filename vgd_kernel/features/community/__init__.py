@@ -14,4 +14,4 @@ needs it, and its code is not confined.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature()
+FEATURE = Feature(requires=("audit",))
