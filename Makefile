@@ -46,6 +46,7 @@ check-python:
 	$(BIN)/ruff check . && $(BIN)/ruff format --check .
 	$(BIN)/mypy
 	$(BIN)/lint-imports
+	$(BIN)/python tests/tools/import_rules.py
 
 check-web:
 	npm run --silent lint

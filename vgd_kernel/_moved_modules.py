@@ -34,8 +34,11 @@ def keep_moved_names(module: str) -> None:
     """Have a module offer the names that it has lost, from the modules that the table lists."""
 
     def look_up(name: str) -> Any:
-        if not name.startswith("_") and f"{module}.{name}" not in moved():
-            for home in map(importlib.import_module, moved().get(module, ())):
+        if name == "__all__" or not (name.startswith("_") or f"{module}.{name}" in moved()):
+            homes = map(importlib.import_module, moved().get(module, ()))
+            if name == "__all__":
+                return [each for home in homes for each in getattr(home, "__all__", ())]
+            for home in homes:
                 if hasattr(home, name):
                     return getattr(home, name)
         raise AttributeError(f"module {module!r} has no attribute {name!r}")

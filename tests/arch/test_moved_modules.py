@@ -46,5 +46,15 @@ def test_what_never_existed_is_still_missing():
 
 
 def test_an_old_path_runs_as_a_program():
-    command = (sys.executable, "-m", "vgd_kernel.model.job")
-    assert subprocess.run(command, check=False).returncode == 0
+    def run(module):
+        done = subprocess.run((sys.executable, "-m", module), capture_output=True, input=b"")
+        return done.returncode, done.stderr.splitlines()[-1:]
+
+    old = run("vgd_kernel.cli.flow_process")
+    assert old == run("vgd_kernel.features.jobs.cli.flow_process") != (0, [])
+
+
+def test_all_names_of_an_old_package_can_be_imported_at_once():
+    names = {}
+    exec("from vgd_kernel.services.audit import *", names)
+    assert "AuditLog" in names

@@ -15,4 +15,4 @@ which finds the worker. An offer serves any ``Toolbox`` (`vgd_kernel.model.tools
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature()
+FEATURE = Feature(exports=("notebook.offer", "offers"))

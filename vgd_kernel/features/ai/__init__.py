@@ -23,4 +23,12 @@ picks the next step, and the steps remain ordinary nodes of the run.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature()
+FEATURE = Feature(
+    exports=(
+        "chat_models",
+        "nodes._model_nodes",
+        "nodes._structured",
+        "notebook.chat",
+        "notebook.chat_wiring",
+    )
+)

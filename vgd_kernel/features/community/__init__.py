@@ -14,4 +14,7 @@ needs it, and its code is not confined.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("audit",))
+FEATURE = Feature(
+    requires=("audit",),
+    exports=("cli.palette", "installation", "installed", "palette.specs", "settings"),
+)

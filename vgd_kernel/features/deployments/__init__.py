@@ -33,5 +33,20 @@ from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
     requires=("agents", "ai", "audit", "edge", "serving"),
+    exports=(
+        "control.catalogue",
+        "control.embedded",
+        "control.machine",
+        "control.machine_events",
+        "control.scaling",
+        "copies",
+        "errors",
+        "lease",
+        "link",
+        "notebook.base_deployment",
+        "notebook.portable",
+        "rollouts.model",
+        "service",
+    ),
     public=("notebook.deployment:Deployment", "notebook.deployment:deployments"),
 )

@@ -14,4 +14,8 @@ session as untrusted; after that, an agent's tool that changes something needs a
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("ai", "tables"), public=("notebook:VectorStore",))
+FEATURE = Feature(
+    requires=("ai", "tables"),
+    exports=("model", "vectors.encoders", "vectors.model_files", "vectors.statements"),
+    public=("notebook:VectorStore",),
+)

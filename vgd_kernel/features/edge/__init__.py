@@ -13,4 +13,4 @@ Workers merge tables with each other over the mesh, column by column; no server 
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature()
+FEATURE = Feature(exports=("model", "outbox", "table_model", "tables.syncing", "tables.table_file"))

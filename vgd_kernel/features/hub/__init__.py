@@ -19,5 +19,6 @@ from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
     requires=("audit", "deployments", "jobs", "monitoring"),
+    exports=("cli.hub_folder", "folder", "space_lists", "spaces"),
     public=("notebook.sharing:shared_with_me", "notebook.sharing:shares", "notebook.usage:usage"),
 )

@@ -22,6 +22,23 @@ from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
     requires=("audit", "deployments", "tables"),
+    exports=(
+        "cli.watching",
+        "client",
+        "courier",
+        "execution",
+        "model",
+        "notebook.base_job",
+        "notebook.flow_methods",
+        "running.folder",
+        "running.going",
+        "running.runner",
+        "service",
+        "settings",
+        "store.jobs",
+        "store.runs",
+        "timetable",
+    ),
     public=(
         "notebook.job:Job",
         "notebook.job:jobs",

@@ -15,4 +15,7 @@ the plain ports and pay nothing (`engine.tracer`).
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("deployments", "edge", "jobs", "tables"))
+FEATURE = Feature(
+    requires=("deployments", "edge", "jobs", "tables"),
+    exports=("alerts", "collector", "series.store"),
+)

@@ -15,4 +15,7 @@ stays in the main process. HTTP and WebSocket nodes of all processes share the m
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("community", "servers"))
+FEATURE = Feature(
+    requires=("community", "servers"),
+    exports=("admin.debug", "admin.encoding", "admin.inject", "runtime.entry_texts"),
+)

@@ -18,4 +18,8 @@ Dask worker alike.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("ai", "documents"), public=("notebook:ModelRegistry",))
+FEATURE = Feature(
+    requires=("documents"),
+    exports=("model", "registry", "shipping"),
+    public=("notebook:ModelRegistry",),
+)

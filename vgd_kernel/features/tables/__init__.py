@@ -21,4 +21,4 @@ ambiguous values stay text. Its warnings travel with the message to the report.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature()
+FEATURE = Feature(exports=("model", "nodes._page.plotly_script", "nodes.plot", "pdf"))
