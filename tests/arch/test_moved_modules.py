@@ -50,8 +50,8 @@ def test_an_old_path_runs_as_a_program():
         done = subprocess.run((sys.executable, "-m", module), capture_output=True, input=b"")
         return done.returncode, done.stderr.splitlines()[-1:]
 
-    old = run("vgd_kernel.cli.flow_process")
-    assert old == run("vgd_kernel.features.jobs.cli.flow_process") != (0, [])
+    old = run("vgd_kernel.cli.share_process")
+    assert old == run("vgd_kernel.features.nodered.cli.share_process") != (0, [])
 
 
 def test_all_names_of_an_old_package_can_be_imported_at_once():
