@@ -11,6 +11,11 @@ from vgd_kernel.features.tables.nodes._formats.encodings import decoded, encodin
     [
         ("cp1250", "miasto;ilość\nŁódź;3\nGdańsk;4\n"),
         ("iso8859_2", "Zażółć gęślą jaźń."),
+        ("iso8859_2", "Kraków,Dąbrowski\nPoznań,Wiśniewski\nElbląg,Śliwa\n"),
+        ("iso8859_2", "Popis,Děkujeme za vaši objednávku\nStav,Zboží bude odesláno zítra\n"),
+        ("iso8859_15", "Le cœur du réseau coûte 20 € à l'unité."),
+        ("cp1252", "Größe;Maß\n10½;5±1 µm\nCafé;20 €\n"),
+        ("cp1252", "Crème brûlée;1¼ l;4 €;Ø 20 cm\n"),
         ("cp852", "Zażółć gęślą jaźń."),
         ("cp1254", "Pompa bakım görür ve rulmanları değiştirilir."),
         ("cp1252", "size;error\n¼;±5\n"),

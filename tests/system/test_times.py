@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 import pytest
 
 from vgd_kernel import Flow
-from vgd_kernel.cli.main import make_parser
+from vgd_kernel.cli.main import main, make_parser
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.jobs.model import JobPlan
 from vgd_kernel.features.jobs.notebook.job import trigger_of
@@ -77,3 +77,13 @@ def test_a_timeout_in_python_may_be_a_duration():
         assert run.wait(timedelta(minutes=1))
         with pytest.raises(ValueError, match="is not a duration"):
             run.wait("soon")
+
+
+@pytest.mark.parametrize("text", ["nan", "inf", "-5"])
+@pytest.mark.parametrize(
+    "command", ["job add f --every", "job add f --timeout", "alerts silence flow=f --for"]
+)
+def test_a_duration_that_a_server_cannot_store_is_refused(command, text, capsys):
+    with pytest.raises(SystemExit, match="2"):
+        main([*command.split(), text])
+    assert "is not a duration" in capsys.readouterr().err

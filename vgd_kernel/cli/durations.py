@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import math
 from functools import partial
 
 from vgd_kernel.model.times import parse_duration
@@ -19,4 +20,15 @@ seconds = partial(_duration, unit="s")
 hours = partial(_duration, unit="h")
 days = partial(_duration, unit="d")
 
-__all__ = ("days", "hours", "seconds")
+
+def finite_seconds(text: str) -> float:
+    """Return seconds that a server can store: not negative, infinite or NaN."""
+    value = seconds(text)
+    if not 0 <= value < math.inf:
+        raise argparse.ArgumentTypeError(
+            f"{text!r} is not a duration; expected one such as 90s, 15m, 1h30m, 1d"
+        )
+    return value
+
+
+__all__ = ("days", "finite_seconds", "hours", "seconds")

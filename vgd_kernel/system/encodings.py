@@ -24,13 +24,14 @@ _ALPHABETS = {
     "cp850": _WESTERN,
     "iso8859_2": _CENTRAL,
     "cp852": _CENTRAL,
+    "iso8859_15": _WESTERN,
 }
 """One-byte sets for Latin letters, the likeliest first, with the alphabets written in them.
 
 A table has too few words for charset-normalizer to tell these apart.
 """
 
-_RARE = ("iso8859_2", "cp852")
+_RARE = ("iso8859_2", "cp852", "iso8859_15")
 """These have letters where cp1252 has signs such as ± and ¼, so they need a varied sample."""
 
 _SIGNS = re.compile(
@@ -66,7 +67,7 @@ def _legacy(data: bytes) -> str:
     broken = as_utf8.count("\ufffd")
     if sum(not letter.isascii() for letter in as_utf8) - broken >= max(broken, 1):
         return "utf-8"  # with a damaged line, which the caller reports
-    is_varied = sum(byte > 0x7F for byte in set(sample)) >= 7
+    is_varied = sum(byte > 0x7F for byte in set(sample)) >= 4
     fits = {name: _fit(sample, name) for name in _ALPHABETS if is_varied or name not in _RARE}
     best = max(fits, key=fits.__getitem__)
     if fits[best] < 0.6 or _WORDS_BEYOND_ASCII.search(sample):

@@ -171,8 +171,9 @@ def test_one_server_imports_nothing_of_several(tmp_path):
     code = (
         "import sys, vgd_server.keeper, vgd_kernel.features.servers.routes\n"
         "import vgd_kernel.features.nodered.cli.serve\n"
-        "from vgd_kernel.services.cluster import deployments\n"
-        "print([name for name in sys.modules if 'etcd' in name or 'services.servers' in name])"
+        "import vgd_kernel.features.deployments.service\n"
+        "names = (name for name in sys.modules if 'etcd' in name or 'features.servers.' in name)\n"
+        "print({name.rpartition('.')[2] for name in names} - {'client', 'routes'})"
     )
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
-    assert done.stdout == "[]\n"
+    assert done.stdout == "set()\n"

@@ -53,7 +53,9 @@ def add_fields(parser: argparse.ArgumentParser) -> None:
         "--cron", metavar="TEXT",
         help="minute hour day month weekday, as in '0 6 * * MON-FRI', or a word, as in @daily",
     )  # fmt: skip
-    when.add_argument("--every", type=durations.seconds, metavar="TIME", help="repeatedly: 15m")
+    when.add_argument(
+        "--every", type=durations.finite_seconds, metavar="TIME", help="repeatedly: 15m"
+    )
     when.add_argument("--at", metavar="MOMENT", help="once: 2026-12-24T06:00")
     when.add_argument(
         "--file", metavar="PATTERN",
@@ -88,7 +90,7 @@ def add_fields(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         "--timeout",
-        type=durations.seconds,
+        type=durations.finite_seconds,
         metavar="TIME",
         help="time limit, such as 10m; a run that is stopped has 10 s to clean up",
     )

@@ -42,7 +42,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     silence.add_argument(
         "--for",
         dest="duration",
-        type=durations.seconds,
+        type=durations.finite_seconds,
         default="1h",
         metavar="DURATION",
         help="as in 30m (default: 1h)",
