@@ -81,7 +81,7 @@ describe('the history of a flow', () => {
     fireEvent.click(screen.getByTestId('revision-kept-1'));
     const item = await screen.findByTestId('difference-b');
     expect(item.textContent).toMatch(/Beta.*Renamed/);
-    expect(screen.getByTestId('comparison')).toBeTruthy();
+    expect(await screen.findByTestId('comparison')).toBeTruthy();
     const box = await screen.findByTestId('compared-b');
     expect(box.dataset['kind']).toBe('changed');
     rename('a', 'Also');
