@@ -102,3 +102,12 @@ def test_a_failed_part_fails_the_run_and_a_slow_run_only_gets_a_warning(
     assert "its output" in before
     assert total.startswith(f"{verdict}  wall ")
     assert warning.startswith("WARNING: the run took longer")
+
+
+def test_no_part_starts_while_the_network_is_changed(tmp_path: Path) -> None:
+    ended = str(tmp_path / "ended")
+    commands = {
+        run_tests.CHANGES_NETWORK: [sys.executable, "-c", f"open({ended!r}, 'w').close()"],
+        "browser": ["test", "-e", ended],
+    }
+    assert run_tests.run_all(commands) == 0

@@ -43,7 +43,14 @@ GRACE_S = 20.0
 SHARED_PAGE = "shared page"
 """Stands for the browser tests that use one JupyterLab, for as long as they run in one part."""
 
+CHANGES_NETWORK = "tests/integration/test_cut_network.py"
+"""It adds network interfaces, which makes Chromium abort its requests, also those to this machine.
+
+So it runs first, beside `make check` alone.
+"""
+
 GROUPS = (
+    (CHANGES_NETWORK, 1),
     (SHARED_PAGE, 3),
     ("tests/integration", 3),
     ("tests/install", 1),
@@ -163,7 +170,12 @@ def run_all(commands: dict[str, Sequence[str]]) -> int:
     print(f"Running {len(commands)} parts, {AT_ONCE} at a time.", flush=True)
     with ThreadPoolExecutor(AT_ONCE) as threads:
         try:
-            titles = {threads.submit(run, command): title for title, command in commands.items()}
+            titles = {}
+            for title, command in commands.items():
+                part = threads.submit(run, command)
+                titles[part] = title
+                if title == CHANGES_NETWORK:
+                    part.result()
             for part in as_completed(titles):
                 title, result = titles[part], part.result()
                 results[title] = result
@@ -193,7 +205,7 @@ def run_suite() -> int:
             (title, [*PYTEST, "-q", f"--junitxml={reports}/{number}.xml", *map(str, files)])
             for number, (title, files) in enumerate(parts().items())
         ]
-        commands.insert(AT_ONCE - 1, ("make check", list(CHECK)))  # its findings come early
+        commands.insert(0, ("make check", list(CHECK)))  # its findings come early
         code = run_all(dict(commands))
         rows = sorted(durations(Path(reports).iterdir()), reverse=True)
     DURATIONS.parent.mkdir(exist_ok=True)
