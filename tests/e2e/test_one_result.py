@@ -5,6 +5,7 @@ import re
 
 import httpx
 import pytest
+from dialing import served_at
 from lab_driver import (
     make_lab,
     open_canvas,
@@ -84,6 +85,11 @@ def expect_run(page, editor, revenue):
     editor.get_by_test_id("tool-stop").click()
 
 
+def answer_of(url):
+    with served_at(url):
+        return httpx.get(url, trust_env=False).json()
+
+
 def job_results(lab):
     with Client(lab.url, lab.token) as client:
         [job] = client.jobs()
@@ -137,7 +143,7 @@ def test_run_job_and_deployment_agree_after_copies_renames_and_a_restart(default
     editor.get_by_test_id("tool-deploy").click()
     expect(editor.get_by_test_id("run-state")).to_have_text(re.compile("^Running · revision 1"))
     url = editor.get_by_test_id("urls").get_by_role("link").inner_text()
-    assert httpx.get(url, trust_env=False).json() == MARCH
+    assert answer_of(url) == MARCH
     picture(page, "one-result")
 
     # 5. After a restart of the server, the job and the webhook give the same number.
@@ -151,4 +157,4 @@ def test_run_job_and_deployment_agree_after_copies_renames_and_a_restart(default
 
     wait_until(lambda: deployment()["condition"]["state"] == "running", "the deployment")
     assert deployment()["source"] == "sales/final.ipynb"
-    assert httpx.get(deployment()["urls"][0]["url"], trust_env=False).json() == MARCH
+    assert answer_of(deployment()["urls"][0]["url"]) == MARCH

@@ -12,11 +12,14 @@ import contextlib
 import ipaddress
 import socket
 import traceback
+from collections.abc import Iterator
 from typing import Any
+from urllib.parse import urlsplit
 
 from vgd_kernel.testing.nodered.ports import PORTS
 
 _own_hosts: set[str] = set()
+_own_addresses: set[tuple[str | None, int | None]] = set()
 
 refused: list[str] = []
 """What was dialed in spite of the rule; ``conftest.py`` reports and clears it."""
@@ -35,6 +38,17 @@ def guard() -> None:
 def set_up(network: str) -> None:
     """Allow every port of a network that a test has made for its own processes."""
     _own_hosts.update(map(str, ipaddress.ip_network(network).hosts()))
+
+
+@contextlib.contextmanager
+def served_at(url: str) -> Iterator[None]:
+    """Allow the address that a test's own server reports, such as one with a default port."""
+    address = urlsplit(url).hostname, urlsplit(url).port
+    _own_addresses.add(address)
+    try:
+        yield
+    finally:
+        _own_addresses.discard(address)
 
 
 def _stub_resolver(host: Any, port: Any, family=0, type=0, proto=0, flags=0) -> Any:
@@ -67,7 +81,7 @@ def _downloads() -> bool:
 
 
 def _is_own(host: str, port: int, family: int) -> bool:
-    if host in _own_hosts:
+    if host in _own_hosts or (host, port) in _own_addresses:
         return True
     if port < PORTS.start:
         return False
