@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -12,12 +13,13 @@ from processes import VGD
 from servers import TOKEN, always_up
 
 import vgd_kernel
+from vgd_kernel.model import installed
 
 GREETER = {
     "__init__.py": """
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(public=("notebook.greeting:GREETING",))
+FEATURE = Feature(requires=("monitoring",), public=("notebook.greeting:GREETING",))
 """,
     "settings.py": """
 from pydantic import BaseModel
@@ -51,12 +53,29 @@ class Greet(Node):
         greeter = ctx.service(Greeter)
         return lambda msg: ctx.send({**msg, "payload": greeter.greet(msg["payload"])})
 """,
+    "metrics.py": """
+from vgd_kernel.model.metric import Metric
+
+METRICS = (Metric("vgd_greeters", "gauge", "", (), "How many greet."),)
+""",
+    "flow_checks.py": """
+from vgd_kernel.model.checks.view import finding
+
+def check(view):
+    for entry in view.of_type("greet"):
+        yield finding(entry, "", "Hello, check", "nothing", "Greet back.", code="unlinked")
+""",
     "server.py": """
+from vgd_kernel.features.monitoring.collector import Collector
+from vgd_kernel.services.telemetry.snapshot import Sample
 from vgd_kernel.app import Hooks
 from vgd_kernel.features.greeter.service import Greeter
 from vgd_kernel.features.greeter.settings import GreeterSettings
 
+async def samples(): return [Sample("vgd_greeters", {}, 1)]
+
 def setup(platform):
+    platform[Collector].add_source(samples)
     platform.provide(greeter=Greeter(platform.settings[GreeterSettings].greeting))
     return Hooks(start=(platform.root / "started").touch)
 """,
@@ -128,6 +147,7 @@ with flow.run() as run:
     run.send("greet", {"payload": "node"})
     node = next(messages.follow(120))["payload"]
     greetings = [vgd.GREETING, flow.greet(), run.greet(), canvas, node]
+greetings += [problem.seen for problem in flow.check() if problem.action == "Greet back."]
 print(json.dumps([heavy, greetings, "GREETING" in dir(vgd), "greet.run" in read_only_questions()]))
 """
 
@@ -179,9 +199,14 @@ def test_a_new_folder_adds_a_setting_a_node_a_route_a_command_and_notebook_objec
     with always_up(tmp_path / "root", environment) as server:
         assert output_of((*VGD, "greet", "Ada"), server, environment) == "Hi, Ada\n"
         assert (tmp_path / "root/started").exists()
+        metrics = httpx.get(f"{server.api.rstrip('/')}/metrics?token={TOKEN}", timeout=120).text
+        assert (
+            "# HELP vgd_greeters How many greet.\n# TYPE vgd_greeters gauge\nvgd_greeters 1"
+            in metrics
+        )
         printed = output_of((sys.executable, "-P", "-c", USES_GREETER), server, environment)
     greetings = ["Hello", "Hello, flow", "Hello, run", "Hello, canvas", "Hi, node"]
-    assert json.loads(printed) == [[], greetings, True, True]
+    assert json.loads(printed) == [[], [*greetings, "Hello, check"], True, True]
 
 
 @pytest.mark.integration
@@ -198,3 +223,19 @@ def test_without_healing_and_libp2p_a_server_starts_and_runs_a_deployment(tmp_pa
     assert {"deploy", "heal", "libp2p"}.intersection(commands) == {"deploy"}
     assert statuses == [200, 404]
     assert not any("Traceback" in line for line in server.lines)
+
+
+def test_the_core_looks_for_no_node_type_of_a_feature():
+    """It asks for `NodeSpec.roles`. Graphs and notebook nodes are concepts of the core."""
+    types = {name for name, cls in installed().classes.items() if ".features." in cls.__module__}
+    root = Path(vgd_kernel.__file__).parent
+    named = {
+        (path.name, name)
+        for path in root.rglob("*.py")
+        if not path.is_relative_to(root / "features")
+        for call in re.findall(
+            r"(?:_type\(|builtin_name\(|\"type\"\] (?:==|in) ).*", path.read_text("utf-8")
+        )
+        for name in types.intersection(re.findall(r'"([a-z2 -]+)"', call))
+    }
+    assert named == {("notebook_nodes.py", "notebook")}

@@ -15,7 +15,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.registry import has_role
 
 SUBFLOW_PREFIX = "subflow:"
 
@@ -253,7 +253,7 @@ def _copy(child: Entry, instance: str, ids: Mapping[str, str]) -> Entry:
         elif key == "scope" and child["type"] in LISTENERS and isinstance(value, list):
             made[key] = [ids.get(target, "") for target in value]
         elif isinstance(value, list) and (
-            key == "links" or (key == "tools" and has_type(child, "agent", "offer"))
+            key == "links" or (key == "tools" and has_role(child, "calls tools"))
         ):
             made[key] = [ids.get(target, target) for target in map(str, value)]
         elif isinstance(value, str) and value in ids:

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
+from vgd_kernel.feature import parts
 from vgd_kernel.model.cases import check_cases
 from vgd_kernel.model.checks.agents import check_agents
 from vgd_kernel.model.checks.configs import check_configs
@@ -116,7 +117,7 @@ def check(
         problems += _check_wires(entry, document)
     problems += _check_tabs(document)
     view = View(document, registry, configs)
-    for look in CHECKS:
+    for look in (*CHECKS, *(part.check for part in parts("flow_checks"))):
         problems += look(view)
     problems += check_cases(document)
     problems += check_limits(document)

@@ -29,7 +29,7 @@ from vgd_kernel.model.expand import LISTENERS, expand
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.graphs import find_graphs, is_drawn
 from vgd_kernel.model.placement import Placement, placement_of
-from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.registry import has_role
 from vgd_kernel.model.wiring import STRUCTURAL_TYPES, links_of, wires_of
 
 MAIN = "main"
@@ -124,17 +124,17 @@ class Homes:
         """Put each call, what it calls and what returns from there into one partition."""
         returns = {e["id"] for e in nodes if e["type"] == "link out" and e.get("mode") == "return"}
         calls: list[tuple[str, set[str]]] = []  # the node whose place counts, and who joins it
-        replies = {entry["id"] for entry in nodes if has_type(entry, "chat out")}
-        chats = [entry["id"] for entry in nodes if has_type(entry, "chat in")]
+        replies = {entry["id"] for entry in nodes if has_role(entry, "reply")}
+        chats = [entry["id"] for entry in nodes if has_role(entry, "conversation")]
         # an only chat also has those behind catch nodes
         calls += [(id, replies & self._behind(id) if len(chats) > 1 else replies) for id in chats]
         for entry in nodes:
             if entry["type"] == "link call" and entry.get("linkType") != "dynamic":
                 targets = (id for id in texts_of(entry.get("links")) if id in self._home)
                 calls += [(id, {entry["id"], *returns & self._behind(id)}) for id in targets]
-            elif has_type(entry, "agent", "offer"):
+            elif has_role(entry, "calls tools"):
                 calls.insert(0, (entry["id"], self._home.keys() & texts_of(entry.get("tools"))))
-            elif has_type(entry, "tool", "offered resource", "offered prompt"):
+            elif has_role(entry, "tool"):
                 calls.append((entry["id"], returns & self._behind(entry["id"])))
         together: dict[str, set[str]] = {}
         for target, others in calls:

@@ -44,6 +44,17 @@ from vgd_kernel.model.run_in import RunIn
 if TYPE_CHECKING:
     from vgd_kernel.model.folders import Input
 
+Role = Literal["calls tools", "tool", "conversation", "reply", "public", "input"]
+"""What the core knows about a node type of a feature.
+
+- ``calls tools``: its field ``tools`` lists the ids of nodes that it calls and is placed with.
+- ``tool``: a *link out* node in return mode behind it gives its answer.
+- ``conversation``: it holds conversations in memory, so it has one replica.
+- ``reply``: it answers a conversation, and is placed with the node that holds it.
+- ``public``: other people call it, so pins do not apply in its flow.
+- ``input``: `LiveRun.call` sends to it when the flow has no single *link in* or *inject* node.
+"""
+
 BUILTIN_MODULES = ("vgd_kernel.nodes.", "vgd_kernel.features.")
 """How the module names of built-in types begin."""
 
@@ -146,6 +157,7 @@ class NodeSpec:
             decides whether ``vgd serve --processes`` may run them in another process: ``nothing``;
             ``settings``, for a config node of which each process can have a copy; ``sockets``, with
             all TCP and UDP nodes; or ``anything``.
+        roles: What placement, subflows, pins and calls must know about the type; see `Role`.
     """
 
     type: str
@@ -179,6 +191,7 @@ class NodeSpec:
     reaches: str = ""
     reaches_if: str = ""
     shares: Literal["nothing", "settings", "sockets", "anything"] = "anything"
+    roles: tuple[Role, ...] = ()
 
     def count_outputs(self, raw: Mapping[str, Any]) -> int:
         """Return the number of output ports of an entry of this type."""
@@ -436,6 +449,7 @@ __all__ = (
     "NodeSpec",
     "OutputsFrom",
     "Receive",
+    "Role",
     "code_field",
     "config_field",
     "config_references",

@@ -28,7 +28,7 @@ from vgd_kernel.model.homes import (
     with_ends_marked,
 )
 from vgd_kernel.model.placement import Placement, placement_of
-from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.registry import has_role, has_type
 from vgd_kernel.model.wiring import STRUCTURAL_TYPES
 
 WIRE_OUT = "wire out"
@@ -137,7 +137,7 @@ def check_copies(entries: Iterable[Entry], replicas: int) -> None:
     Raises:
         NodeConfigError: Names each *chat in* node.
     """
-    chats = [e for e in entries if has_type(e, "chat in") and not e.get("d") and replicas > 1]
+    chats = [e for e in entries if replicas > 1 and not e.get("d") and has_role(e, "conversation")]
     if chats:
         seen = f"{replicas} copies, each of which would know other conversations"
         action = "Give copies only to a group of the nodes behind it."

@@ -17,7 +17,7 @@ from vgd_kernel.feature import part_names
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.guests import GuestTypes
-from vgd_kernel.model.node import Node
+from vgd_kernel.model.node import Node, Role
 from vgd_kernel.model.node_packages import NodePackages, defined_twice
 from vgd_kernel.model.type_names import (
     BUILTIN_PACKAGE,
@@ -254,12 +254,19 @@ def has_type(entry: Mapping[str, Any], *types: str) -> bool:
     return entry["type"].removeprefix(BUILTIN_PREFIX) in types and canonical_type(entry) in types
 
 
+def has_role(entry: Mapping[str, Any], role: Role) -> bool:
+    """Tell whether the type of an entry declares a role."""
+    cls = None if entry["type"] in RESERVED else installed().get(entry["type"])
+    return cls is not None and role in cls.spec.roles
+
+
 __all__ = (
     "GROUP",
     "GUESTS_GROUP",
     "Registry",
     "builtin_packages",
     "canonical_type",
+    "has_role",
     "has_type",
     "installed",
 )

@@ -23,7 +23,7 @@ from vgd_kernel.model.errors import CallError, UnknownNodeError
 from vgd_kernel.model.events import Event, LogRecord
 from vgd_kernel.model.faults import Fault, failures, summarize
 from vgd_kernel.model.pieces import END, TEXT, Follower, Piece, piece_of
-from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.registry import canonical_type, has_role, has_type
 from vgd_kernel.model.wiring import returns
 from vgd_kernel.notebook.loop import engine_loop
 
@@ -170,7 +170,10 @@ class Calls:
     def _input(self, node: str | None) -> Any:
         if node is not None:
             return self.document.find(node)
-        return self._only(("link in", "inject", "read table"), "input")
+        return self._only(("link in", "inject", *self._input_types()), "input")
+
+    def _input_types(self) -> list[str]:
+        return sorted({canonical_type(e) for e in self.document if has_role(e, "input")})
 
     def _output(self, target: Any, node: str | None) -> str | None:
         if node is not None:

@@ -17,7 +17,7 @@ from pathlib import PurePath
 
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.pins import pins_of, truncation_of, without_pins
-from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.registry import has_role
 from vgd_kernel.settings import whole_environment
 
 logger = logging.getLogger(__name__)
@@ -84,9 +84,10 @@ def with_usable_pins(document: FlowDocument, *, pins: bool) -> FlowDocument:
 
 def why_pins_are_ignored(document: FlowDocument) -> str:
     """Return why a flow's pins do not apply even when a person runs it, or an empty string."""
-    has_offer = any(has_type(entry, "offer") and not entry.get("d") for entry in document)
-    if has_offer and any(pins_of(entry) is not None for entry in document):
-        return "Pins are ignored because the flow has an offer node, which others can call."
+    if any(pins_of(entry) is not None for entry in document):
+        for entry in document:
+            if not entry.get("d") and has_role(entry, "public"):
+                return f"Pins are ignored because others can call the flow's {entry['type']} node."
     return ""
 
 

@@ -88,7 +88,11 @@ def metrics() -> str:
     series = (
         (f"`{m.name}`", m.kind, m.unit, ", ".join(m.labels), m.sentence) for m in SERIES.values()
     )
-    parts += ["## Prometheus", "`/metrics` of a server, a worker and `vgd serve` has these."]
+    parts += [
+        "## Prometheus",
+        "`/metrics` of a server, a worker and `vgd serve` has these; "
+        "a model service has `vgd_model_*`.",
+    ]
     parts.append(table(("metric", "kind", "unit", "labels", "what it is"), series))
     for cls, where in METRICS.items():
         free, sections = split(cls.__doc__ or "")

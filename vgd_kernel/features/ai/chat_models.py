@@ -13,7 +13,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any, Literal, Protocol, runtime_checkable
 
-from vgd_kernel.model.checks.agents import NEED_KEY
+from vgd_kernel.features.ai.flow_checks import NEED_KEY
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, PeerError
 from vgd_kernel.model.tools import Tool

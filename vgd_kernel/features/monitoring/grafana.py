@@ -11,7 +11,13 @@ from typing import Any
 from vgd_kernel.services.telemetry.metrics import METRICS, Metric
 
 _SOURCE = {"type": "prometheus", "uid": "${source}"}
-_ROWS = {"flow": "Flows", "node": "Nodes", "copy": "Copies", "worker": "Workers"}
+_ROWS = {
+    "flow": "Flows",
+    "node": "Nodes",
+    "copy": "Copies",
+    "worker": "Workers",
+    "model": "Model services",
+}
 _UNITS = {"seconds": "s", "bytes": "bytes"}
 _WIDTH, _HEIGHT = 8, 7
 """Of a panel; Grafana's grid is 24 wide."""

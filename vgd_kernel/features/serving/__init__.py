@@ -11,7 +11,7 @@ Dask worker alike.
   `hub_model`. `rows` and `tensors` convert the data.
 - `predictor`: the versions in use. `batching`: one queue for each version. `scaling`: how many
   replicas it needs. `replicas` and `dask_replicas`: where they run.
-- `http_server`, `api`, `open_inference`, `gate`, `jobs` and `metrics`: the HTTP service.
+- `http_server`, `api`, `open_inference`, `gate`, `jobs` and `exporter`: the HTTP service.
 - `shipping`: the server sends model files to a worker, by hash, before a flow starts there.
 - `nodes`: *predict*, which asks `service`, or a service elsewhere through `remote`.
 """

@@ -23,9 +23,9 @@ from vgd_kernel.features.serving.errors import (
     TooLargeError,
     UnknownModelError,
 )
+from vgd_kernel.features.serving.exporter import Metrics
 from vgd_kernel.features.serving.gate import Gate
 from vgd_kernel.features.serving.jobs import MOST_JOBS, MOST_RUNNING, Jobs
-from vgd_kernel.features.serving.metrics import Metrics
 from vgd_kernel.features.serving.open_inference import InferenceRequest
 from vgd_kernel.features.serving.predictor import Predictor
 from vgd_kernel.features.serving.registry import Registry

@@ -1,64 +1,24 @@
-"""What a service of models tells Prometheus."""
+"""The metrics of a model service, at its own ``/metrics``."""
 
-from __future__ import annotations
+from vgd_kernel.model.metric import Metric
 
-from collections.abc import Iterable, Iterator
+_VERSION = ("model", "version")
 
-from prometheus_client import CollectorRegistry, Counter, Histogram, generate_latest
-from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
-from prometheus_client.registry import Collector
+REQUESTS = Metric(
+    "vgd_model_request_seconds", "histogram", "seconds", _VERSION,
+    "Time until a request was answered.",
+)  # fmt: skip
+ERRORS = Metric("vgd_model_errors_total", "counter", "errors", ("status",), "Requests that failed.")
+JOBS = Metric("vgd_model_jobs", "gauge", "", (), "Jobs that run.")
 
-from vgd_kernel.features.serving.jobs import Jobs
-from vgd_kernel.features.serving.predictor import Predictor
-from vgd_kernel.features.serving.versions import Version
+OF_BATCHERS = (
+    Metric("vgd_model_batches_total", "counter", "batches", _VERSION, "Batches that were run."),
+    Metric("vgd_model_rows_total", "counter", "rows", _VERSION, "Rows that were predicted."),
+    Metric("vgd_model_waiting_rows", "gauge", "rows", _VERSION, "Rows that no replica has taken."),
+    Metric("vgd_model_replicas", "gauge", "", _VERSION, "Replicas that are loaded."),
+)
+"""Each is named after an attribute of `Batcher`."""
 
-_BUCKETS_S = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 2.5, 10, 60)
-_LABELS = ("model", "version")
+METRICS = (REQUESTS, ERRORS, JOBS, *OF_BATCHERS)
 
-
-class Metrics(Collector):
-    """Counts requests, and reads the rest from the models when it is asked."""
-
-    def __init__(self, predictors: Iterable[Predictor], jobs: Jobs) -> None:
-        """Begin at zero."""
-        self._predictors = tuple(predictors)
-        self._jobs = jobs
-        self._registry = CollectorRegistry()
-        self._registry.register(self)
-        self._durations = Histogram(
-            "vgd_model_request_seconds", "Time until a request was answered.", _LABELS,
-            buckets=_BUCKETS_S, registry=self._registry,
-        )  # fmt: skip
-        self._errors = Counter(
-            "vgd_model_errors", "Requests that failed.", ("status",), registry=self._registry
-        )
-
-    def answered(self, version: Version, duration_s: float) -> None:
-        """Count a request that was answered."""
-        self._durations.labels(version.name, version.version).observe(duration_s)
-
-    def failed(self, status: int) -> None:
-        """Count one that was not."""
-        self._errors.labels(status).inc()
-
-    def text(self) -> bytes:
-        """Return the text format."""
-        return generate_latest(self._registry)
-
-    def collect(self) -> Iterator[Metric]:
-        """Return what the models and jobs know of themselves."""
-        for family, name, meaning in (
-            (CounterMetricFamily, "batches", "Batches that were run."),
-            (CounterMetricFamily, "rows", "Rows that were predicted."),
-            (GaugeMetricFamily, "waiting_rows", "Rows that no replica has taken yet."),
-            (GaugeMetricFamily, "replicas", "Replicas that are loaded."),
-        ):
-            metric = family(f"vgd_model_{name}", meaning, labels=_LABELS)
-            for predictor in self._predictors:
-                for number, batcher in predictor.batchers.items():
-                    metric.add_metric((predictor.name, str(number)), getattr(batcher, name))
-            yield metric
-        yield GaugeMetricFamily("vgd_model_jobs", "Jobs that run.", value=self._jobs.running)
-
-
-__all__ = ("Metrics",)
+__all__ = ("ERRORS", "JOBS", "METRICS", "OF_BATCHERS", "REQUESTS")

@@ -1,33 +1,20 @@
-"""Models without a key, agents without their tools, and tools that cannot answer."""
+"""Agents without their tools, and tools that cannot answer."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
+from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.checks.reach import steps_of
 from vgd_kernel.model.checks.view import Entry, View, finding
 from vgd_kernel.model.errors import Problem
 
-NEED_KEY = ("openai", "anthropic")
-"""Providers that answer nobody without a key."""
-
 
 def check_agents(view: View) -> Iterator[Problem]:
     """Yield what would fail only when a model is asked."""
-    for entry in view.of_type("chat model"):
-        if entry.get("provider") in NEED_KEY and not _has_key(entry):
-            action = "Enter it in the node's form, which keeps it with the secrets."
-            seen = f"no key for {entry['provider']}"
-            yield finding(entry, "", seen, "an API key", action, code="secret")
-    for entry in (*view.of_type("agent"), *view.of_type("offer")):
+    for entry in view.with_role("calls tools"):
         yield from _absent_tools(view, entry)
     yield from _silent_tools(view)
-
-
-def _has_key(entry: Entry) -> bool:
-    own, credentials = entry.get("vgd"), entry.get("credentials")
-    is_stored = isinstance(own, dict) and own.get("secrets")
-    return bool(is_stored or (isinstance(credentials, dict) and credentials.get("key")))
 
 
 def _absent_tools(view: View, agent: Entry) -> Iterator[Problem]:
@@ -41,9 +28,7 @@ def _absent_tools(view: View, agent: Entry) -> Iterator[Problem]:
 
 
 def _silent_tools(view: View) -> Iterator[Problem]:
-    tools = [
-        e for kind in ("tool", "offered resource", "offered prompt") for e in view.of_type(kind)
-    ]
+    tools = list(view.with_role("tool"))
     steps = steps_of(view) if tools else {}
     returns = {e["id"] for e in view.of_type("link out") if e.get("mode") == "return"}
     for tool in tools:
@@ -58,4 +43,6 @@ def _silent_tools(view: View) -> Iterator[Problem]:
             yield finding(tool, "", seen, expected, action, code="unlinked")
 
 
-__all__ = ("NEED_KEY", "check_agents")
+keep_moved_names(__name__)
+
+__all__ = ("check_agents",)

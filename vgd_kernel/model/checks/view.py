@@ -7,8 +7,8 @@ from typing import Any
 
 from vgd_kernel.model.errors import Problem, ProblemCode, Severity
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.node import Node
-from vgd_kernel.model.registry import Registry, has_type
+from vgd_kernel.model.node import Node, Role
+from vgd_kernel.model.registry import Registry, has_role, has_type
 from vgd_kernel.model.wiring import is_structural
 
 Entry = Mapping[str, Any]
@@ -44,6 +44,10 @@ class View:
     def of_type(self, type_name: str) -> Iterator[Entry]:
         """Yield the entries of a built-in type that run."""
         return (entry for entry in self.running() if has_type(entry, type_name))
+
+    def with_role(self, role: Role) -> Iterator[Entry]:
+        """Yield the entries that run and whose type declares a role."""
+        return (entry for entry in self.running() if has_role(entry, role))
 
     def calls_links_by_name(self) -> bool:
         """Tell whether some node chooses the *link in* node that it calls while the flow runs."""

@@ -1,5 +1,6 @@
 """The one table of metrics; the endpoint, the reference and the dashboards come from it.
 
+It has the metrics of every run and process, and those of the features' ``metrics`` parts.
 Series are labelled by flow and node, never by message or run. Counters that have the label
 ``revision`` start at 0 with each revision, also when a copy takes it in place.
 """
@@ -7,8 +8,9 @@ Series are labelled by flow and node, never by message or run. Counters that hav
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
-from typing import Literal
+
+from vgd_kernel.feature import parts
+from vgd_kernel.model.metric import Metric
 
 LATENCY_BOUNDS_S = (
     0.00001, 0.0001, 0.0005, 0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0, 60.0,
@@ -17,42 +19,14 @@ LATENCY_BOUNDS_S = (
 
 HISTOGRAM_SUFFIXES = ("_bucket", "_sum", "_count")
 
-
-@dataclass(frozen=True, slots=True)
-class Metric:
-    """A row of the table.
-
-    Attributes:
-        name: As Prometheus knows it; the samples of a histogram add `HISTOGRAM_SUFFIXES`.
-        kind: A counter only grows until it starts again at 0.
-        unit: Empty for a plain number.
-        labels: Names of its labels; buckets also have ``le``.
-        sentence: What it is.
-    """
-
-    name: str
-    kind: Literal["counter", "gauge", "histogram"]
-    unit: str
-    labels: tuple[str, ...]
-    sentence: str
-
-
 _FLOW = ("flow",)
 _COPY = ("flow", "copy", "revision")
 _NODE = (*_COPY, "node")
 _WORKER = ("worker",)
 
 _TABLE = (
-    Metric("vgd_flow_wanted", "gauge", "", _FLOW, "1 when the flow is to run, 0 when stopped."),
-    Metric("vgd_flow_faults", "gauge", "", _FLOW, "Nodes that were left out or do not work."),
+    *(metric for part in parts("metrics") for metric in part.METRICS),
     Metric("vgd_flow_up", "gauge", "", _FLOW, "1 when every copy of the flow runs."),
-    Metric("vgd_flow_healthy", "gauge", "", _FLOW,
-           "1 while it keeps the limits of its fitness nodes, 0 when not; absent while unknown."),
-    Metric("vgd_flow_state", "gauge", "", (*_FLOW, "state"), "1 for the state that it is in."),
-    Metric("vgd_flow_revision", "gauge", "", _FLOW, "Number of the newest revision."),
-    Metric("vgd_copy_up", "gauge", "", ("flow", "copy", "worker"), "1 when the copy runs."),
-    Metric("vgd_copy_starts_total", "counter", "starts", ("flow", "copy"),
-           "Starts of the copy, and revisions that it took in place."),
     Metric("vgd_copy_counted_seconds", "gauge", "seconds", _COPY,
            "How long the counters of this copy and revision have counted."),
     Metric("vgd_flow_inputs_total", "counter", "messages", _COPY,

@@ -45,6 +45,7 @@ class Offer(NodeWithCredentials):
     spec = NodeSpec(
         type="offer",
         category="agents",
+        roles=("calls tools", "public"),
         color=COLOR,
         icon="plug",
         reaches="network",

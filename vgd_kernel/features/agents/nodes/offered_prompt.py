@@ -27,6 +27,7 @@ class OfferedPrompt(Node):
     spec = NodeSpec(
         type="offered prompt",
         category="agents",
+        roles=("tool",),
         color=COLOR,
         icon="chat",
         reaches="nothing",

@@ -27,6 +27,7 @@ class OfferedResource(Node):
     spec = NodeSpec(
         type="offered resource",
         category="agents",
+        roles=("tool",),
         color=COLOR,
         icon="document",
         reaches="nothing",

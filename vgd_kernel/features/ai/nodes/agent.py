@@ -66,6 +66,7 @@ class Agent(NodeWithCredentials):
     spec = NodeSpec(
         type="agent",
         category="ai",
+        roles=("calls tools",),
         color=COLOR,
         icon="robot",
         reaches="nothing",

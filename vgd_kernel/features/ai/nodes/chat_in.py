@@ -44,6 +44,7 @@ class ChatIn(Node):
     spec = NodeSpec(
         type="chat in",
         category="ai",
+        roles=("conversation",),
         color="#B9DDF2",
         icon="chat",
         reaches="files",

@@ -25,6 +25,7 @@ class ChatOut(Node):
     spec = NodeSpec(
         type="chat out",
         category="ai",
+        roles=("reply",),
         color="#B9DDF2",
         icon="chat",
         reaches="nothing",

@@ -49,6 +49,7 @@ class Tool(Node):
     spec = NodeSpec(
         type="tool",
         category="ai",
+        roles=("tool",),
         color=COLOR,
         icon="tool",
         reaches="nothing",

@@ -89,6 +89,7 @@ class ReadTable(TableFileNode):
     spec = NodeSpec(
         type="read table",
         category="data",
+        roles=("input",),
         color=TABLE_COLOR,
         icon="import",
         button="press",
