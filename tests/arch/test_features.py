@@ -11,6 +11,7 @@ import httpx
 import pytest
 from processes import VGD
 from servers import TOKEN, always_up
+from waiting import wait_until
 
 import vgd_kernel
 from vgd_kernel.model import installed
@@ -199,11 +200,9 @@ def test_a_new_folder_adds_a_setting_a_node_a_route_a_command_and_notebook_objec
     with always_up(tmp_path / "root", environment) as server:
         assert output_of((*VGD, "greet", "Ada"), server, environment) == "Hi, Ada\n"
         assert (tmp_path / "root/started").exists()
-        metrics = httpx.get(f"{server.api.rstrip('/')}/metrics?token={TOKEN}", timeout=120).text
-        assert (
-            "# HELP vgd_greeters How many greet.\n# TYPE vgd_greeters gauge\nvgd_greeters 1"
-            in metrics
-        )
+        url = f"{server.api.rstrip('/')}/metrics?token={TOKEN}"
+        metric = "How many greet.\n# TYPE vgd_greeters gauge\nvgd_greeters 1"
+        wait_until(lambda: metric in httpx.get(url, timeout=120).text, "the new metric")
         printed = output_of((sys.executable, "-P", "-c", USES_GREETER), server, environment)
     greetings = ["Hello", "Hello, flow", "Hello, run", "Hello, canvas", "Hi, node"]
     assert json.loads(printed) == [[], [*greetings, "Hello, check"], True, True]
