@@ -2493,8 +2493,8 @@ components:
       additionalProperties: false
       properties:
         state:
-          enum: [starting, running, degraded, waiting, stopped, failed]
-          description: The state; but a running flow is degraded while a node was left out or a source does not work, and starting until every source has connected or failed.
+          enum: [starting, running, busy, degraded, waiting, stopped, failed]
+          description: The state; but a running flow is degraded while a node was left out or a source does not work, starting until every source has connected or failed, and busy while a long call blocks one of its workers.
         reason: {type: string}
         faults:
           type: array
@@ -2918,6 +2918,7 @@ components:
         memory_bytes: {type: integer}
         latency_s: {type: number, description: Time from a question to its answer.}
         packages: {type: object, additionalProperties: {type: string}, description: "Versions of its npm packages of community nodes, by name."}
+        busy: {type: string, description: "Why it does not answer although its process runs; empty when it answers."}
         draining: {type: boolean, description: What runs there moves elsewhere.}
         deployments: {type: array, items: {type: string}, description: "Copies that run there: NAME, NAME/PARTITION, NAME#REPLICA."}
     JobFields:

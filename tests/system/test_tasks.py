@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import time
 
 import pytest
 
-from vgd_kernel.system.tasks import TaskSet, cancel_and_wait, every
+from vgd_kernel.system.tasks import TaskSet, awake_timeout, cancel_and_wait, every
 
 pytestmark = pytest.mark.asyncio
 
@@ -69,3 +70,14 @@ async def test_periodic_work_can_log_its_errors_and_continue(caplog):
     await rounds.get()
     await cancel_and_wait(task)
     assert caplog.messages[:2] == ["the check failed"] * 2
+
+
+@pytest.mark.asyncio
+async def test_an_awake_timeout_does_not_count_a_blocked_loop():
+    async with awake_timeout(0.2):
+        time.sleep(0.4)
+        for _ in range(3):
+            await asyncio.sleep(0)
+    with pytest.raises(TimeoutError):
+        async with awake_timeout(0.01):
+            await asyncio.Event().wait()

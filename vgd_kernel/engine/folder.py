@@ -64,6 +64,8 @@ class RunFolder:
         notices: By name, the paths that were resolved and involve a former folder.
         is_used: A node has asked for a relative path.
         on_warning: Writes a warning to the run's log; called from any thread.
+        label: Names the run for ``mark``.
+        mark: If set, a thread calls it with the label of the run that it executes from now on.
     """
 
     def __init__(
@@ -96,6 +98,8 @@ class RunFolder:
         self.is_used = False
         self._was_missing = False
         self.on_warning: Callable[[str], None] | None = None
+        self.label = ""
+        self.mark: Callable[[str], None] | None = None
         self._prints_warnings = shares_modules
         self._on_workers = on_workers
         self._directory = self._home = str(path)
@@ -275,6 +279,16 @@ class RunFolder:
         finally:
             self._leave(*state)
 
+    def marked(self, function: Callable[..., ResultT], /, **named: Any) -> ResultT:
+        """Call a function as work of this run, without entering the folder."""
+        if self.mark is None:
+            return function(**named)
+        self.mark(self.label)
+        try:
+            return function(**named)
+        finally:
+            self.mark("")
+
     @contextlib.contextmanager
     def entered(self) -> Iterator[None]:
         """See `FlowFolder`."""
@@ -288,6 +302,8 @@ class RunFolder:
     def _enter(self) -> tuple[Any, str, str]:
         outer, before = current.folder, thread_directory.directory()
         current.folder = self
+        if self.mark is not None:
+            self.mark(self.label)
         if before == self._directory:
             return outer, before, before
         inside = thread_directory.change(self._directory)
@@ -297,6 +313,8 @@ class RunFolder:
 
     def _leave(self, outer: Any, before: str, inside: str) -> None:
         current.folder = outer
+        if self.mark is not None:
+            self.mark(getattr(outer, "label", ""))
         now = thread_directory.directory()
         if now != inside and now:  # the code called os.chdir, which holds for the rest of the run
             self._directory = now
@@ -529,6 +547,8 @@ class _Executor(ThreadPoolExecutor):
             thread_directory.follow(directory)
             current.folder = folder
             try:
+                if isinstance(folder, RunFolder):
+                    return folder.marked(functools.partial(fn, *args, **kwargs))
                 return fn(*args, **kwargs)
             finally:
                 current.folder = NO_FOLDER

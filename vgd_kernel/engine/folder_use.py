@@ -120,12 +120,13 @@ class FolderUse:
 
     def around(self, function: Callable[..., ResultT]) -> Callable[..., ResultT]:
         """Return a function that runs in the folder; without a folder, the function itself."""
-        if self._folder is None:
+        if (folder := self._folder) is None:
             return function
 
         def call(**named: Any) -> ResultT:
-            folder = self._entered
-            return function(**named) if folder is None else folder.call(function, **named)
+            if self._entered is not None:
+                return folder.call(function, **named)
+            return function(**named) if folder.mark is None else folder.marked(function, **named)
 
         return call
 

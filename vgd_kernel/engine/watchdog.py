@@ -49,6 +49,10 @@ AGAIN_S = 1.0
 """Pause until a handler is interrupted again for what it queued: the exception may have hit a
 callback in which Python prints it and goes on."""
 
+STALL_S = 1.0
+"""A longer gap between two looks was a call that held the interpreter lock. That call is over, and
+may have been another thread's, so once the handler gets this much time to return its result."""
+
 TURN_S = 0.1
 """CPU time of the process until other threads have a turn, whatever the main thread does."""
 
@@ -87,7 +91,8 @@ class Watch:
         self.entries: Any = None
         self.running: list[int] = []
         self._seen: Any = None
-        self._since_s = self._again_s = 0.0
+        self._since_s = self._again_s = self._looked_s = 0.0
+        self._had_grace = False
         if limit_s is not None or most_entries is not None:
             _watchdog.add(self)
 
@@ -108,11 +113,14 @@ class Watch:
     def look(self, now_s: float) -> None:
         """Interrupt the handler that runs for longer than the limit (called by the watchdog)."""
         entries, seen = self.entries, self._seen
+        gap_s, self._looked_s = now_s - self._looked_s, now_s
         if not self.running:
             return
         place = (entries, entries.__reduce__())
         if seen is None or seen[0] is not entries or seen[1] != place[1]:
-            self._seen, self._since_s = place, now_s
+            self._seen, self._since_s, self._had_grace = place, now_s, False
+        elif gap_s > STALL_S and not self._had_grace and self._is_late(now_s + STALL_S, place[1]):
+            self._since_s, self._had_grace = now_s + STALL_S - (self.limit_s or 0.0), True
         elif self._floods(now_s) or self._is_late(now_s, place[1]):
             self.flooded = self._floods(now_s)
             self._since_s, self._again_s = now_s, now_s + AGAIN_S

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
+from contextlib import asynccontextmanager
 from typing import Any
 
 logger = logging.getLogger(__name__)
@@ -59,6 +60,29 @@ async def cancel_and_wait(*tasks: asyncio.Future[Any] | None, ignore_errors: boo
         await asyncio.wait(started)
 
 
+@asynccontextmanager
+async def awake_timeout(limit_s: float) -> AsyncIterator[None]:
+    """Like `asyncio.timeout`, but a time in which the loop is blocked counts as one short step.
+
+    Use it to wait for a peer: a loop that was blocked could not have heard the answer.
+    """
+    loop, step_s = asyncio.get_running_loop(), min(0.5, limit_s / 4)
+    async with asyncio.timeout(None) as timeout:
+
+        def step(left_s: float) -> None:
+            nonlocal timer
+            if left_s <= 0:
+                timeout.reschedule(loop.time())
+            else:
+                timer = loop.call_later(min(step_s, left_s), step, left_s - step_s)
+
+        timer = loop.call_later(step_s, step, limit_s - step_s)
+        try:
+            yield
+        finally:
+            timer.cancel()
+
+
 async def every(
     interval_s: float, work: Callable[[], Awaitable[object]], *, log_failure: str = ""
 ) -> None:
@@ -80,4 +104,4 @@ async def every(
             logger.exception("%s", log_failure)
 
 
-__all__ = ("TaskSet", "cancel_and_wait", "every")
+__all__ = ("TaskSet", "awake_timeout", "cancel_and_wait", "every")

@@ -18,8 +18,9 @@ lists its ``CAPABILITIES``, so a server can also use workers of the previous rel
   A worker can go on alone: `worker.home` keeps its encrypted orders and state on disk. After a
   reboot it resumes what the placement's ``when_alone`` allows, under the old epochs, and the server
   adopts it later (`control.pinning`). `preload` lets any Dask worker host flows.
-- Shared by server and worker: `channel`, `copies`, `lease`, `pulse`, `states` and `vitals`.
-  `joining` and `trust` issue and renew the certificates of machines.
+  `control.suspects` finds the replica that ends workers.
+- Shared by server and worker: `activity`, `channel`, `copies`, `lease`, `pulse`, `states` and
+  `vitals`. `joining` and `trust` issue and renew the certificates of machines.
 - `gateway`: receives HTTP requests, and tunnels each to a worker that serves the route.
 - `rollouts`: every revision enters through `rollouts.service`. The pure `rollouts.course` is stored
   before the copies are told. `rollouts.judge` gives **a canary's verdict** by e-values, which stay

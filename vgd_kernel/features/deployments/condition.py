@@ -2,12 +2,13 @@
 
 ``state`` says whether workers run the flow. The condition also says whether it works. It is the
 state, but for a running flow: that is ``degraded`` while a node was left out or a source does not
-work, and still ``starting`` until every source has connected or failed.
+work, and still ``starting`` until every source has connected or failed. It is ``busy`` while a
+long call blocks one of its workers.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.features.deployments.copies import Copy, Item
@@ -19,9 +20,10 @@ Json = dict[str, Any]
 def condition_of(
     state: str,
     reason: str,
-    copies: Iterable[Copy],
+    copies: Sequence[Copy],
     item: Item | None = None,
     others: Iterable[Fault] = (),
+    busy: Mapping[str, str] | None = None,
 ) -> Json:
     """Return the condition of some replicas that have a state and a reason for it.
 
@@ -31,6 +33,7 @@ def condition_of(
         copies: The replicas.
         item: Their deployment, to name the replica that has a fault.
         others: Faults of the deployment that belong to no replica.
+        busy: Why workers are busy, by address.
     """
     running = [copy for copy in copies if copy.phase in ("running", "updating")]
     faults = list(dict.fromkeys(fault for copy in running for fault in copy.faults))
@@ -43,6 +46,9 @@ def condition_of(
         if item is not None and 0 < len(affected) < len(running):
             text = item.about(affected[0], text)
         reason = f"{reason.rstrip('.')}. {text}" if reason else text
+    if text := next((busy[copy.address] for copy in copies if busy and copy.address in busy), ""):
+        state = "busy" if state == "running" else state
+        reason = f"{reason.rstrip('.')}; {text}" if reason else text
     return {"state": state, "reason": reason, "faults": [fault.to_json() for fault in faults]}
 
 

@@ -95,7 +95,9 @@ class Copy:
         refusal: Why not.
         problems: What was left out of the run.
         faults: The nodes of the run that do not work now.
-        losses: Times when a worker was lost under it.
+        losses: When it was charged for a lost worker, lately.
+        was_lost: Whether a worker was lost under this revision, whatever the cause.
+        ends_workers: Whether it has failed because it ended workers.
     """
 
     id: str
@@ -114,6 +116,8 @@ class Copy:
     problems: tuple[Mapping[str, Any], ...] = ()
     faults: tuple[Fault, ...] = ()
     losses: list[float] = field(default_factory=list)
+    was_lost: bool = False
+    ends_workers: bool = False
 
     @property
     def seeks_place(self) -> bool:

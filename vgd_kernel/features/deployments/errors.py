@@ -27,6 +27,10 @@ class RouteConflictError(DeploymentStateError):
     """A deployment claims an HTTP route that something else already serves."""
 
 
+class WorkerBusyError(WorkerLostError):
+    """A worker's process runs, but a long call keeps it from answering."""
+
+
 class WorkerRefusedError(WorkerLostError):
     """A worker that is there but cannot be believed, or does not believe us."""
 
@@ -36,5 +40,6 @@ __all__ = (
     "RouteConflictError",
     "UnknownDeploymentError",
     "UnknownWorkerError",
+    "WorkerBusyError",
     "WorkerRefusedError",
 )

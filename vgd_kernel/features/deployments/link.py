@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import ssl
+import time
 from collections.abc import Callable
 from importlib.metadata import version
 from typing import TYPE_CHECKING, Any, Self
 
 from vgd_kernel.features.deployments.channel import Channel
-from vgd_kernel.features.deployments.errors import WorkerRefusedError
-from vgd_kernel.features.deployments.pulse import listen_to_pulse
+from vgd_kernel.features.deployments.errors import WorkerBusyError, WorkerRefusedError
+from vgd_kernel.features.deployments.pulse import is_running, listen_to_pulse
 from vgd_kernel.model import errors
 from vgd_kernel.model.errors import FlowError, VgdError, WorkerLostError
 from vgd_kernel.services.cluster.card import PROTOCOL, WorkerCard
@@ -18,6 +20,7 @@ from vgd_kernel.services.network.tunnel import Streams, open_tunnel
 from vgd_kernel.services.security.reasons import JOIN, tls_reason
 from vgd_kernel.system.http import is_loopback
 from vgd_kernel.system.rpc import PendingRequests
+from vgd_kernel.system.tasks import cancel_and_wait
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity
@@ -30,7 +33,21 @@ LONGEST_CONNECT_S = 15.0
 """The most that patience makes of it: a worker that is back after a cut waits for the next try."""
 
 REQUEST_LIMIT_S = 30.0
-"""Time for an answer; a flow of 25,000 nodes starts in a few seconds."""
+"""Time for an answer; a flow of 25,000 nodes starts in a few seconds.
+
+Orders wait longer while the worker is busy, because it still carries them out afterward."""
+
+BUSY_AFTER_S = 2.0
+"""A worker whose process runs, and whose event loop takes so long to answer, is shown as busy."""
+
+CHECK_S = 0.5
+"""The step in which those times are counted, so that a blocked server blames no worker."""
+
+_IMMEDIATE = frozenset({"beat", "cluster", "leader"})
+"""Requests that a worker answers as soon as its event loop runs."""
+
+_INTERACTIVE = frozenset({"ask", "send", "status"})
+"""Requests that a person waits for."""
 
 OnPush = Callable[[dict[str, Any]], None]
 
@@ -46,6 +63,11 @@ class Link:
         peer: Name in the worker's certificate; None without TLS.
         local_host: The address from which the server reaches it.
         doom: Why it will be lost soon, when that is known before.
+        activity: The file descriptor of its activity record, if it has one.
+        at_last_exit: The replicas that were executing when its previous process ended.
+        is_lost: Whether the link has ended.
+        is_busy: Whether its process runs while its event loop does not answer.
+        is_stuck: Whether the link was given up because it was busy for too long.
     """
 
     def __init__(
@@ -65,10 +87,16 @@ class Link:
         self.peer = peer
         self.local_host = channel.local_host
         self.doom = ""
+        self.activity: int | None = None
+        self.at_last_exit: frozenset[str] = frozenset()
+        self.is_busy = self.is_stuck = False
+        self._immediate: set[int] = set()  # the unanswered ones
+        self._frames = 0
+        self._pulse_s = -math.inf
         self._context = context
         self._channel = channel
         self._pending = PendingRequests()
-        self._lost = False
+        self.is_lost = False
 
     @classmethod
     async def connect(
@@ -83,6 +111,7 @@ class Link:
 
         Raises:
             WorkerLostError: Nobody listens there, or it is another worker.
+            WorkerBusyError: Its process runs, and does not answer now.
             WorkerRefusedError: One side does not believe the other.
         """
         _check_protocol(card)
@@ -101,6 +130,8 @@ class Link:
                 f"the worker {card.name} at {card.address} is refused: {tls_reason(error)}. {JOIN}"
             ) from None
         except (OSError, TimeoutError) as error:
+            if isinstance(error, TimeoutError) and await is_running(card.wires_address, limit_s):
+                raise WorkerBusyError(f"the worker {card.name} is busy with a long call") from None
             raise WorkerLostError(
                 f"the worker {card.name} does not answer at {card.address}: {error or 'timeout'}; "
                 "expected its flow host there. Is the port reachable from the server?"
@@ -121,32 +152,65 @@ class Link:
         link = cls(channel, found, hello["hosted"], context=context, peer=peer)
         link.modules = frozenset(hello["modules"])
         link.packages = hello.get("packages", {})
+        link.activity = hello.get("activity")
+        link.at_last_exit = frozenset(hello.get("at_last_exit", ()))
         return link
 
-    async def run(self, on_push: OnPush, *, silent_after_s: float) -> str:
-        """Read until the link is lost; return why. Requests work while this runs."""
-        reading = asyncio.ensure_future(self._read(on_push))
-        pulse = asyncio.ensure_future(
-            listen_to_pulse(
-                self.card.host,
-                self.card.pulse_port,
-                silent_after_s=silent_after_s,
-                context=self._context,
-            )
+    async def run(
+        self,
+        on_push: OnPush,
+        *,
+        silent_after_s: float,
+        busy_limit_s: float = math.inf,
+        on_busy: Callable[[], None] = lambda: None,
+    ) -> str:
+        """Read until the link is lost; return why. Requests work while this runs.
+
+        Args:
+            on_push: Called with what the worker sends unasked.
+            silent_after_s: A worker without a heartbeat for so long is lost.
+            busy_limit_s: So is one whose event loop is blocked for so long.
+            on_busy: Called when `is_busy` has changed.
+        """
+        pulse = listen_to_pulse(
+            self.card.host,
+            self.card.pulse_port,
+            silent_after_s=silent_after_s,
+            context=self._context,
+            wires_address=self.card.wires_address,
+            on_beat=self._hear_pulse,
         )
+        ends = self._read(on_push), pulse, self._await_stuck(busy_limit_s, on_busy)
+        tasks = [asyncio.ensure_future(end) for end in ends]
         try:
-            done, _ = await asyncio.wait({reading, pulse}, return_when=asyncio.FIRST_COMPLETED)
+            done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
             self._channel.write({"op": "lost"})  # should it hear us still: this is no end of ours
             return self.doom or done.pop().result()
         finally:
-            for task in (reading, pulse):
-                task.cancel()
             self.abort()
-            await asyncio.gather(reading, pulse, return_exceptions=True)
+            await cancel_and_wait(*tasks, ignore_errors=True)
             await self._channel.drop()
+
+    def _hear_pulse(self) -> None:
+        self._pulse_s = time.monotonic()
+
+    async def _await_stuck(self, limit_s: float, on_busy: Callable[[], None]) -> str:
+        late_s = blocked_s = 0.0
+        while blocked_s < limit_s:
+            unanswered, frames = set(self._immediate), self._frames
+            await asyncio.sleep(CHECK_S)
+            late_s = late_s + CHECK_S if unanswered & self._immediate else 0.0
+            blocked_s = blocked_s + CHECK_S if late_s and frames == self._frames else 0.0
+            runs = self.is_busy or time.monotonic() - self._pulse_s < BUSY_AFTER_S / 2
+            if self.is_busy != (is_busy := runs and late_s >= BUSY_AFTER_S):
+                self.is_busy = is_busy
+                on_busy()
+        self.is_stuck = True
+        return f"one call has blocked it for {limit_s:g} s (VGD_BUSY_LIMIT_S)"
 
     async def _read(self, on_push: OnPush) -> str:
         while (data := await self._channel.read()) is not None:
+            self._frames += 1
             if "push" in data:
                 on_push(data)
             else:
@@ -161,19 +225,34 @@ class Link:
             WorkerLostError: It went away, or did not answer in time.
             VgdError: What the worker raised.
         """
-        if self._lost:
+        if self.is_lost:
             raise self._lost_error()
         id = self._pending.next_number()
-        try:
-            with self._pending.expect(id) as answer:
+        if op in _IMMEDIATE:
+            self._immediate.add(id)
+        with self._pending.expect(id) as answer:
+            try:
                 self._channel.write({"id": id, "op": op, **fields})
-                async with asyncio.timeout(REQUEST_LIMIT_S):
-                    return await answer
-        except TimeoutError:
-            raise WorkerLostError(
-                f"the worker {self.card.name} did not answer {op!r} within {REQUEST_LIMIT_S:g} s; "
-                "expected an answer. A node may block its event loop."
-            ) from None
+                left_s = REQUEST_LIMIT_S
+                while left_s > 0:
+                    step_s = min(CHECK_S, left_s)
+                    if (await asyncio.wait((answer,), timeout=step_s))[0]:
+                        return answer.result()
+                    if op in _INTERACTIVE or not self._immediate:
+                        left_s -= step_s
+            finally:
+                self._immediate.discard(id)
+                if not answer.cancel() and not answer.cancelled():
+                    answer.exception()  # a canceled caller leaves no unretrieved error
+        if self.is_busy:
+            raise WorkerBusyError(
+                f"The worker {self.card.name} is busy with a long call and did not answer within "
+                f"{REQUEST_LIMIT_S:g} s. It handles the request when that call returns."
+            )
+        raise WorkerLostError(
+            f"the worker {self.card.name} did not answer {op!r} within {REQUEST_LIMIT_S:g} s; "
+            "expected an answer. A node may block its event loop."
+        )
 
     def notify(self, op: str, **fields: Any) -> None:
         """Send a request whose answer is of no interest, ahead of all later ones."""
@@ -190,7 +269,7 @@ class Link:
 
     def abort(self) -> None:
         """Close at once; open requests fail."""
-        self._lost = True
+        self.is_lost = True
         self._channel.abort()
         self._pending.fail_all(self._lost_error)
 

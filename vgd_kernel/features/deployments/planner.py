@@ -31,6 +31,11 @@ NAMED_WORKERS = 8
 WORKERS_START = "the workers of the platform are starting"
 """Why a copy waits while the server starts workers itself: nobody need do anything."""
 
+ISOLATED = (
+    "it may have ended a worker, so it waits for a worker of its own. If none joins, it starts "
+    "beside other deployments once no more workers are being lost"
+)
+
 TOLERANCE = 1e-9
 """Amounts of resources are added up: three times 0.1 fits into 0.3."""
 
@@ -70,6 +75,7 @@ class Ask:
         near: Id of the copy whose worker it shares; empty, or of none that is asked for: free.
         apart: Name of the partition whose workers it must not share; may be empty.
         modules: Python modules that its nodes need.
+        avoid: Ids of workers that it is not to start on.
     """
 
     id: str
@@ -79,6 +85,7 @@ class Ask:
     near: str = ""
     apart: str = ""
     modules: frozenset[str] = frozenset()
+    avoid: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,6 +148,7 @@ class _Bundle:
         labels: What they ask for together.
         modules: Python modules that they need.
         resources: What they take together.
+        avoid: Workers that they are not to start on.
         conflict: Why no worker can ever fit; empty when one could.
         key: Equal for bundles that ask for the same.
         order: Who asks for more comes first.
@@ -153,6 +161,7 @@ class _Bundle:
         self.labels: Labels = asks[0].labels
         self.resources: Resources = {k: v for k, v in asks[0].resources.items() if v}
         self.modules = asks[0].modules.union(*(ask.modules for ask in asks[1:]))
+        self.avoid = asks[0].avoid.union(*(ask.avoid for ask in asks[1:]))
         self.conflict = ""
         if len(asks) > 1:
             self._merge(asks)
@@ -263,7 +272,7 @@ class _Room:
                 heapq.heappush(heap, (self._load[id], rank, id))
             elif self._has_free(bundle, id):
                 passed.append((load, rank, id))
-                if not self._is_apart(bundle, id):
+                if id in bundle.avoid or not self._is_apart(bundle, id):
                     continue
                 if any(id in self._hosts[own] for own in bundle.partitions):
                     second = second or id
@@ -296,6 +305,8 @@ class _Room:
                 f"no worker has {wanted} free: {there}. It starts when something stops there, or "
                 f"when another worker joins: vgd worker{options}"
             )
+        if any(self._is_apart(bundle, seat.id) for seat in free):
+            return ISOLATED
         return (
             f"it must not share a worker with {', '.join(sorted(self._others(bundle)))}, and no "
             f"other worker fits than {_names(free)}. It starts when one joins: vgd worker{options}"

@@ -1,8 +1,9 @@
-"""The pulse of a worker: a byte every quarter second, from a thread of its own.
+"""The heartbeat of a worker, which tells a busy process from a dead, frozen or unreachable one.
 
-A stopped or frozen process sends none; a process whose event loop is busy with one long call
-still does, so that a slow flow is not taken for a lost worker (the engine's time limit deals
-with slow nodes).
+A Python thread sends a byte every quarter second, also while the event loop is blocked. A call that
+holds the GIL silences that thread. The server then connects to the worker's ZeroMQ port, where
+libzmq's own thread greets every connection without the GIL. Only a process that runs can send
+either; for a frozen one, the system accepts the connection and nothing follows.
 """
 
 from __future__ import annotations
@@ -12,9 +13,22 @@ import contextlib
 import socket
 import ssl
 import threading
+import time
+from collections.abc import Callable
+
+from vgd_kernel.system.tasks import awake_timeout, cancel_and_wait
 
 INTERVAL_S = 0.25
 """Eight beats may be missed before a worker counts as lost after two seconds."""
+
+PROBE_AFTER_S = 0.4
+"""After this much silence the server tries the ZeroMQ port."""
+
+ZMTP_SIGNATURE = b"\xff"
+"""The first byte of ZeroMQ's greeting (RFC 23/ZMTP)."""
+
+_NEVER_S = 1e9
+"""A handshake needs the worker's GIL, so only the silence limits it."""
 
 CONNECT_LIMIT_S = 2.0
 """Least time for the connection, however short a silence may be: a handshake takes some beats."""
@@ -98,20 +112,89 @@ class Pulse:
         del self._greeted[connection]
 
 
+async def is_running(wires_address: str, limit_s: float) -> bool:
+    """Return whether the process behind a ZeroMQ address runs, even if it holds the GIL."""
+    host, _, port = wires_address.removeprefix("tcp://").rpartition(":")
+    try:
+        async with asyncio.timeout(limit_s):
+            reader, writer = await asyncio.open_connection(host.strip("[]"), int(port))
+            try:
+                return await reader.read(1) == ZMTP_SIGNATURE
+            finally:
+                writer.transport.abort()
+    except (OSError, ValueError):
+        return False
+
+
 async def listen_to_pulse(
-    host: str, port: int, *, silent_after_s: float, context: ssl.SSLContext | None = None
+    host: str,
+    port: int,
+    *,
+    silent_after_s: float,
+    context: ssl.SSLContext | None = None,
+    wires_address: str = "",
+    on_beat: Callable[[], None] = lambda: None,
 ) -> str:
-    """Return when a worker's pulse stops, with the reason as a text."""
-    try:
-        async with asyncio.timeout(max(silent_after_s, CONNECT_LIMIT_S)):
-            reader, writer = await asyncio.open_connection(host, port, ssl=context)
-    except (OSError, TimeoutError) as error:
-        return f"its pulse cannot be heard ({error or 'no answer'})"
-    try:
-        while await _next_beat(reader, silent_after_s):
-            pass
-    except TimeoutError:
+    """Return when a worker's heartbeat stops, with the reason as a text."""
+    heard = asyncio.Event()
+    heard_s = time.monotonic()
+    limit_s = max(silent_after_s, CONNECT_LIMIT_S)
+
+    def hear() -> None:
+        nonlocal heard_s
+        heard_s = time.monotonic()
+        heard.set()
+        on_beat()
+
+    def connected() -> None:
+        nonlocal limit_s
+        limit_s = silent_after_s
+        heard.set()
+
+    async def probe() -> None:
+        while wires_address:
+            if (left_s := heard_s + PROBE_AFTER_S - time.monotonic()) > 0:
+                await asyncio.sleep(left_s)
+            elif await is_running(wires_address, silent_after_s):
+                hear()
+            else:
+                await asyncio.sleep(INTERVAL_S)
+
+    async def await_silence() -> str:
+        with contextlib.suppress(TimeoutError):
+            while True:
+                heard.clear()
+                async with awake_timeout(limit_s):
+                    await heard.wait()
         return f"no pulse for {silent_after_s:g} s"
+
+    probing = asyncio.ensure_future(probe())
+    ends = [asyncio.ensure_future(_read_beats(host, port, context, hear, connected))]
+    ends.append(asyncio.ensure_future(await_silence()))
+    try:
+        done, _ = await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
+        return done.pop().result()
+    finally:
+        await cancel_and_wait(probing, *ends, ignore_errors=True)
+
+
+async def _read_beats(
+    host: str,
+    port: int,
+    context: ssl.SSLContext | None,
+    hear: Callable[[], None],
+    connected: Callable[[], None],
+) -> str:
+    try:
+        reader, writer = await asyncio.open_connection(
+            host, port, ssl=context, ssl_handshake_timeout=None if context is None else _NEVER_S
+        )
+    except OSError as error:
+        return f"its pulse cannot be heard ({error or 'no answer'})"
+    connected()
+    try:
+        while await reader.read(4096):
+            hear()
     except OSError as error:
         return f"its pulse broke off ({error})"
     finally:
@@ -121,14 +204,4 @@ async def listen_to_pulse(
     return "its process ended"
 
 
-async def _next_beat(reader: asyncio.StreamReader, silent_after_s: float) -> bytes:
-    try:
-        async with asyncio.timeout(silent_after_s):
-            return await reader.read(4096)
-    except TimeoutError:
-        # It may be that this loop stood still and the beats lie unread: look once more.
-        async with asyncio.timeout(INTERVAL_S):
-            return await reader.read(4096)
-
-
-__all__ = ("INTERVAL_S", "Pulse", "listen_to_pulse")
+__all__ = ("INTERVAL_S", "Pulse", "is_running", "listen_to_pulse")

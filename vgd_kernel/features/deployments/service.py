@@ -115,11 +115,13 @@ class Deployments:
             self._catalogue,
             self._journals,
             silent_after_s=settings.silent_after_s,
+            busy_limit_s=settings.busy_limit_s,
             own_workers=settings.workers > 0 and not settings.scheduler,
             contexts=contexts or ContextSettings(),
             on_frame=self._on_frame,
             on_show=self._show,
             on_lost=cluster.lost,
+            exit_code=lambda card: cluster.exit_code(card),
             on_refused=lambda card, reason: cluster.refused(card, reason),
         )
         self._conversations = Conversations(self._catalogue, self.controller)

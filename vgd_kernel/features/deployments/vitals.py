@@ -65,7 +65,10 @@ class Vitals:
 
 
 async def keep_beating(
-    link: Link, free: Callable[[], Collection[str]], tell: Callable[[Vitals], None]
+    link: Link,
+    free: Callable[[], Collection[str]],
+    tell: Callable[[Vitals], None],
+    busy_limit_s: float | None = None,
 ) -> None:
     """Ask a worker how it is and renew its lease, again and again, until cancelled.
 
@@ -73,6 +76,7 @@ async def keep_beating(
         link: To the worker.
         free: Returns the copies there that may go on in any case, as others of their kind run.
         tell: Called with every answer.
+        busy_limit_s: After how long a blocked worker is to end itself.
     """
     since: float | None = None
     handled: Mapping[str, int] = {}
@@ -80,8 +84,10 @@ async def keep_beating(
     while True:
         asked_s = time.monotonic()
         try:
-            answer: dict[str, Any] = await link.request("beat", since=since, free=list(free()))
-        except VgdError as error:  # it may only be busy
+            answer: dict[str, Any] = await link.request(
+                "beat", since=since, free=list(free()), busy_limit_s=busy_limit_s
+            )
+        except VgdError as error:
             logger.debug("%s does not tell how it is: %s", link.card.name, error)
             await asyncio.sleep(BEAT_S)
             continue

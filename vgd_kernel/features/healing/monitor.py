@@ -10,7 +10,6 @@ import logging
 from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.deployments.control.machine import LOSSES_ALLOWED
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.healing.analysis import FULL
 from vgd_kernel.features.healing.incidents import Json
@@ -129,7 +128,7 @@ class Monitor:
             last_good=rollouts.last_good(name) if is_unwell else None,
             is_settled=is_settled,
             is_rolling=rollouts.in_progress(name),
-            ends_workers=any(len(copy.losses) >= LOSSES_ALLOWED for copy in copies),
+            ends_workers=any(copy.ends_workers for copy in copies),
         )
 
     def _copy(

@@ -38,6 +38,10 @@ class NoCluster:
     def lost(self, card: WorkerCard) -> None:
         """There is nobody to lose."""
 
+    async def exit_code(self, card: WorkerCard) -> int | None:
+        """See `Cluster`."""
+        return None
+
     def grow(self) -> None:
         """Start nobody."""
 

@@ -8,6 +8,9 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from vgd_kernel.model.times import Seconds
 
+BUSY_LIMIT_S = 300.0
+"""The default of ``busy_limit_s``."""
+
 
 class ClusterSettings(BaseModel):
     """Which workers run deployments, and when one of them counts as lost."""
@@ -38,10 +41,12 @@ class ClusterSettings(BaseModel):
     shrinks from when it is calm; 0 (or not more than ``workers``): their number is fixed."""
     silent_after_s: Seconds = Field(default=2.0, gt=0.5)
     """A worker whose pulse is not heard for this long is lost (a killed one is noticed at once)."""
+    busy_limit_s: Seconds = Field(default=BUSY_LIMIT_S, ge=1, le=7 * 24 * 3600)
+    """A worker that one call blocks for this long is stuck: it is ended, and that flow fails."""
     orphan_timeout_s: Seconds = Field(default=60.0, gt=0)
     """Workers of the own cluster end when no server has spoken to them for this long."""
     look_every_s: Seconds = Field(default=0.5, gt=0)
     """How often the Dask scheduler is asked which workers there are."""
 
 
-__all__ = ("ClusterSettings",)
+__all__ = ("BUSY_LIMIT_S", "ClusterSettings")

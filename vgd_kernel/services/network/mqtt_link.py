@@ -65,7 +65,7 @@ class Link(asyncio.Protocol):
         self._is_paused = False
         self._transport: asyncio.Transport | None = None
         self._out: list[bytes] = []
-        self._awaits_ping = False
+        self._open_pings = 0
         self._pulse: asyncio.TimerHandle | None = None
         self._reason = ""
         self.accepted: asyncio.Future[bool] = self._loop.create_future()
@@ -117,7 +117,7 @@ class Link(asyncio.Protocol):
         self._reads = on
         self._throttle()
         if on:
-            self._awaits_ping = False
+            self._open_pings = 0
             self._loop.call_soon(self.data_received, b"")
 
     def need(self, *, acknowledgements: bool) -> None:
@@ -157,7 +157,7 @@ class Link(asyncio.Protocol):
         if packet.kind == packets.CONNACK:
             self._connack(packet.body)
         elif packet.kind == packets.PINGRESP:
-            self._awaits_ping = False
+            self._open_pings = 0
         elif packet.kind == packets.DISCONNECT:
             self.code, properties = packets.read_disconnect(packet)
             why = reason_of(self.code, properties)
@@ -189,16 +189,19 @@ class Link(asyncio.Protocol):
             self._transport.write(b"".join(out))
 
     def keep_alive(self, interval_s: float) -> None:
-        """Ask for a sign of life so often; a broker that gives none is lost (3.1.2.10)."""
+        """Ping twice in this time; a broker that leaves two pings unanswered is lost (3.1.2.10).
+
+        A broker waits one and a half intervals, so the loop may be blocked for a whole one.
+        """
         if interval_s > 0:
-            self._pulse = self._loop.call_later(interval_s, self._ping, interval_s)
+            self._pulse = self._loop.call_later(interval_s / 2, self._ping, interval_s)
 
     def _ping(self, interval_s: float) -> None:
-        if self._awaits_ping and self._reads:  # an answer that is not read yet is no silence
+        if self._open_pings >= 2 and self._reads:  # an answer that is not read yet is no silence
             self._reason = "the broker is not responding"
             self.abort()
             return
-        self._awaits_ping = True
+        self._open_pings += 1
         self.write(packets.PING)
         self.keep_alive(interval_s)
 

@@ -26,7 +26,8 @@ def run(arguments: argparse.Namespace) -> int:
         if arguments.workers:
             cluster = client.cluster()
             rows, columns = cluster["workers"], ("name", "address", "labels", "version", "pid")
-            for problem in (cluster["problem"], *(each["reason"] for each in cluster["refused"])):
+            refusals = (each["reason"] for each in cluster["refused"])
+            for problem in (cluster["problem"], *refusals, *(row.get("busy") for row in rows)):
                 if problem:
                     say(f"vgd: {problem}", error=True)
         else:

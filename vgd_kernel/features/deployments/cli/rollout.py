@@ -119,7 +119,7 @@ def report(client: Client, deployment: dict[str, Any], arguments: argparse.Names
         say(now["rollout"]["text"] if now["rollout"] else outcome["text"], error=arguments.json)
     if now["rollout"] is not None:
         return 0 if arguments.detach else 1
-    return 0 if shown(now)["state"] == "running" and now["running"] == number else 1
+    return 0 if shown(now)["state"] in ("running", "busy") and now["running"] == number else 1
 
 
 def run(arguments: argparse.Namespace) -> int:

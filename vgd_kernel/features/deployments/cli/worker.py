@@ -159,7 +159,13 @@ def _work(
         print(json.dumps({"scheduler": options.scheduler, "pid": os.getpid()}), flush=True)
 
     async def work() -> None:
-        await serve(options, installed(), deployment_services(), process_environment())
+        await serve(
+            options,
+            installed(),
+            deployment_services(),
+            process_environment(),
+            busy_limit_s=settings.cluster.busy_limit_s,
+        )
         end_for_certain(arguments)
 
     asyncio.run(work())

@@ -57,6 +57,9 @@ class Cluster(Protocol):
     def lost(self, card: WorkerCard) -> None:
         """Hear that the link to a worker is lost."""
 
+    async def exit_code(self, card: WorkerCard) -> int | None:
+        """Return the exit code of a worker of our own that is lost; None if it is not known."""
+
     def refused(self, card: WorkerCard, reason: str) -> None:
         """Have a worker log why the server refuses it."""
 
@@ -186,6 +189,10 @@ class DaskCluster:
         """See `Cluster`."""
         if self._embedded is not None:
             self._embedded.lost(card)
+
+    async def exit_code(self, card: WorkerCard) -> int | None:
+        """See `Cluster`."""
+        return None if self._embedded is None else await self._embedded.exit_code(card)
 
     def refused(self, card: WorkerCard, reason: str) -> None:
         """See `Cluster`."""

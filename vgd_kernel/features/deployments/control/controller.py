@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import signal
 import sqlite3
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.deployments.activity import ActivityReader
 from vgd_kernel.features.deployments.control.catalogue import Catalogue, Known
 from vgd_kernel.features.deployments.control.ending import has_ended
 from vgd_kernel.features.deployments.control.journals import JournalBook
@@ -19,6 +21,8 @@ from vgd_kernel.features.deployments.control.legacy_faults import watch_legacy, 
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
 from vgd_kernel.features.deployments.control.machine_events import (
     NEVER_HEARD,
+    Busy,
+    Cause,
     ClusterEvent,
     Effect,
     Expired,
@@ -30,6 +34,7 @@ from vgd_kernel.features.deployments.control.machine_events import (
     Place,
     Refused,
     Rejected,
+    Remind,
     Reported,
     Settled,
     Show,
@@ -37,9 +42,10 @@ from vgd_kernel.features.deployments.control.machine_events import (
     StopOn,
 )
 from vgd_kernel.features.deployments.control.orders import Orders
+from vgd_kernel.features.deployments.control.seating import why_busy
 from vgd_kernel.features.deployments.control.wirer import Wirer
 from vgd_kernel.features.deployments.copies import deployment_of
-from vgd_kernel.features.deployments.errors import WorkerRefusedError
+from vgd_kernel.features.deployments.errors import WorkerBusyError, WorkerRefusedError
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, LEASE_S
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.packages import as_modules
@@ -52,6 +58,8 @@ from vgd_kernel.model.flow import Entry
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.store import Store
+from vgd_kernel.system.http import is_loopback
+from vgd_kernel.system.process import describe_exit
 from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
 
 if TYPE_CHECKING:
@@ -86,11 +94,13 @@ class Controller:
         journals: JournalBook,
         *,
         silent_after_s: float,
+        busy_limit_s: float,
         own_workers: bool,
         contexts: ContextSettings,
         on_frame: Callable[[str, dict[str, Any]], None],
         on_show: Callable[[str], None],
         on_lost: Callable[[WorkerCard], None],
+        exit_code: Callable[[WorkerCard], Awaitable[int | None]],
         on_refused: Callable[[WorkerCard, str], None],
     ) -> None:
         """Prepare; `start` does the work.
@@ -100,11 +110,13 @@ class Controller:
             catalogue: The deployments.
             journals: Where the records of workers go.
             silent_after_s: When a worker without a pulse is lost.
+            busy_limit_s: When a worker whose event loop is blocked is lost.
             own_workers: Whether the server starts workers itself.
             contexts: Context stores of the flows, and how often their state is kept.
             on_frame: Called with the id of a copy and a live frame of it.
             on_show: Called with a deployment's name when its phase may have changed.
             on_lost: Called with the card of a worker whose link is lost.
+            exit_code: Returns that of one of the server's own workers, if it is known.
             on_refused: Called with the card of a worker that is refused, and the reason.
         """
         self.machine = PlacementMachine(own_workers=own_workers)
@@ -113,6 +125,9 @@ class Controller:
         self._store = store
         self._journals = journals
         self._silent_after_s = silent_after_s
+        self._busy_limit_s = busy_limit_s
+        self._busy_since: dict[str, float] = {}  # workers that are too busy to open a link
+        self._exit_code = exit_code
         self.leading = Leading()
         self._states = StateBook(
             store[StateTable],
@@ -176,13 +191,25 @@ class Controller:
         if away and await self.leading.leases_over():
             refused = {each.card.address for each in self.machine.rejected.values()}
             for address in away - refused:  # one that refuses us may obey no lease of ours
-                self.post(Expired(address, NEVER_HEARD))
+                self._tasks.spawn(self._expire_unless_busy(address))
+
+    async def _expire_unless_busy(self, address: str) -> None:
+        """Let replicas start elsewhere, but not while their worker is in the middle of a call."""
+        while self._is_busy(address):  # noqa: ASYNC110 - there is no event to wait for
+            await asyncio.sleep(LEASE_CHECK_S)
+        self.post(Expired(address, NEVER_HEARD))
+
+    def _is_busy(self, address: str) -> bool:
+        since_s = self._busy_since.get(address)
+        return since_s is not None and time.monotonic() - since_s < self._busy_limit_s
 
     async def _is_away(self, card: WorkerCard) -> bool:
         """Try to reach a worker; tell whether it may run though we cannot."""
         await self._keep_link(card).wait()
         if card.address in self.links:
             return False
+        if self._is_busy(card.address):
+            return True
         known = self.machine.rejected.get(card.name)
         is_refused = known is not None and known.card.address == card.address
         ended = await has_ended(card, spare=is_refused and not card.embedded)
@@ -209,6 +236,7 @@ class Controller:
         return self._kept[card.address]
 
     async def _run_link(self, card: WorkerCard, attempted: asyncio.Event) -> None:
+        is_busy = False
         try:
             await self.leading.held()  # a connection renews the lease
             identity = self.trust.identity if self.trust else None
@@ -216,7 +244,9 @@ class Controller:
             self.links[card.address] = link
             self.on_link(card.address, link)
             hosted = tuple(map(with_faults, link.hosted))
-            self.post(Joined(link.card, hosted, link.modules | as_modules(link.packages)))
+            modules = link.modules | as_modules(link.packages)
+            self.post(Joined(link.card, hosted, modules, link.at_last_exit, time.monotonic()))
+            self._busy_since.pop(card.address, None)
             attempted.set()
             await self._use(link)
         except WorkerRefusedError as error:
@@ -227,37 +257,57 @@ class Controller:
                 await self.post(rejected).wait()
             if card.embedded:  # say one of before an upgrade: another takes its place
                 self._on_lost(card)
+        except WorkerBusyError:
+            is_busy = True
+            self._busy_since.setdefault(card.address, time.monotonic())
+            self.post(Busy(card.address, why_busy(card.name, (), self._busy_limit_s)))
         except WorkerLostError as error:
             logger.debug("%s", error)  # it may be starting, and is tried again
             if card.name in self.machine.rejected:
                 await self.post(Rejected(card)).wait()
         finally:
+            if not is_busy and self._busy_since.pop(card.address, None) is not None:
+                self.post(Busy(card.address))
             attempted.set()
             del self._kept[card.address]
 
     async def _use(self, link: Link) -> None:
         """Follow a worker until its link is lost, and see to what it may still run."""
-        address = link.card.address
+        card, address, limit_s = link.card, link.card.address, self._busy_limit_s
         self.vitals[address] = Vitals(heard_s=time.monotonic(), packages=link.packages)
-        beat = partial(
-            keep_beating, link, partial(self._free_on, address), partial(self._hear, address)
-        )
+        free, hear = partial(self._free_on, address), partial(self._hear, address)
+        beat = partial(keep_beating, link, free, hear, limit_s)
         tasks = [asyncio.ensure_future(self.leading.accompany(link, beat))]
-        if not link.card.can("faults"):
+        if not card.can("faults"):
             tasks.append(asyncio.ensure_future(watch_legacy(link, self, self._store)))
+        is_local = card.embedded or is_loopback(card.host)
+        activity = ActivityReader(card.pid, link.activity if is_local else None)
+
+        def on_busy() -> None:
+            reason = why_busy(card.name, activity.read() or (), limit_s) if link.is_busy else ""
+            self.post(Busy(address, reason))
+
         try:
             why = await link.run(
-                partial(self._on_push, address), silent_after_s=self._silent_after_s
+                partial(self._on_push, address),
+                silent_after_s=self._silent_after_s,
+                busy_limit_s=limit_s,
+                on_busy=on_busy,
             )
+            active = activity.read()
         finally:
+            activity.close()
             await cancel_and_wait(*tasks, ignore_errors=True)
             heard_s = self.vitals.pop(address).heard_s
         del self.links[address]
         self.on_link(address, None)
-        self._on_lost(link.card)
-        ended = await has_ended(link.card)
-        lost_at = time.monotonic()
-        self.post(Lost(address, why, lost_at, ended))
+        self._on_lost(card)
+        code = await self._exit_code(card) if card.embedded else None
+        ended = code is not None or await has_ended(card)
+        cause, lost_at = _cause(link, code), time.monotonic()
+        if code is not None and cause == "crash":
+            why = f"its process {describe_exit(code, explain_signal=True)}"
+        self.post(Lost(address, why, lost_at, ended, cause, active))
         if not ended:
             self._tasks.spawn(self._await_lease(Expired(address, lost_at), heard_s))
 
@@ -333,12 +383,18 @@ class Controller:
             case StartOn() | FollowOn() | StopOn():
                 await self.leading.held()
                 self._orders.send(effect)
+            case Remind(delay_s, event):
+                self._tasks.spawn(self._remind(delay_s, event))
             case Show(name, note):
                 journal = self._journals.get(name)
                 if note and journal is not None:
                     journal.note(note)
                 self._wirer.changed(name)
                 self._on_show(name)
+
+    async def _remind(self, delay_s: float, event: ClusterEvent) -> None:
+        await asyncio.sleep(delay_s)
+        self.post(event)
 
     async def settled(self, name: str) -> None:
         """Wait until a stop of a copy is carried out and its last state is kept."""
@@ -348,6 +404,14 @@ class Controller:
         """Close the links; the workers go on."""
         await self._wirer.close()
         await self._tasks.close()
+
+
+def _cause(link: Link, exit_code: int | None) -> Cause:
+    if link.is_stuck:
+        return "stuck"
+    if exit_code is None:
+        return "unknown"
+    return "stopped" if -exit_code in (0, signal.SIGTERM, signal.SIGKILL) else "crash"
 
 
 __all__ = ("Controller",)

@@ -87,6 +87,8 @@ class Conversations:
         """Return counters and status of every node; nothing while it does not run."""
         found: Json = {}
         for copy, link in self._links(name).items():
+            if link.is_busy:  # the condition says so; the answer would wait for the call
+                continue
             whole = await link.request("status", name=copy)
             found.update(self.frame(copy, name, whole)["nodes"])
         return found

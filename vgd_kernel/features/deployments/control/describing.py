@@ -38,14 +38,15 @@ def describe_deployment(
         state = _state(item.phase)
     else:
         state = "stopped" if row.desired == "stopped" else "starting"
-    condition = condition_of(state, item.reason if item is not None else "", copies, item, faults)
+    reason = item.reason if item is not None else ""
+    condition = condition_of(state, reason, copies, item, faults, machine.busy)
     return {
         "name": row.name,
         "revision": row.revision,
         "running": min(runs, default=0) or None,
         "desired": row.desired,
         "state": state,
-        "reason": _reason(condition, item.reason if item is not None else ""),
+        "reason": _reason(condition, reason),
         "condition": condition,
         "worker": ", ".join(workers) or None,
         "labels": dict(known.placement.labels),
@@ -63,7 +64,7 @@ def describe_deployment(
 def _partition(copy: Copy, machine: PlacementMachine, vitals: Mapping[str, Vitals]) -> Json:
     card = machine.workers.get(copy.address)
     of_worker = vitals.get(copy.address, Vitals())
-    condition = condition_of(_state(copy.phase), copy.reason, [copy])
+    condition = condition_of(_state(copy.phase), copy.reason, [copy], busy=machine.busy)
     return {
         "name": partition_of(copy.id),
         "replica": copy.replica,
@@ -93,6 +94,7 @@ def describe_worker(card: WorkerCard, machine: PlacementMachine, vitals: Vitals)
         "latency_s": vitals.latency_s,
         "packages": dict(vitals.packages),
         "draining": card.address in machine.draining,
+        "busy": machine.busy.get(card.address, ""),
         "deployments": sorted(copy.id for copy in machine.copies_on(card.address)),
     }
 
@@ -116,7 +118,7 @@ def state_frame(described: Json) -> Json:
 
 def _reason(condition: Json, reason: str) -> str:
     """Return the ``reason`` beside ``state``: programs that know no condition read it, too."""
-    return str(condition["reason"]) if condition["state"] == "degraded" else reason
+    return str(condition["reason"]) if condition["state"] in ("degraded", "busy") else reason
 
 
 def _state(phase: Phase) -> str:

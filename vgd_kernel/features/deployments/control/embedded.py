@@ -46,6 +46,11 @@ but at once when it was ready and was killed, which says nothing against the nex
 
 LONGEST_PAUSE_S = 30.0
 
+TTL_MARGIN_S = 30.0
+
+EXIT_LIMIT_S = 0.25
+"""How long to wait for the exit code of a worker that has ended."""
+
 MAX_LOG_BYTES = 5_000_000
 """A worker's log that is longer is begun anew at the worker's start."""
 
@@ -89,6 +94,7 @@ class EmbeddedCluster:
         self._closing = asyncio.Event()
         self._may_spawn = asyncio.Event()  # the scheduler is there, or we close
         self._pids: dict[str, int] = {}
+        self._children: dict[str, Process] = {}  # the last process of each name
         self._names: set[str] = set()  # of the workers that are to run
         self._most: int | None = None
 
@@ -174,6 +180,7 @@ class EmbeddedCluster:
                 host=self._settings.listen,
                 port=candidate,
                 **options,
+                worker_ttl=self._worker_ttl_s(),
                 dashboard=False,  # until somebody looks
                 # its HTTP server cannot be turned off, and would take port 8787 of all interfaces
                 dashboard_address=f"{LOOPBACK}:0",
@@ -189,6 +196,15 @@ class EmbeddedCluster:
             f"no Dask scheduler can listen on {self._settings.listen}; expected a free port. "
             "Look at the server's log, or set VGD_SCHEDULER to a running scheduler."
         )
+
+    def _worker_ttl_s(self) -> float | None:
+        """Return a TTL that outlasts a busy worker; None where Dask's own setting does."""
+        import dask.config
+        from dask.utils import parse_timedelta
+
+        own_s = parse_timedelta(dask.config.get("distributed.scheduler.worker-ttl"))
+        least_s = self._settings.busy_limit_s + TTL_MARGIN_S
+        return least_s if own_s and own_s < least_s else None
 
     async def _keep(self, name: str, process: psutil.Process | None) -> None:
         """Keep one worker running until we close; a process of before is taken over."""
@@ -213,7 +229,7 @@ class EmbeddedCluster:
 
     async def _live(self, name: str, *, is_replacement: bool) -> bool:
         """Run a worker until it ends; tell whether it was killed when it was ready."""
-        child = await self._spawn(name)
+        child = self._children[name] = await self._spawn(name)
         with contextlib.suppress(psutil.NoSuchProcess):
             self._note(name, psutil.Process(child.pid))
         if (
@@ -267,6 +283,15 @@ class EmbeddedCluster:
         """End a worker that the server has lost but that may still be there, say frozen."""
         if card.pid in self._pids.values():
             send_signal(card.pid, signal.SIGKILL)
+
+    async def exit_code(self, card: WorkerCard) -> int | None:
+        """Return the exit code of a worker that has just ended; None if it is not known."""
+        child = self._children.get(card.name)
+        if child is None or child.pid != card.pid:
+            return None
+        with contextlib.suppress(TimeoutError):
+            await asyncio.wait_for(child.wait(), EXIT_LIMIT_S)
+        return child.returncode
 
     async def close(self) -> None:
         """Stop the workers and the scheduler."""

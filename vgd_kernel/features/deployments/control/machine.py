@@ -19,8 +19,8 @@ A deployment runs as copies (see `vgd_kernel.features.deployments.copies`), each
                                              -> running   that revision, or the old one when the
                                                           new one cannot be taken
                                              -> failed | (worker lost) starting | waiting
-    failed    cannot be started, or its worker died again and again; a new revision or a start
-              by the user is needed
+    failed    cannot be started, or keeps ending its workers (`deployments.control.suspects`); a new
+              revision or a start by the user is needed
 
 Rules: a copy has an epoch that grows with every start, so that what a worker still runs from
 before is known to be stale and is stopped. `Place` is carried out (written down) before `StartOn`
@@ -48,6 +48,7 @@ from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.features.deployments.condition import faults_of
 from vgd_kernel.features.deployments.control.machine_events import (
     NEVER_HEARD,
+    Busy,
     ClusterEvent,
     Drain,
     Effect,
@@ -62,6 +63,8 @@ from vgd_kernel.features.deployments.control.machine_events import (
     Place,
     Refused,
     Rejected,
+    Release,
+    Remind,
     Reported,
     Restart,
     Settled,
@@ -78,15 +81,16 @@ from vgd_kernel.features.deployments.control.seating import (
     why_missing,
     why_refused,
 )
+from vgd_kernel.features.deployments.control.suspects import MEMORY_S, Suspects, Verdict
 from vgd_kernel.features.deployments.copies import Copy, Item, deployment_of
-from vgd_kernel.features.deployments.planner import WORKERS_START, Seat, plan
+from vgd_kernel.features.deployments.planner import WORKERS_START, Ask, Seat, plan
 from vgd_kernel.model.faults import failures, summarize
 from vgd_kernel.model.placement import WhenAlone
 from vgd_kernel.services.cluster.card import WorkerCard
 
 LOSSES_ALLOWED = 5
-"""Workers that may die under a copy within `LOSSES_WITHIN_S`; then it is taken for the cause.
-systemd stops after 5 starts in 10 s by default."""
+"""A replica fails when it has ended so many workers within `LOSSES_WITHIN_S`, or within `MEMORY_S`
+if it takes other deployments down. systemd stops after 5 starts in 10 s by default."""
 
 LOSSES_WITHIN_S = 60.0
 
@@ -99,6 +103,7 @@ class PlacementMachine:
         workers: Workers with an open link, by address.
         draining: Addresses of those that are to be emptied.
         rejected: Workers that are there and cannot be used, by name.
+        busy: Why workers do not answer although they run, by address.
     """
 
     def __init__(self, *, own_workers: bool = False) -> None:
@@ -109,6 +114,8 @@ class PlacementMachine:
         self.draining: set[str] = set()
         self.rejected: dict[str, Rejected] = {}
         self._modules: dict[str, frozenset[str]] = {}
+        self.busy: dict[str, str] = {}
+        self._suspects = Suspects()
         self._settled = False
         self._pinning = Pinning()
 
@@ -155,7 +162,27 @@ class PlacementMachine:
             for item in self.items.values()
             if any(copy.seeks_place or copy.address in self.draining for copy in item.wanted())
         ]
-        return self._arrange(waiting) if waiting else []
+        # Isolated replicas come last, each deployment alone, and get the workers that stay empty.
+        isolated = {
+            item.name: [item]
+            for item in waiting
+            if any(self._suspects.group(copy.id) for copy in item.wanted())
+        }
+        batches = [item for item in waiting if item.name not in isolated], *isolated.values()
+        return [effect for items in batches if items for effect in self._arrange(items)]
+
+    def _with_isolation(self, ask: Ask) -> Ask:
+        """Keep a replica that waits for a worker of its own away from all other workers."""
+        if not self._suspects.is_waiting(ask.id):
+            return ask
+        group = self._suspects.group(ask.id)
+        shared = frozenset(
+            copy.address
+            for item in self.items.values()
+            for copy in item.wanted()
+            if item.name != deployment_of(ask.id) and self._suspects.group(copy.id) != group
+        )
+        return replace(ask, avoid=shared)
 
     def _arrange(self, items: list[Item], kind: DeployKind = "nodes") -> list[Effect]:
         """Give the copies of deployments the places and revisions that they are to have."""
@@ -165,7 +192,7 @@ class PlacementMachine:
             copy.id: copy.address for item in items for copy in item.wanted() if copy.address
         }
         asks, seats = (ask for item in items for ask in item.asks()), self._seats(items)
-        found = plan(asks, seats, present, more_come=self._own_workers)
+        found = plan(map(self._with_isolation, asks), seats, present, more_come=self._own_workers)
         effects: list[Effect] = []
         for item in items:
             for copy in item.wanted():
@@ -203,8 +230,10 @@ class PlacementMachine:
     def _seats(self, items: Iterable[Item]) -> list[Seat]:
         """Return the workers with what the copies of other deployments leave free."""
         asking = {item.name for item in items}
-        others = (item for item in self.items.values() if item.name not in asking)
-        return free_seats(self.workers, self._modules, self.draining, others)
+        others = [item for item in self.items.values() if item.name not in asking]
+        isolated = (c for item in others for c in item.wanted() if self._suspects.group(c.id))
+        last_resort = {*self.busy, *(copy.address for copy in isolated)}
+        return free_seats(self.workers, self._modules, self.draining, others, last_resort)
 
     def _start(
         self, item: Item, copy: Copy, address: str, kind: DeployKind = "nodes"
@@ -254,6 +283,7 @@ class PlacementMachine:
                 copies = item.copies.values() if item is not None else ()
                 for copy in copies:
                     self._pinning.forget(copy.id)
+                    self._suspects.forget(copy.id)
                 return [*self._stop(copies), *self._place_waiting()]
             case Settled(away, last):
                 self._settled = True
@@ -267,6 +297,14 @@ class PlacementMachine:
                 return self._place_waiting()
             case Lost():
                 return self._lose(event)
+            case Busy():
+                return self._note_busy(event)
+            case Release(group, clears):
+                if clears:
+                    self._suspects.clear(group)
+                elif wait_s := self._suspects.release(group):
+                    return [Remind(wait_s, event)]
+                return self._place_waiting()
             case Expired():
                 return self._expire(event)
             case Started():
@@ -310,7 +348,7 @@ class PlacementMachine:
             return [*effects, Show(item.name, "stopped"), *self._place_waiting()]
         for copy in item.wanted():
             if copy.ordered != item.revision or not copy.is_placed:
-                copy.losses.clear()
+                self._acquit(copy)
                 copy.refused = 0
             if not copy.is_placed and copy.phase != "missing":
                 copy.phase, copy.reason = "waiting", ""
@@ -329,6 +367,15 @@ class PlacementMachine:
         self.rejected.pop(card.name, None)
         self._modules[card.address] = event.modules
         self._pinning.meet(card)
+        self.busy.pop(card.address, None)
+        for id in self._suspects.explain(event.at_last_exit, event.now):
+            copy = self.copy(id)
+            if copy is not None and copy.phase in ("waiting", "missing"):
+                lost = Lost(card.address, "its process ended", event.now)
+                neighbors = [str(hosted["name"]) for hosted in event.hosted]
+                if self._charge(copy, card, lost, neighbors):
+                    item = self.items[deployment_of(id)]
+                    effects.append(Show(item.name, item.about(copy, copy.reason)))
         for hosted in event.hosted:
             effects += self._adopt(card, hosted)
         copies = [copy for item in self.items.values() for copy in item.wanted()]
@@ -384,24 +431,20 @@ class PlacementMachine:
         card = self.workers.pop(event.address, None)
         self.draining.discard(event.address)
         self._modules.pop(event.address, None)
+        self.busy.pop(event.address, None)
         if card is None:
             return []
-        effects: list[Effect] = []
-        for copy in list(self.copies_on(event.address)):
-            item = self.items[deployment_of(copy.id)]
+        copies = list(self.copies_on(event.address))
+        ids = [copy.id for copy in copies]
+        pinned = [c.id for c in copies if self._pinning.awaits_home(c, ended=event.ended)]
+        effects = list(self._pardon(event, ids))
+        verdict = self._suspects.judge(event, ids, may_split=not pinned)
+        for copy in copies:
+            item, is_pinned = self.items[deployment_of(copy.id)], copy.id in pinned
             copy.address, copy.phase, copy.reason = "", "waiting", ""
-            copy.losses = [t for t in copy.losses if t > event.now - LOSSES_WITHIN_S]
-            is_pinned = self._pinning.awaits_home(copy, ended=event.ended)
-            if event.ended or not is_pinned:  # a bad network is not the flow's fault
-                copy.losses.append(event.now)
+            copy.was_lost |= event.ended or not is_pinned
             note = f"the worker {card.name} is lost: {event.why}"
-            if len(copy.losses) >= LOSSES_ALLOWED:
-                copy.phase = "failed"
-                copy.reason = (
-                    f"{LOSSES_ALLOWED} workers were lost under it within {LOSSES_WITHIN_S:g} s "
-                    f"(last: {card.name}, {event.why}); expected a flow that does not end its "
-                    "process. Look at the worker's log, fix the flow and deploy it again."
-                )
+            if copy.id in verdict.charged and self._charge(copy, card, event, ids):
                 note = f"{note}. {copy.reason}"
             elif is_pinned:
                 copy.phase, copy.missed, copy.reason = "missing", ("", 0.0), why_pinned(card.name)
@@ -412,7 +455,50 @@ class PlacementMachine:
                     "it starts elsewhere as soon as it must have paused there"
                 )
             effects.append(Show(item.name, item.about(copy, note)))
-        return [*effects, *self._place_waiting()]
+        return [*self._reminders(verdict), *effects, *self._place_waiting()]
+
+    def _charge(self, copy: Copy, card: WorkerCard, lost: Lost, ids: Iterable[str]) -> bool:
+        """Count a lost worker, which ran ``ids``, against a replica; return whether that fails."""
+        copy.losses = [*(t for t in copy.losses if t > lost.now - LOSSES_WITHIN_S), lost.now]
+        neighbors = [id for id in ids if deployment_of(id) != deployment_of(copy.id)]
+        is_harmful = neighbors and lost.cause != "stopped"
+        if lost.cause == "stuck":
+            copy.reason = (
+                f"the worker {card.name} was stuck in it: {lost.why}. Run the slow node in a "
+                "process, or raise the limit, and deploy it again."
+            )
+        elif (count := self._suspects.charges(copy.id) if is_harmful else len(copy.losses)) >= (
+            LOSSES_ALLOWED
+        ):
+            copy.reason = (
+                f"{count} workers were lost under it (last: {card.name}, {lost.why}); expected a "
+                "flow that does not end its process. Look at the worker's log, fix the flow and "
+                "deploy it again."
+            )
+        else:
+            return False
+        copy.phase, copy.ends_workers = "failed", True
+        self._suspects.convict(copy.id, neighbors, lost.now)
+        return True
+
+    def _acquit(self, copy: Copy) -> None:
+        copy.losses.clear()
+        copy.was_lost = copy.ends_workers = False
+        self._suspects.forget(copy.id)
+
+    def _pardon(self, lost: Lost, ids: list[str]) -> Iterator[Effect]:
+        """Start the replicas again that may have failed for a neighbor's fault."""
+        for copy in map(self.copy, self._suspects.pardon(lost, ids)):
+            if copy is not None and copy.phase == "failed" and copy.ends_workers:
+                copy.phase, copy.reason, copy.losses, copy.ends_workers = "waiting", "", [], False
+                item = self.items[deployment_of(copy.id)]
+                note = "starting again: workers are lost without it too, so it may not be the cause"
+                yield Show(item.name, item.about(copy, note))
+
+    def _reminders(self, verdict: Verdict) -> Iterator[Effect]:
+        if verdict.group:
+            yield Remind(verdict.wait_s, Release(verdict.group))
+            yield Remind(MEMORY_S, Release(verdict.group, clears=True))
 
     def _miss(
         self, away: Mapping[str, WorkerCard], last: Mapping[str, WorkerCard]
@@ -428,12 +514,20 @@ class PlacementMachine:
                 copy.missed, copy.reason = ("", 0.0), why_pinned(card.name)
             elif id in away and self.when_alone(copy) != "anywhere":
                 copy.missed = card.address, NEVER_HEARD
-                copy.reason = why_missing(card.name, self.rejected)
+                copy.reason = self.busy.get(card.address) or why_missing(card.name, self.rejected)
             else:
                 continue
             copy.phase = "missing"
             item = self.items[deployment_of(id)]
             yield Show(item.name, item.about(copy, copy.reason))
+
+    def _note_busy(self, event: Busy) -> list[Effect]:
+        if self.busy.pop(event.address, "") == event.reason == "":
+            return []
+        if event.reason:
+            self.busy[event.address] = event.reason
+        names = dict.fromkeys(deployment_of(copy.id) for copy in self.copies_on(event.address))
+        return [Show(name, "") for name in names]
 
     def _expire(self, event: Expired) -> list[Effect]:
         for item in self.items.values():
@@ -493,7 +587,7 @@ class PlacementMachine:
         if copy is None or copy.phase not in ("running", "failed"):
             return []
         if copy.phase == "failed":
-            copy.losses.clear()
+            self._acquit(copy)
             copy.phase, copy.reason = "waiting", ""
             return self._place_waiting()
         item, address = self.items[deployment_of(copy.id)], event.address or copy.address

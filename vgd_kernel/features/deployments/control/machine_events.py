@@ -9,13 +9,16 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Literal
 
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.features.deployments.copies import Part
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.placement import WhenAlone
 from vgd_kernel.services.cluster.card import WorkerCard
+
+Cause = Literal["crash", "stuck", "stopped", "unknown"]
+"""A worker exited with an error; was blocked for too long; was killed or shut down; or unknown."""
 
 NEVER_HEARD = -math.inf
 """When a worker was lost that a server of before has used."""
@@ -85,11 +88,15 @@ class Joined:
         card: The worker.
         hosted: What runs there (see ``FlowHost.hosted``).
         modules: Python modules that are installed there.
+        at_last_exit: The replicas that were executing when its previous process ended.
+        now: Monotonic seconds.
     """
 
     card: WorkerCard
     hosted: tuple[Mapping[str, Any], ...] = ()
     modules: frozenset[str] = frozenset()
+    at_last_exit: frozenset[str] = frozenset()
+    now: float = 0.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,12 +121,39 @@ class Lost:
         why: In words.
         now: Monotonic seconds.
         ended: Its process is known to have ended; else it may only be out of reach.
+        cause: How it ended.
+        active: The replicas that were executing then; None if that is not known.
     """
 
     address: str
     why: str
     now: float
     ended: bool = True
+    cause: Cause = "unknown"
+    active: frozenset[str] | None = None
+
+    @property
+    def may_be_caused_by_a_flow(self) -> bool:
+        """False for a network fault, and for a worker that was killed while no flow executed."""
+        if self.cause == "stopped":  # the system also kills a process that runs out of memory
+            return self.active != frozenset()
+        return self.ended or self.cause == "stuck"
+
+
+@dataclass(frozen=True, slots=True)
+class Busy:
+    """A long call blocks a worker; ``reason`` says so, and is empty when the call has returned."""
+
+    address: str
+    reason: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Release:
+    """A group of isolated replicas has waited long enough; with ``clears``, it is not suspected."""
+
+    group: int
+    clears: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -210,6 +244,8 @@ ClusterEvent = (
     | Joined
     | Rejected
     | Lost
+    | Busy
+    | Release
     | Expired
     | Started
     | Reported
@@ -268,11 +304,21 @@ class Show:
     note: str
 
 
-Effect = Place | StartOn | FollowOn | StopOn | Show
+@dataclass(frozen=True, slots=True)
+class Remind:
+    """Hand an event to the machine after a delay."""
+
+    delay_s: float
+    event: ClusterEvent
+
+
+Effect = Place | StartOn | FollowOn | StopOn | Show | Remind
 
 
 __all__ = (
     "NEVER_HEARD",
+    "Busy",
+    "Cause",
     "ClusterEvent",
     "Drain",
     "Effect",
@@ -287,6 +333,8 @@ __all__ = (
     "Place",
     "Refused",
     "Rejected",
+    "Release",
+    "Remind",
     "Reported",
     "Restart",
     "Settled",

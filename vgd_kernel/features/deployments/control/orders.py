@@ -31,7 +31,7 @@ from vgd_kernel.features.deployments.store.deployments import DeploymentTable, R
 from vgd_kernel.features.deployments.type_names import named_for
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.shipping import ship
-from vgd_kernel.model.errors import VgdError, WorkerLostError
+from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.partitions import Crossing
 from vgd_kernel.model.registry import has_type
@@ -162,11 +162,9 @@ class Orders:
                 state_interval_s=self._contexts.state_interval_s,
                 stores=self._contexts.kept_stores(replicated=is_declared(revision.flow)),
             )
-        except WorkerLostError as error:
-            if order.address in self._controller.links:
-                self._controller.post(Refused(order.name, order.epoch, str(error)))
         except VgdError as error:
-            self._controller.post(Refused(order.name, order.epoch, str(error)))
+            if not link.is_lost:  # or the machine starts it again, as it may not be the cause
+                self._controller.post(Refused(order.name, order.epoch, str(error)))
         else:
             problems = (*answer["problems"], *(problem.to_json() for problem in outdated))
             faults = faults_of(with_faults(answer))

@@ -10,12 +10,15 @@ from vgd_kernel.features.deployments.copies import Copy, Item
 from vgd_kernel.features.deployments.planner import Seat
 from vgd_kernel.services.cluster.card import WorkerCard
 
+LAST_RESORT_LOAD = 1_000_000
+
 
 def free_seats(
     workers: Mapping[str, WorkerCard],
     modules: Mapping[str, frozenset[str]],
     draining: Collection[str],
     others: Iterable[Item],
+    last_resort: Collection[str] = (),
 ) -> list[Seat]:
     """Return the workers with what the copies of some deployments leave free.
 
@@ -24,8 +27,9 @@ def free_seats(
         modules: Python modules that are installed there, by address.
         draining: Addresses of those that are to be emptied.
         others: The deployments whose copies stay where they are.
+        last_resort: Addresses of those that get a replica only if no other worker fits.
     """
-    load: Counter[str] = Counter()
+    load = Counter(dict.fromkeys(last_resort, LAST_RESORT_LOAD))
     taken: defaultdict[tuple[str, str], float] = defaultdict(float)
     for item in others:
         for copy in item.copies.values():
@@ -68,6 +72,15 @@ def why_missing(worker: str, rejected: Mapping[str, Rejected]) -> str:
     )
 
 
+def why_busy(worker: str, active: Collection[str], limit_s: float) -> str:
+    """Return why the flows of a worker stand still; ``active`` are the replicas that execute."""
+    where = " in " + " or ".join(f'"{id}"' for id in sorted(active)) if active else ""
+    return (
+        f"the worker {worker} is busy with a long call{where}; its flows continue when the call "
+        f"returns, and it is ended after {limit_s:g} s. Run such a node in a process"
+    )
+
+
 def why_refused(copy: Copy, rejected: Mapping[str, Rejected]) -> str:
     """Return a sentence about a worker that would fit a copy and cannot be used; empty without."""
     labels = copy.part.placement.labels if copy.part else {}
@@ -75,4 +88,4 @@ def why_refused(copy: Copy, rejected: Mapping[str, Rejected]) -> str:
     return next((f". One that would fit is refused: {reason}" for reason in reasons), "")
 
 
-__all__ = ("free_seats", "may_stay", "why_missing", "why_refused")
+__all__ = ("free_seats", "may_stay", "why_busy", "why_missing", "why_refused")

@@ -79,7 +79,7 @@ class BaseDeployment(ExtendedRun):
         """Whether it works: ``state``, ``reason``, and the ``faults`` of single nodes.
 
         Unlike `state`, this is ``degraded`` while a node was left out or a source does not work,
-        and ``starting`` until every source has connected or failed.
+        ``starting`` until every source has connected or failed, and ``busy`` during a long call.
         """
         status = shown(self.status())
         return {key: status[key] for key in ("state", "reason", "faults")}

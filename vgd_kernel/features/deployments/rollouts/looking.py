@@ -68,7 +68,7 @@ def look_at(item: Item, course: Course, reading: Reading, passed_s: float) -> Lo
 def _trouble(copy: Copy, course: Course, revision: int) -> str:
     if copy.phase == "failed" or copy.refused == revision:
         return f"it cannot run: {copy.reason}".rstrip(".")
-    if course.sources and is_canary(copy.id) and (copy.losses or copy.phase == "missing"):
+    if course.sources and is_canary(copy.id) and (copy.was_lost or copy.phase == "missing"):
         return "the worker of the canary was lost"
     if len(copy.losses) >= LOSSES_IN_PLACE:
         return f"{len(copy.losses)} workers were lost under it"

@@ -13,6 +13,7 @@ import hmac
 import logging
 import time
 from collections.abc import Callable
+from contextlib import nullcontext
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -33,7 +34,7 @@ from vgd_kernel.features.serving.model import Predictions
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.network.tunnel import serve_tunnel
-from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.system.tasks import TaskSet, awake_timeout
 
 if TYPE_CHECKING:
     from vgd_kernel.services.mesh.config import MeshSettings
@@ -77,6 +78,7 @@ class Endpoint:
         self.card = card
         self.silent_since = time.monotonic()
         self.heard: tuple[str, float] | None = None  # the server that spoke last, and when
+        self.busy_limit_s: float | None = None  # as the server has set it
         self._host = host
         self._on_shutdown = on_shutdown
         self._on_scheduler = on_scheduler
@@ -109,9 +111,13 @@ class Endpoint:
 
     async def _mind_lease(self) -> None:
         """Let what must run once stand still while the lease is out."""
+        self._host.check_lease = self._check_lease
         while True:
             await asyncio.sleep(LEASE_CHECK_S)
-            self._host.hold(self._free, on=self._lease.is_out)
+            self._check_lease()
+
+    def _check_lease(self) -> None:
+        self._host.hold(self._free, on=self._lease.is_out)
 
     @property
     def connected(self) -> bool:
@@ -136,7 +142,7 @@ class Endpoint:
             server = f"{self._identity.watch(writer)[0].name} at {server}"
         channel = Channel(reader, writer)
         try:
-            async with asyncio.timeout(HELLO_LIMIT_S):
+            async with awake_timeout(HELLO_LIMIT_S):
                 hello = await channel.read()
         except TimeoutError:
             hello = None
@@ -157,6 +163,8 @@ class Endpoint:
             packages = await asyncio.to_thread(self._stock.versions)
             await self._host.meet_server()
             hello = {"card": self.card.to_json(), "hosted": self._host.hosted()}
+            activity = self._host.activity
+            hello |= {"activity": activity.descriptor, "at_last_exit": list(activity.at_last_exit)}
             channel.write({**hello, "modules": modules, "packages": packages})
             while (request := await channel.read()) is not None:
                 self.heard = server, time.monotonic()
@@ -215,6 +223,7 @@ class Endpoint:
             case "beat":
                 self._keeper = channel
                 self._leaders.hear(channel)
+                self.busy_limit_s = request.get("busy_limit_s")
                 return self._beat(request["since"], request["free"])
             case "leader":
                 term, schedulers = request["term"], request["schedulers"]
@@ -314,7 +323,7 @@ class Endpoint:
 
         async def send(frame: dict[str, Any]) -> None:
             try:
-                async with asyncio.timeout(STALL_LIMIT_S if self.card.home else None):
+                async with awake_timeout(STALL_LIMIT_S) if self.card.home else nullcontext():
                     await channel.send({**push, "state": frame})
             except TimeoutError:
                 channel.abort()

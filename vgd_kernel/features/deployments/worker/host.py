@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+import threading
+import time
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
@@ -14,9 +16,11 @@ from typing import Any
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.features.deployments.activity import Activity
 from vgd_kernel.features.deployments.folders import folder_on_worker
+from vgd_kernel.features.deployments.lease import LEASE_CHECK_S
 from vgd_kernel.features.deployments.origin import Origin
-from vgd_kernel.features.deployments.worker.home import Home
+from vgd_kernel.features.deployments.worker.home import Home, digest
 from vgd_kernel.features.deployments.worker.hosted import HostedFlow, Order
 from vgd_kernel.features.deployments.worker.hosted_http import WorkerHttp
 from vgd_kernel.model.confinement import TRUSTED, Policy
@@ -29,7 +33,7 @@ from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.wiring import STRUCTURAL_TYPES
 from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.services.wires import Exchange
-from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.system.tasks import TaskSet, awake_timeout
 
 STOP_LIMIT_S = 5.0
 """A run that takes longer to stop is left to itself; Node-RED waits 15 s for a node to close."""
@@ -52,6 +56,8 @@ class FlowHost:
     Attributes:
         exchange: Takes and sends messages of other workers, None without.
         http: The HTTP routes of its flows; None when its services have no HTTP server.
+        activity: Which flow each thread is executing.
+        check_lease: Calls `hold`; it is called before a flow continues after a long call.
     """
 
     def __init__(
@@ -77,6 +83,10 @@ class FlowHost:
         self.http = WorkerHttp(services[HttpServer]) if HttpServer in services else None
         self._environment = environment
         self._home = home
+        self.check_lease: Callable[[], None] = lambda: None
+        self._check_due_s = 0.0
+        self._thread = threading.get_ident()
+        self.activity = Activity("" if home is None else digest(str(home.folder)))
         self._saving = TaskSet("flow host")
         self._belated = TaskSet("belated flows")
         self._has_server = asyncio.Event()
@@ -106,10 +116,12 @@ class FlowHost:
             return
         orders = await asyncio.to_thread(self._home.orders)
         await self._import_types(entry for order in orders for entry in order.flow)
-        behind = [order for order in orders if self._home.flow(order.name).is_behind]
-        for order in behind:
+        # A flow that may have ended the last process must not keep a server from stopping it.
+        crashed = self.activity.at_last_exit
+        late = [o for o in orders if self._home.flow(o.name).is_behind or o.name in crashed]
+        for order in late:
             self._belated.spawn(self._resume_late(order))
-        await asyncio.gather(*(self._resume(order) for order in orders if order not in behind))
+        await asyncio.gather(*(self._resume(order) for order in orders if order not in late))
 
     async def meet_server(self) -> None:
         """Leave it to a server to start what has not started yet; `hosted` is final then."""
@@ -120,8 +132,10 @@ class FlowHost:
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(self._has_server.wait(), SERVER_FIRST_S)
             return
+        assert self._home is not None
+        is_behind = self._home.flow(order.name).is_behind
         await self._resume(order)
-        if (flow := self._flows.get(order.name)) is not None:
+        if is_behind and (flow := self._flows.get(order.name)) is not None:
             flow.warn(
                 "the disk was full before the reboot and no server answered, so the flow started "
                 "from older state than the server had, and that replaces the server's. Make room."
@@ -196,6 +210,7 @@ class FlowHost:
                 origin = Origin(deployed_s=origin.deployed_s)  # it may not leave the root folder
             folder = folder_on_worker(origin, Path.cwd(), is_local=order.is_local)
             folder.deployed_s = origin.deployed_s
+            folder.label, folder.mark = order.name, self._mark
             if running is not None and await self._taken(running, order, kind, folder):
                 await self._save(running)
                 return running
@@ -300,7 +315,7 @@ class FlowHost:
         if flow is None:
             return
         try:
-            async with asyncio.timeout(STOP_LIMIT_S):
+            async with awake_timeout(STOP_LIMIT_S):
                 await flow.stop()
         except TimeoutError:
             logger.warning("%s did not stop within %g s", name, STOP_LIMIT_S)
@@ -365,8 +380,16 @@ class FlowHost:
 
     def hold(self, free: Collection[str], *, on: bool) -> None:
         """Let all flows stand still, or go on, but for some that are free to go on in any case."""
+        self._check_due_s = time.monotonic() + 2 * LEASE_CHECK_S
         for name, flow in self._flows.items():
             flow.hold(on=on and name not in free and flow.order.when_alone == "once")
+
+    def _mark(self, replica: str) -> None:
+        self.activity.mark(replica)
+        # Queued messages come before timers, so the periodic check would be too late for them.
+        is_due = replica and time.monotonic() > self._check_due_s
+        if is_due and threading.get_ident() == self._thread:
+            self.check_lease()
 
     def counts(self) -> dict[str, dict[str, int]]:
         """Return how many messages each flow has handled, and how many wait."""
@@ -409,6 +432,7 @@ class FlowHost:
             self.http.close()
         if self.exchange is not None:
             await self.exchange.close()
+        self.activity.close()
 
 
 __all__ = ("STOP_LIMIT_S", "FlowHost")

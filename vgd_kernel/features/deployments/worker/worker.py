@@ -30,6 +30,7 @@ from vgd_kernel.features.deployments.worker.home import Home
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.reaching import Reach
 from vgd_kernel.features.deployments.worker.readings import worker_samples
+from vgd_kernel.features.deployments.worker.self_limit import exit_when_stuck
 from vgd_kernel.features.deployments.worker.worker_options import (
     WorkerOptions,
     name_of,
@@ -51,7 +52,7 @@ from vgd_kernel.services.wires import Exchange
 from vgd_kernel.services.wires.sockets import Authorize
 from vgd_kernel.services.wires.spill import own_folder
 from vgd_kernel.system.http import LOOPBACK
-from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
 
 if TYPE_CHECKING:
     pass
@@ -70,6 +71,7 @@ async def serve(
     *,
     stop: asyncio.Event | None = None,
     on_ready: Callable[[WorkerCard], None] | None = None,
+    busy_limit_s: float | None = None,
 ) -> None:
     """Be a worker until a signal, a server's word, ``stop``, or being orphaned ends it.
 
@@ -80,6 +82,8 @@ async def serve(
         environment: Environment variables that flows see.
         stop: Ends the worker when set; its own event, set by SIGTERM and SIGINT, when None.
         on_ready: Called with the worker's card when it listens.
+        busy_limit_s: If given, the process exits when its loop is blocked for so long, or for the
+            time that its server has set.
 
     Raises:
         PlatformError: An identity is needed and there is none, or its certificate is not valid or
@@ -109,6 +113,11 @@ async def serve(
     autonomy, tasks = Autonomy(host, membership, identity), TaskSet("worker")
     async with contextlib.AsyncExitStack() as stack:
         stack.push_async_callback(host.close)
+        if (own_limit_s := busy_limit_s) is not None:
+            limiting = exit_when_stuck(
+                lambda: (autonomy.endpoint and autonomy.endpoint.busy_limit_s) or own_limit_s
+            )
+            stack.push_async_callback(cancel_and_wait, asyncio.ensure_future(limiting))
         await host.resume()
         while True:
             async with _listening(options, host, stop.set, membership.move) as endpoint:

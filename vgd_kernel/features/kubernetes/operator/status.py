@@ -88,7 +88,8 @@ def _ready(seen: Observation) -> Condition:
         return Condition(False, "Failed", deployment["reason"])
     if deployment["rollout"]:
         return Condition(False, "RollingOut", deployment["rollout"]["text"])
-    if deployment["state"] == "running" and (condition := shown(deployment))["state"] != "running":
+    condition = shown(deployment)
+    if deployment["state"] == "running" and condition["state"] not in ("running", "busy"):
         return Condition(False, condition["state"].capitalize(), condition["reason"])
     workers = seen.workers or {"metadata": {}}
     pods = workers.get("status", {})

@@ -97,7 +97,7 @@ def _by_state(deployment: Mapping[str, Any]) -> list[Verdict]:
         return [("stopped", "")]
     if state == "running":
         return []
-    health = "degraded" if state in ("starting", "degraded") else "failing"
+    health = "degraded" if state in ("starting", "busy", "degraded") else "failing"
     return [(health, reason or f"It is {state}.")]
 
 

@@ -17,10 +17,14 @@ export function WorkerItem({ worker }: { readonly worker: Rest.Worker }): JSX.El
   return (
     <Item
       name={name}
-      state={draining ? 'draining' : 'ready'}
+      state={draining ? 'draining' : worker.busy ? 'busy' : 'ready'}
       figure={`${percentText(load)} · ${memoryText(memory_bytes)}`}
       about={<Labels labels={labels} />}
-      reason={draining && copies.length > 0 ? `${hosted(copies.length)} waiting to be moved.` : ''}
+      reason={
+        draining && copies.length > 0
+          ? `${hosted(copies.length)} waiting to be moved.`
+          : (worker.busy ?? '')
+      }
       testId={`worker-${name}`}
     >
       <Facts

@@ -44,7 +44,7 @@ function withCondition<Item extends Rest.Deployment | Rest.Partition>(
 
 /** Whether messages flow, if not through all nodes. */
 export function isRunning(state: DeploymentState): boolean {
-  return state === 'running' || state === 'degraded';
+  return state === 'running' || state === 'busy' || state === 'degraded';
 }
 
 /** The labels or resources of a worker, sorted by name. */

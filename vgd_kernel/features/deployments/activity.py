@@ -1,0 +1,124 @@
+"""Which flow each thread of a worker is executing, readable while it is blocked and after a crash.
+
+The worker writes the ids into shared memory, one slot per thread; slot 0 is the event loop's. A
+server on the same machine opens that memory through ``/proc`` and keeps it after the process ends.
+A worker with a data directory also finds the record of its previous process, and reports it to a
+server on any machine. This needs Linux; elsewhere the record is empty.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import itertools
+import mmap
+import os
+import sys
+import threading
+from pathlib import Path
+
+SLOT_BYTES = 256
+SLOTS = 128
+"""Further threads share slots, which at worst hides one of them."""
+
+_NAME = "vgd-activity"
+_SHARED_MEMORY = Path("/dev/shm")  # noqa: S108 - the file is created exclusively
+
+
+class Activity:
+    """The worker's side. Create it on the thread of the event loop.
+
+    Attributes:
+        descriptor: The file descriptor of the record; None where there is no record.
+        at_last_exit: The replicas that were executing when the previous process ended.
+    """
+
+    def __init__(self, key: str = "") -> None:
+        """Create the record; with a ``key``, the next process with that key finds it."""
+        self.descriptor: int | None = None
+        self.at_last_exit: frozenset[str] = frozenset()
+        self._path: Path | None = None
+        self._memory: mmap.mmap | bytearray = bytearray(SLOTS * SLOT_BYTES)
+        self._slots = itertools.cycle(range(SLOT_BYTES, SLOTS * SLOT_BYTES, SLOT_BYTES))
+        self._thread = threading.local()
+        self._thread.offset = 0
+        if sys.platform == "linux":
+            with contextlib.suppress(OSError):
+                self._share(self._replace_file(key) if key else os.memfd_create(_NAME))
+
+    def _replace_file(self, key: str) -> int:
+        path = _SHARED_MEMORY / f"{_NAME}-{os.getuid()}-{key}"
+        with contextlib.suppress(FileNotFoundError):
+            status = path.lstat()
+            if status.st_uid == os.getuid():
+                self.at_last_exit = _active(path.read_bytes())
+            path.unlink()  # a server may still read the old one
+        descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_EXCL, 0o600)
+        self._path = path
+        return descriptor
+
+    def _share(self, descriptor: int) -> None:
+        try:
+            os.write(descriptor, self._memory)  # allocates it: a write to a hole could crash
+            self._memory = mmap.mmap(descriptor, len(self._memory))
+        except (OSError, ValueError):
+            os.close(descriptor)
+        else:
+            self.descriptor = descriptor
+            os.register_at_fork(after_in_child=self._detach)
+
+    def _detach(self) -> None:
+        self._memory = bytearray(SLOTS * SLOT_BYTES)
+
+    def mark(self, replica: str) -> None:
+        """Record what this thread executes from now on; empty for no flow."""
+        try:
+            offset = self._thread.offset
+        except AttributeError:
+            offset = self._thread.offset = next(self._slots)
+        text = replica.encode(errors="replace")[: SLOT_BYTES - 1] + b"\0"
+        self._memory[offset : offset + len(text)] = text
+
+    def close(self) -> None:
+        """Remove the record."""
+        self._detach()
+        if self.descriptor is not None:
+            os.close(self.descriptor)
+            self.descriptor = None
+        if self._path is not None:
+            self._path.unlink(missing_ok=True)
+
+
+class ActivityReader:
+    """The side of a server on the worker's machine."""
+
+    def __init__(self, pid: int, descriptor: int | None) -> None:
+        """Open the record of a process, if that is possible."""
+        self._descriptor: int | None = None
+        if descriptor is not None:
+            path = Path(f"/proc/{pid:d}/fd/{descriptor:d}")
+            with contextlib.suppress(OSError):
+                if _NAME in path.readlink().name:
+                    self._descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK)
+
+    def read(self) -> frozenset[str] | None:
+        """Return the replicas that are executing, or were at the exit; None if that is unknown."""
+        if self._descriptor is not None:
+            with contextlib.suppress(OSError):
+                return _active(os.pread(self._descriptor, SLOTS * SLOT_BYTES, 0))
+        return None
+
+    def close(self) -> None:
+        """Release the record."""
+        if self._descriptor is not None:
+            os.close(self._descriptor)
+            self._descriptor = None
+
+
+def _active(record: bytes) -> frozenset[str]:
+    """Return the event loop's replica, or else those of other threads, which often only wait."""
+    slots = (record[at : at + SLOT_BYTES] for at in range(0, len(record), SLOT_BYTES))
+    ids = [slot.partition(b"\0")[0].decode(errors="replace") for slot in slots]
+    return frozenset(filter(None, ids[:1] if any(ids[:1]) else ids))
+
+
+__all__ = ("Activity", "ActivityReader")
