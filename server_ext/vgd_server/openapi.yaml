@@ -2670,7 +2670,7 @@ components:
         nodes: {type: integer}
         flow: {$ref: "#/components/schemas/Flow"}
     Remedy:
-      enum: [restart_node, restart_copy, move_copy, scale, raise_limit, pause_source, open_circuit, set_aside, roll_back, add_worker, restart_worker]
+      enum: [restart_node, restart_copy, move_copy, scale, raise_limit, pause_source, open_circuit, set_aside, roll_back, add_worker, restart_worker, reset_node]
     HealingAction:
       type: object
       required: [id, remedy, target, sentence, state, outcome, time, due, by, can_apply, can_undo]
@@ -2681,7 +2681,8 @@ components:
         target: {type: string}
         sentence: {type: string, description: What was done or would be and why.}
         state: {enum: [proposed, rehearsed, planned, cancelled, running, done, failed, undone]}
-        outcome: {enum: ["", helped, no_help, unknown]}
+        losses: {type: array, items: {type: string}, description: The data that it destroys. An action with any is never automatic.}
+        outcome: {enum: ["", helped, no_help, unknown], description: "`helped` needs evidence that the cause did not go away by itself."}
         time: {type: number}
         due: {type: [number, "null"], description: When a planned one is carried out.}
         by: {type: string, description: A user or `healing`.}

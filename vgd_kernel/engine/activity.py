@@ -127,6 +127,10 @@ class Activity:
             self.begun += 1
             self._working[task] = self.begun
 
+    def working_owners(self) -> set[Hashable]:
+        """Return the owners of the tasks that run, sources left out."""
+        return {self._tasks[task] for task in self._working}
+
     def working_since(self, begun: int) -> set[asyncio.Task[None]]:
         """Return the tasks that run and were begun after so many others."""
         newest = reversed(self._working.items())

@@ -164,6 +164,12 @@ class Contexts:
 
     # what changes of the flow do
 
+    def suspend(self, ids: Iterable[str]) -> None:
+        """Put what nodes hold into their states, where their next start finds it (`hold`)."""
+        for id in ids:
+            if id in self._held and (pieces := list(self._held.pop(id)())):
+                self.state(id)[HELD] = pieces
+
     def forget_node(self, id: str, container: str) -> None:
         """Drop the state of a node that ends, and its context when that is in memory alone.
 

@@ -62,6 +62,7 @@ class Change:
         touched: Ids of the nodes that may be other than before, in order of their start.
         listeners: Catch, status, complete or link in nodes may be among them.
         closing: See `Differences`.
+        keeps_data: The stopped nodes start again with their contexts, states and held messages.
     """
 
     plan: Plan
@@ -69,6 +70,7 @@ class Change:
     touched: Collection[str]
     listeners: bool
     closing: Mapping[str, int] = field(default_factory=dict)
+    keeps_data: bool = False
 
 
 def plan_change(
@@ -155,6 +157,8 @@ async def deploy(world: World, change: Change, starter: Starter, scheduler: Sche
     stopped = change.stopped
     in_order = stopped if len(stopped) < 2 else [id for id in nodes if id in stopped]
     stopping = [nodes[id] for id in in_order]
+    if change.keeps_data:
+        world.contexts.suspend(stopped)
     if stopping:
         await starter.stop(_as_they_close(world.plan, change.closing, stopping))
     was_heard, was_free = world.reports.routing.completes.keys(), world.order.free
@@ -195,7 +199,8 @@ def _take(world: World, change: Change, scheduler: Scheduler) -> list[str]:
     wired_anew = {id for id in change.touched if _is_wired_anew(id, world.plan, plan)}
     for id in change.stopped:
         container = world.plan.flow.containers.get(nodes[id].plan.container)
-        world.contexts.forget_node(id, nodes[id].plan.container)
+        if not change.keeps_data:
+            world.contexts.forget_node(id, nodes[id].plan.container)
         if (container and container.parent is not None) or id not in plan.nodes:
             world.reports.forget_status(nodes[id])
     before = dict(nodes) if gone else nodes

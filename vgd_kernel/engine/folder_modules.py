@@ -71,6 +71,10 @@ class FolderModules:
                 if any(_stamp_of(folders[0] / (name.partition(".")[0] + s)) for s in ("", ".py")):
                     self._publish(name)
 
+    def loaded(self) -> list[str]:
+        """Return the names of the modules that were imported."""
+        return sorted(self._modules)
+
     def has(self, name: str) -> bool:
         """Tell whether a module, or its top-level package, comes from the flow's folder."""
         top = name.partition(".")[0]

@@ -53,6 +53,9 @@ class Keeper(Protocol):
     async def flush_state(self, node: str, names: Iterable[str]) -> None:
         """Keep some values of a node's state now."""
 
+    async def unsaved(self) -> list[Key]:
+        """Return the values that would not outlive the run."""
+
     async def end(self) -> None:
         """Keep what changed last; called when the run has stopped."""
 
@@ -203,6 +206,17 @@ class Ledger:
             where = f"the state of {key[1]}" if key[0] == STATES else f"the context {key[1]}"
             what = "what it holds" if key[2] == HELD else repr(key[2])
             self._say(f"{what} in {where} is not kept: {why}")
+
+    def unsaved(self) -> list[Key]:
+        """Return the values that could not be kept at the last look, and the volatile ones."""
+        refused = [key for key in self._told if key not in self._digests or key[2] == HELD]
+        return refused + [
+            (name, scope, key)
+            for name, store in self._contexts.stores.items()
+            if store.backend is None and store not in self._stores
+            for scope, values in store.values.items()
+            for key in values
+        ]
 
     def undo(self, keys: Iterable[Key]) -> None:
         """Take changes back that could not be kept; the next look finds them again."""

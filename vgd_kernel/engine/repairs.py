@@ -34,8 +34,10 @@ class Repairs:
         """Hand every error that is about a message to a function."""
         self._world.reports.on_error = call
 
-    async def restart(self, id: str) -> None:
-        """Stop a node and start it anew, as a deployment does; what is queued for it stays.
+    async def restart(self, id: str, *, reset: bool = False) -> None:
+        """Stop a node and start it again, with its context, its state and the messages it holds.
+
+        With ``reset`` it starts without them.
 
         Raises:
             UnknownNodeError: No such node runs.
@@ -49,19 +51,35 @@ class Repairs:
                     f'"{id}" is a config node or a subflow; expected a node that handles messages. '
                     "Restart the copy instead."
                 )
-            self._contexts_before[id] = self._world.contexts.read(scope)
-            change = Change(self._world.plan, frozenset({id}), (id,), listeners=False)
+            if reset:
+                self._contexts_before[id] = self._world.contexts.read(scope)
+            change = Change(
+                self._world.plan, frozenset({id}), (id,), listeners=False, keeps_data=not reset
+            )
             await deploy(self._world, change, self._starter, self._scheduler)
 
     def restore(self, id: str) -> None:
-        """Give a node back the context that it had before its last `restart`.
+        """Give a node back the context that it had before its last reset.
 
         Raises:
             UnknownNodeError: No such node runs.
+            FlowError: That would overwrite values that the node has set since.
         """
         scope, contexts = self._scope(id), self._world.contexts
+        before = self._contexts_before.get(id, {})
+        if newer := sorted(before.keys() & contexts.read(scope).keys()):
+            values = ", ".join(f"{key} was {before[key]!r:.60}" for key in newer[:5])
+            raise FlowError(
+                "The node has set new values since the reset, and undoing it would overwrite "
+                f"them. Correct its context yourself: {values}."
+            )
         for key, value in self._contexts_before.pop(id, {}).items():
             contexts.write(scope, key, value)
+
+    def in_progress(self) -> set[str]:
+        """Return the ids of the nodes whose handlers are waiting for something."""
+        owners = self._world.activity.working_owners()
+        return {id for id, node in self._world.nodes.items() if node in owners}
 
     def _scope(self, id: str) -> str:
         node = self._world.nodes.get(id)

@@ -1,11 +1,15 @@
 """The pure parts of healing joined, for playing rounds of 5 s."""
 
+from dataclasses import replace
+
 from vgd_kernel.features.healing.analysis import Analysis
+from vgd_kernel.features.healing.losses import Facts, assessed
 from vgd_kernel.features.healing.machine import CarryOut, Changed, Finished, Healer, Round
 from vgd_kernel.features.healing.predicting import Outlook, add_predictions
 from vgd_kernel.features.healing.readings import (
     CopyReading,
     FlowReading,
+    LastFailure,
     NodeReading,
     Observation,
     TabReading,
@@ -14,9 +18,10 @@ from vgd_kernel.features.healing.readings import (
 from vgd_kernel.features.healing.settings import HealingSettings
 
 
-def flow(name="plant", failing=0.0, *, messages=100, revision=1, copy=None, **fields):
+def flow(name="plant", failing=0.0, *, messages=100, revision=1, copy=None, cause="node", **fields):
     """A flow of one copy with the node "parse", which fails on a share of its messages."""
-    nodes = {"n": NodeReading("parse", messages, failing * messages, "ValueError: x")}
+    last = LastFailure(0.0, 5 / messages, cause) if failing else None
+    nodes = {"n": NodeReading("parse", messages, failing * messages, "ValueError: x", last)}
     usual = {"worker": "a", "nodes": nodes, "fullness": 0.0, "tabs": [TabReading("t", "Main", 100)]}
     return FlowReading(name, revision, [CopyReading(name, **usual | (copy or {}))], **fields)
 
@@ -30,6 +35,7 @@ class Loop:
         self.workers = {name: WorkerReading(name, 0.1, is_own=True) for name in "abc"}
         self.outlook = Outlook()
         self.time = 1_800_000_000.0
+        self.facts = Facts()
         self.done, self.log = [], []
 
     def play(self, rounds, *flows):
@@ -40,6 +46,11 @@ class Loop:
             seen = Observation({each.name: each for each in flows}, self.workers)
             findings = self.analysis.look(seen, 5.0)
             add_predictions(findings, self.outlook, seen)
+            for key, failure in findings.failures.items():
+                findings.failures[key] = replace(failure, time=self.time)
+            for key, symptom in findings.symptoms.items():
+                steps = tuple(assessed(step, self.facts) for step in symptom.steps)
+                findings.symptoms[key] = replace(symptom, steps=steps)
             self.tell(Round(findings, self.time, 5.0))
         return [action.step.remedy for action in self.done[before:]]
 

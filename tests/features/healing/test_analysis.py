@@ -3,7 +3,9 @@
 import pytest
 from rounds import Loop, flow, working
 
+from vgd_kernel.features.healing.causes import cause_of
 from vgd_kernel.features.healing.readings import CircuitReading, WorkerReading
+from vgd_kernel.model.errors import MessageError, ThrownError
 
 
 @pytest.mark.parametrize("share", [0.1, 0.5, 1.0])
@@ -26,10 +28,54 @@ def test_short_bursts_of_errors_are_no_symptom():
 def test_a_node_that_fails_on_only_some_messages_is_not_restarted_unasked():
     loop = working()
     assert loop.play(20, flow(failing=0.4)) == []
-    assert loop.states() == {"restart_node": "proposed", "restart_copy": "proposed"}
+    assert loop.states() == dict.fromkeys(
+        ("restart_node", "restart_copy", "reset_node"), "proposed"
+    )
     assert loop.incident.sentence == (
         'The node "parse" fails on 40 % of its messages (ValueError: x), up from 0 %.'
     )
+
+
+def test_bad_input_is_not_a_sick_node():
+    loop = working()
+    loop.healer.rules["*", "*"] = "allow"
+    assert loop.play(20, flow(failing=1.0, cause="input", last_good=1)) == []
+    assert loop.states() == {}
+    assert loop.incident.sentence.endswith("the error points to bad input, not to the node.")
+    assert "check what sends it" in loop.incident.needs_person
+
+
+def test_a_node_is_not_restarted_unasked_for_an_error_that_input_may_have_caused():
+    loop = working()
+    assert loop.play(20, flow(failing=1.0, cause="unknown")) == []
+    assert loop.states()["restart_node"] == "proposed"
+
+
+@pytest.mark.parametrize(
+    ("error", "cause"),
+    [
+        (ThrownError("Cannot read properties of undefined", kind="TypeError"), "input"),
+        ("TypeError: Cannot read properties of undefined (reading 'kwh')", "input"),
+        (KeyError("connection closed"), "input"),
+        (ZeroDivisionError("division by zero"), "input"),
+        (FileNotFoundError(2, "No such file or directory"), "input"),
+        (MessageError("the payload is not a table"), "input"),
+        (ThrownError("the sensor is offline"), "unknown"),
+        (RuntimeError("no reading"), "unknown"),
+        (ValueError("I/O operation on closed file."), "node"),
+        (OSError(24, "Too many open files"), "node"),
+        ("InterfaceError: connection already closed", "node"),
+    ],
+)
+def test_an_error_points_to_the_input_or_to_the_node(error, cause):
+    assert cause_of(error) == cause
+
+
+@pytest.mark.parametrize("began", ["before the deployment", "after it"])
+def test_bad_input_around_a_deployment_is_not_blamed_on_the_revision(began):
+    loop = working()
+    loop.play(1, flow(failing=1.0, cause="input") if "before" in began else flow(revision=2))
+    assert loop.play(9, flow(failing=1.0, cause="input", revision=2, last_good=1)) == []
 
 
 def test_a_revision_that_fails_where_the_one_before_worked_is_rolled_back_within_15_s():
@@ -60,18 +106,15 @@ def test_a_revision_that_ends_its_workers_is_rolled_back_and_not_tried_again(end
 
 
 @pytest.mark.parametrize(
-    ("calls_a_round", "has_answered", "done"),
-    [(50, True, ["open_circuit"]), (1, True, []), (50, False, [])],
-    ids=["hammered", "polled", "never there"],
+    ("has_answered", "proposed"), [(True, ["open_circuit", "pause_source"]), (False, [])]
 )
-def test_a_circuit_is_opened_only_to_a_service_that_worked_and_is_hammered(
-    calls_a_round, has_answered, done
-):
+def test_opening_a_circuit_is_proposed_only_for_a_service_that_worked(has_answered, proposed):
     loop = working()
     for number in range(1, 40):
-        circuit = CircuitReading("n", "http://erp", number * calls_a_round, 0, has_answered)
+        circuit = CircuitReading("n", "http://erp", number * 50, 0, has_answered)
         loop.play(1, flow(failing=float(has_answered), copy={"circuits": [circuit]}))
-    assert [action.step.remedy for action in loop.done] == done
+    actions = [action for each in loop.healer.incidents.values() for action in each.actions]
+    assert ([action.step.remedy for action in actions], loop.done) == (proposed, [])
 
 
 @pytest.mark.parametrize(("replicas", "done"), [(1, []), (2, ["scale"])])

@@ -18,7 +18,8 @@ def test_failures_that_are_no_exception_are_counted_and_not_held():
     for _ in range(50):
         failures.hear("n", "n", "no", {"payload": 1}, False)
     assert held(failures, received=100) == []
-    assert failures.report({})["errors"] == {"n": {"all": 50, "uncaught": 50, "text": "no"}}
+    errors = failures.report({})["errors"]["n"]
+    assert (errors["all"], errors["uncaught"], errors["text"]) == (50, 50, "no")
 
 
 def test_a_node_that_has_recovered_has_its_rare_failures_held_again():

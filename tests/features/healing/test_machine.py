@@ -9,7 +9,7 @@ from vgd_kernel.features.healing.forecasts import Forecast, Trend
 from vgd_kernel.features.healing.incidents import Incident
 from vgd_kernel.features.healing.machine import Apply, Undone
 from vgd_kernel.features.healing.predicting import Outlook
-from vgd_kernel.features.healing.readings import WorkerReading
+from vgd_kernel.features.healing.readings import CircuitReading, WorkerReading
 
 STUCK, WELL = flow(failing=1.0), flow()
 HOUR = 720
@@ -25,6 +25,51 @@ def test_a_stuck_node_is_restarted_and_the_log_says_why_in_one_sentence():
     loop.play(3, WELL)
     assert loop.states() == {"restart_node": "helped"}
     assert loop.incident.closed == loop.time
+
+
+def test_errors_that_outlast_a_restart_and_then_end_were_not_helped_by_it():
+    loop = working()
+    loop.play(5, STUCK)
+    loop.play(3, WELL)
+    assert loop.states() == {"restart_node": "no_help"}
+    assert loop.done[0].sentence.endswith("the errors ended by themselves later.")
+
+
+def test_a_remedy_that_is_approved_after_the_errors_ended_gets_no_credit():
+    loop = working()
+    loop.play(3, flow(failing=1.0, cause="unknown"))
+    loop.play(1, WELL)
+    loop.tell(Apply(loop.incident.actions[0].id, "ada", loop.time))
+    loop.play(3, WELL)
+    assert loop.states()["restart_node"] == "unknown"
+
+
+@pytest.mark.parametrize(("messages", "outcome"), [(150, "helped"), (20, "unknown")])
+def test_scaling_helped_only_if_the_load_stayed(messages, outcome):
+    loop = Loop()
+    assert loop.play(8, flow(copy={"fullness": 1.0, "replicas": 2})) == ["scale"]
+    loop.play(3, flow(messages=messages, copy={"replicas": 3}))
+    assert loop.states()["scale"] == outcome
+
+
+def test_an_open_circuit_gets_no_credit_for_a_service_that_came_back():
+    loop = working()
+    loop.play(3, flow(copy={"circuits": [CircuitReading("n", "http://erp", 50, 0, True)]}))
+    loop.tell(Apply(loop.incident.actions[0].id, "ada", loop.time))
+    loop.play(3, WELL)
+    assert loop.states()["open_circuit"] == "unknown"
+    assert "the problem ended by itself" in loop.done[0].sentence
+
+
+def test_an_incident_that_an_earlier_version_stored_opens():
+    step = {"remedy": "restart_node", "target": "n", "phrase": 'the node "parse"',
+            "args": {"copy": "plant"}, "is_safe": True, "change": [], "delay_s": 0.0}  # fmt: skip
+    action = {"id": "1.1", "step": step, "reason": "it fails", "state": "proposed", "time": 1.0,
+              "by": "healing", "outcome": "", "due": None, "remark": "", "undo": {}}  # fmt: skip
+    row = {"id": 1, "key": [["plant", ""], "errors", "n"], "clause": "it fails", "opened": 1.0,
+           "closed": None, "needs_person": "", "actions": [action]}  # fmt: skip
+    (shown,) = Incident.from_row(row).to_json()["actions"]
+    assert shown["sentence"] == 'Proposed to restart the node "parse" because it fails.'
 
 
 def test_the_incidents_of_a_removed_flow_end_with_it():

@@ -1,18 +1,12 @@
 """Every remedy carried out and taken back, on workers that run in this process."""
 
 import asyncio
-from contextlib import AsyncExitStack
 
 import pytest
-import pytest_asyncio
-from servers import settings_of
 from waiting import until
 
-from vgd_kernel.app import Platform, runtime_services
 from vgd_kernel.features.deployments.errors import DeploymentStateError
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
 from vgd_kernel.features.healing.monitor import ask_copy
-from vgd_kernel.model import installed
 from vgd_kernel.model.errors import FlowError
 
 pytestmark = pytest.mark.asyncio
@@ -36,125 +30,18 @@ def flow(code=PARSE, tab=None, node=None):
     ]
 
 
-class OwnWorkers:
-    """A cluster whose workers are flow hosts in this process."""
-
-    scheduler = dashboard = problem = ""
-
-    def __init__(self):
-        self.orders, self.stacks = asyncio.Queue(), {}
-        self.grow()
-        self.grow()
-
-    async def run(self, on_cards):
-        while True:
-            if name := await self.orders.get():
-                await self.stacks[name].aclose()
-                continue
-            name, stack = f"w{len(self.stacks) + 1}", AsyncExitStack()
-            options = WorkerOptions("", name=name, host="127.0.0.1", embedded=True)
-            hosting = host_flows(
-                options, installed(), runtime_services(), {}, on_shutdown=print, on_scheduler=print
-            )
-            self.stacks[name] = stack
-            on_cards([(await stack.enter_async_context(hosting)).card])
-
-    def grow(self):
-        self.orders.put_nowait("")
-
-    def end(self, card):
-        self.orders.put_nowait(card.name)
-
-    def lost(self, card):
-        pass
-
-    async def close(self):
-        for stack in self.stacks.values():
-            await stack.aclose()
-
-
-class Plant:
-    """A platform with the deployment "plant", whose rounds are 5 s long and come when called."""
-
-    def __init__(self, folder):
-        self.folder, self.now_s = folder, 0.0
-
-    async def start(self):
-        settings = settings_of(
-            self.folder, telemetry={"metrics_interval_s": 300}, healing={"healing": "on"}
-        )
-        self.platform = Platform(settings, self.folder, cluster=OwnWorkers())
-        self.platform.collector._monotonic = lambda: self.now_s
-        await self.platform.start()
-        self.service, self.healing = self.platform.deployments, self.platform.healing
-        await until(lambda: len(self.service.workers()["workers"]) == 2)
-
-    async def deploy(self, entries):
-        await self.runs((await self.service.put("plant", entries))["revision"])
-
-    async def runs(self, revision):
-        await until(lambda: (self.state["state"], self.state["running"]) == ("running", revision))
-
-    @property
-    def state(self):
-        return self.service.describe("plant")
-
-    async def play(self, rounds, payloads):
-        for _ in range(rounds):
-            for payload in payloads:
-                await self.service.send("plant", "n", {"payload": payload})
-            await self.handled()
-            self.now_s += 5
-            await self.platform.collector.collect()
-            await until(lambda: all(a["state"] != "running" for a in self.actions()))
-
-    async def handled(self):
-        while await self.waiting():
-            await asyncio.sleep(0.005)
-
-    async def waiting(self):
-        samples = await self.platform.collector.samples()
-        return sum(sample.value for sample in samples if sample.name == "vgd_flow_queued")
-
-    def actions(self, remedy=""):
-        incidents = self.healing.overview()["incidents"]
-        return [a for i in incidents for a in i["actions"] if remedy in ("", a["remedy"])]
-
-    async def do(self, remedy, target=""):
-        action = await self.healing.request("plant", remedy, target, by="ada")
-        assert action["state"] == "done", action["sentence"]
-        return action
-
-    async def undo(self, action):
-        assert (await self.healing.undo(action["id"], by="ada"))["state"] == "undone"
-
-    def outputs(self):
-        return [r.body["msg"]["payload"] for r in self.service.journal("plant").read("debug")]
-
-    def log(self):
-        return "\n".join(
-            record.body["text"] for record in self.service.journal("plant").read("log")
-        )
-
-
-@pytest_asyncio.fixture
-async def plant(tmp_path):
-    plant = Plant(tmp_path)
-    await plant.start()
-    yield plant
-    await plant.platform.stop()
-
-
-async def test_the_loop_restarts_a_jammed_node_and_the_next_server_knows_it(plant):
+async def test_a_jammed_node_is_reset_on_approval_and_the_next_server_knows_it(plant):
     await plant.deploy(flow())
     await plant.play(7, [1] * 6)
     await plant.play(3, ["jam"] * 6)
-    (action,) = plant.actions("restart_node")
+    (proposal,) = plant.actions("reset_node")
+    assert proposal["sentence"].endswith('This would lose the context of "parse" (jammed).')
+    action = await plant.healing.apply(proposal["id"], by="ada")
     assert action["sentence"] in plant.log()
     assert plant.state["healing"]["sentence"] == action["sentence"]
     await plant.play(3, [2] * 6)
     await until(lambda: plant.outputs().count(5) == 18)
-    assert plant.actions("restart_node")[0]["outcome"] == "helped"
+    assert plant.actions("reset_node")[0]["outcome"] == "helped"
 
     await plant.undo(action)  # the node remembers again that it is jammed
     await plant.service.send("plant", "n", {"payload": 1})
@@ -206,7 +93,7 @@ async def test_errors_that_a_catch_node_takes_are_the_flows_own_business(plant):
     assert plant.healing.overview()["incidents"] == []
 
 
-async def test_the_loop_opens_the_circuit_to_a_service_that_has_gone(plant):
+async def test_the_circuit_to_a_service_that_has_gone_is_opened_on_approval(plant):
     calls = []
 
     async def answer(reader, writer):
@@ -221,7 +108,8 @@ async def test_the_loop_opens_the_circuit_to_a_service_that_has_gone(plant):
         await plant.deploy(flow(node={"type": "http request", "url": f"{origin}/x?key=1"}))
         await plant.play(1, [1])
         await plant.play(3, [1] * 20)
-        (action,) = plant.actions("open_circuit")
+        (proposal,) = plant.actions("open_circuit")
+        action = await plant.healing.apply(proposal["id"], by="ada")
         assert (action["state"], action["target"]) == ("done", origin)
         is_back, count = True, len(calls)
         await plant.play(1, [1])

@@ -47,6 +47,7 @@ FEATURE = Feature(
         "notebook.portable",
         "rollouts.model",
         "service",
+        "store.state",
     ),
     public=("notebook.deployment:Deployment", "notebook.deployment:deployments"),
 )

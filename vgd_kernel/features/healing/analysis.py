@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from vgd_kernel.features.healing import steps
 from vgd_kernel.features.healing.error_rates import ErrorRates, Failing
 from vgd_kernel.features.healing.incidents import Key, Kind, Step, Subject, Symptom
-from vgd_kernel.features.healing.readings import CopyReading, FlowReading, Observation
+from vgd_kernel.features.healing.readings import CopyReading, FlowReading, LastFailure, Observation
 
 ROUNDS = 3
 
@@ -40,11 +40,15 @@ class Findings:
         symptoms: What is wrong.
         unmeasured: Symptoms and whole subjects of which it has shown nothing.
         flows: The deployments that are to run.
+        traffic: Messages per second in the nodes of each deployment.
+        failures: The last one of each node that failed in this round, by deployment and node.
     """
 
     symptoms: dict[Key, Symptom] = field(default_factory=dict)
     unmeasured: set[Key | Subject] = field(default_factory=set)
     flows: frozenset[str] = frozenset()
+    traffic: dict[str, float] = field(default_factory=dict)
+    failures: dict[tuple[str, str], LastFailure] = field(default_factory=dict)
 
 
 @dataclass(slots=True)
@@ -55,7 +59,6 @@ class _Memory:
     errors: ErrorRates = field(default_factory=ErrorRates)
     usual_p99_s: float = 0.0
     timed_s: float = 0.0
-    failed_calls: dict[tuple[str, str, str], int] = field(default_factory=dict)
 
 
 class Analysis:
@@ -97,14 +100,13 @@ class Analysis:
         if memory.revision != flow.revision:
             memory.revision = flow.revision
             memory.errors.begin_revision()
-        failed_calls, memory.failed_calls = memory.failed_calls, {}
         for copy in flow.copies:
             if copy.has_failed:
                 yield _failed(flow, copy)
             if copy.nodes is None:
                 self._findings.unmeasured.add(Subject(flow.name))
                 continue
-            yield from self._connections(flow, copy, memory, failed_calls)
+            yield from self._connections(flow, copy)
             yield from self._errors(flow, copy, memory.errors)
             yield from self._backlog(flow, copy, seen)
             yield from self._slow(flow, copy, seen, memory)
@@ -118,7 +120,14 @@ class Analysis:
         callers = {circuit.node for circuit in copy.circuits if circuit.failures or circuit.is_open}
         # a config node's connection fails in the nodes that use it, whichever these are
         is_shared = any(node not in (copy.nodes or {}) or _is_idle(copy, node) for node in callers)
+        traffic, failures = self._findings.traffic, self._findings.failures
         for id, node in (copy.nodes or {}).items():
+            traffic[flow.name] = traffic.get(flow.name, 0.0) + node.messages / max(
+                self._elapsed_s, 1e-9
+            )
+            if node.last is not None:
+                known = failures.get((flow.name, id), node.last)
+                failures[flow.name, id] = max(known, node.last, key=lambda each: each.time)
             if not node.messages:
                 self._findings.unmeasured |= {_key(flow, k, id) for k in ("errors", "regression")}
                 continue
@@ -128,25 +137,15 @@ class Analysis:
             elif failing is not None and id not in callers and not is_shared:
                 yield _stuck(flow, copy, id, failing)
 
-    def _connections(
-        self,
-        flow: FlowReading,
-        copy: CopyReading,
-        memory: _Memory,
-        before: dict[tuple[str, str, str], int],
-    ) -> Iterator[Symptom]:
+    def _connections(self, flow: FlowReading, copy: CopyReading) -> Iterator[Symptom]:
         for circuit in copy.circuits:
-            place = (copy.id, circuit.node, circuit.target)
-            memory.failed_calls[place] = circuit.failures
             is_piling = circuit.failures >= FAILED_CALLS / 4 and circuit.waiting >= PILED_CALLS
             if not (circuit.is_open or is_piling or circuit.failures >= FAILED_CALLS):
                 continue
             key = _key(flow, "connection", circuit.target)
             if not circuit.has_answered or not self._lasts(key, 0.0):
                 continue
-            # who asks now and then whether a host is up needs the real error, and harms nobody
-            is_hammered = circuit.failures - before.get(place, circuit.failures) >= self._elapsed_s
-            opening = steps.open_circuit(copy, circuit, is_safe=is_piling or is_hammered)
+            opening = steps.open_circuit(copy, circuit)
             yield Symptom(
                 key,
                 f"{circuit.target} has not answered {circuit.failures:,} calls in a row",
@@ -250,13 +249,20 @@ def _regression(flow: FlowReading, copy: CopyReading, node: str, failing: Failin
 
 
 def _stuck(flow: FlowReading, copy: CopyReading, node: str, failing: Failing) -> Symptom:
-    """While some messages pass, the fault is more likely theirs than the node's."""
+    """A node counts as sick only when it fails on every message, and on a broken resource."""
+    assert copy.nodes is not None, "only measured nodes fail"
+    key, cause = _key(flow, "errors", node), copy.nodes[node].cause
+    if cause == "input":
+        clause = f"{_fails(copy, node, failing)}; the error points to bad input, not to the node"
+        return Symptom(key, clause, advice="no remedy fixes bad input; check what sends it")
+    is_sick = failing.is_total and cause == "node"
     return Symptom(
-        _key(flow, "errors", node),
+        key,
         _fails(copy, node, failing),
         steps.those_that_apply(
-            steps.restart_node(copy, node, is_safe=failing.is_total),
-            steps.restart_copy(copy, is_safe=failing.is_total),
+            steps.restart_node(copy, node, is_safe=is_sick),
+            steps.restart_copy(copy, is_safe=is_sick),
+            steps.reset_node(copy, node),
             steps.roll_back(flow),
         ),
     )

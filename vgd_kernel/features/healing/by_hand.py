@@ -12,6 +12,7 @@ from vgd_kernel.model.errors import FlowError
 
 _NEEDS = {
     "restart_node": "a node that runs",
+    "reset_node": "a node that runs",
     "move_copy": "a running copy and another worker",
     "raise_limit": "a running tab whose limit is below 1,000,000",
     "pause_source": "a running tab whose queue policy is to wait",
@@ -53,9 +54,10 @@ def _options(
     """Yield the steps of a remedy in one copy, each with the name of its target."""
     worker = seen.workers.get(copy.worker)
     match remedy:
-        case "restart_node":
+        case "restart_node" | "reset_node":
+            restart = steps.restart_node if remedy == "restart_node" else steps.reset_node
             for id, node in (copy.nodes or {}).items():
-                yield steps.restart_node(copy, id), node.label
+                yield restart(copy, id), node.label
         case "raise_limit" | "pause_source":
             make = steps.raise_limit if remedy == "raise_limit" else steps.pause_source
             yield from ((make(copy, tab.id), tab.label) for tab in copy.tabs)

@@ -23,6 +23,9 @@ WORKS = 0.05
 FAILS = 0.2
 """Share of failures in a round that makes a working node suspect."""
 
+PROOF_MESSAGES = 10
+"""A revision whose node has handled so many is not blamed for what fails later."""
+
 STREAK_FAILURES, STREAK_ROUNDS = 10, 3
 """A suspicion becomes a symptom after both."""
 
@@ -61,7 +64,7 @@ class Failing:
         share: Of its messages since then, those that failed.
         share_before: The same while it worked.
         is_total: It has failed on every message of the last rounds.
-        is_since_revision: It has never worked in this revision.
+        is_since_revision: It has never worked in this revision, and did until the one before ended.
     """
 
     share: float
@@ -79,11 +82,13 @@ class ErrorRates:
         self._earlier: dict[str, Tally] = {}
         self._streaks: dict[tuple[str, str], Tally] = {}
         self._total_rounds: dict[tuple[str, str], int] = {}
+        self._failing_before: set[str] = set()
 
     def begin_revision(self) -> None:
         """Judge what follows by what was before."""
         records = {node: record for node, record in self._records.items() if record.is_record}
         self._earlier = {**self._earlier, **records}
+        self._failing_before = {node for _, node in self._streaks}
         self._records, self._streaks, self._total_rounds = {}, {}, {}
 
     def look(self, copy: str, node: str, reading: NodeReading) -> Failing | None:
@@ -104,7 +109,8 @@ class ErrorRates:
         if not _is_symptom(streak):
             return None
         is_total = self._total_rounds[place] >= STREAK_ROUNDS - 1  # the first may be half good
-        return Failing(streak.share, normal.share, is_total, not record.is_record)
+        is_new = record.messages < PROOF_MESSAGES and node not in self._failing_before
+        return Failing(streak.share, normal.share, is_total, is_new)
 
     def _before(self, node: str) -> Tally | None:
         """Return the record of a node in earlier revisions; for a new node the worst of any."""

@@ -12,6 +12,7 @@ from typing import Any
 from vgd_kernel.engine.counters import NodeCounters
 from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.sizes import estimated_bytes
+from vgd_kernel.features.healing.causes import Cause, cause_of
 from vgd_kernel.model.message import SHARED_KEYS, Message
 from vgd_kernel.model.preview import preview
 from vgd_kernel.model.secrecy import redact
@@ -45,6 +46,8 @@ class Failures:
         self._uncaught: Counter[str] = Counter()
         self._reported: dict[str, tuple[int, int]] = {}
         self._last: dict[str, str] = {}
+        self._causes: dict[str, Cause] = {}
+        self._last_s: dict[str, float] = {}
         self._poison: list[Json] = []
         self._failed: dict[str, list[Json]] = {}
         self._often: set[str] = set()  # their messages are not worth the time to write down
@@ -62,7 +65,9 @@ class Failures:
         if is_caught:
             return
         self._uncaught[author] += 1
+        self._last_s[author] = time.monotonic()
         if author not in self._failed:
+            self._causes[author] = cause_of(error)
             self._last[author] = _line(redact(error_text(error)))
         failed = self._failed.setdefault(author, [])
         if len(failed) < MOST_PER_NODE and self._room > 0 and author not in self._often:
@@ -82,10 +87,12 @@ class Failures:
                 self._poison += failed.get(node, [])[: max(0, MOST_HELD // 2 - len(self._poison))]
             else:
                 self._often.add(node)
-        errors = {
+        errors: dict[str, Json] = {
             node: {"all": count, "uncaught": self._uncaught[node], "text": self._last.get(node, "")}
             for node, count in self._all.items()
         }
+        for node, last_s in self._last_s.items():
+            errors[node] |= {"cause": self._causes[node], "age_s": time.monotonic() - last_s}
         poison = [[held["author"], _line(held["reason"])] for held in self._poison[:1]]
         return {"errors": errors, "poison": next(iter(poison), None)}
 

@@ -19,6 +19,8 @@ Rules = Mapping[tuple[str, str], Mode]
 History = Sequence[tuple[Incident, Action]]
 """Actions that were carried out, with their incidents."""
 
+LOSES_DATA = "a remedy that loses data needs approval"
+
 HOUR_S = 3600.0
 STORM_S = 600.0
 REVERSAL_S = 6 * HOUR_S
@@ -70,6 +72,8 @@ def objection(
         flows: How many deployments are to run.
         now_s: On the clock of `Action.steady_s`.
     """
+    if step.losses is None or step.losses:
+        return LOSES_DATA
     if step.remedy == "set_aside":
         return ""  # it changes nothing that runs
     own = [(i, a) for i, a in history if i.key.subject == key.subject]

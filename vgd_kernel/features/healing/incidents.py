@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any, Literal, NamedTuple, Self, get_args
 
@@ -15,7 +15,7 @@ Kind = Literal[
 
 Remedy = Literal[
     "restart_node", "restart_copy", "move_copy", "scale", "raise_limit", "pause_source",
-    "open_circuit", "set_aside", "roll_back", "add_worker", "restart_worker",
+    "open_circuit", "set_aside", "roll_back", "add_worker", "restart_worker", "reset_node",
 ]  # fmt: skip
 
 REMEDIES: tuple[Remedy, ...] = get_args(Remedy)
@@ -28,8 +28,11 @@ Outcome = Literal["", "helped", "no_help", "unknown"]
 LOOP = "healing"
 """Stands in place of a user's name for what the platform did by itself."""
 
+LOSSES_SHOWN = 5
+
 _VERBS: Mapping[Remedy, tuple[str, str]] = {
     "restart_node": ("restart", "Restarted"),
+    "reset_node": ("reset", "Reset"),
     "restart_copy": ("restart", "Restarted"),
     "move_copy": ("move", "Moved"),
     "scale": ("scale", "Scaled"),
@@ -70,6 +73,7 @@ class Step:
         is_safe: It overrides no choice of the flow's author, so by default nobody is asked.
         change: What it sets, with the values before and after; empty when it sets nothing.
         delay_s: How long to wait for a quiet time.
+        losses: The data that it destroys; None until that is assessed.
     """
 
     remedy: Remedy
@@ -79,6 +83,7 @@ class Step:
     is_safe: bool = False
     change: tuple[str, ...] = ()
     delay_s: float = 0.0
+    losses: Sequence[str] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,11 +94,13 @@ class Symptom:
         key: Where, and what.
         clause: What was seen; it fits behind "because".
         steps: What might help, the mildest first.
+        advice: What a person should do when there are no steps.
     """
 
     key: Key
     clause: str
     steps: tuple[Step, ...] = ()
+    advice: str = ""
 
 
 @dataclass(slots=True)
@@ -143,7 +150,11 @@ class Action:
         phrase, reason = self.step.phrase, self.reason
         if reason.startswith(f"{phrase} "):
             reason = f"it{reason.removeprefix(phrase)}"
-        return f"{begin} {phrase}{when} because {reason}{remark}."
+        sentence = f"{begin} {phrase}{when} because {reason}{remark}."
+        if not self.step.losses or self.state in ("cancelled", "failed"):
+            return sentence
+        loses = "would lose" if self.is_pending else "loses"
+        return f"{sentence} This {loses} {losses_text(self.step.losses)}."
 
     @property
     def is_pending(self) -> bool:
@@ -157,6 +168,7 @@ class Action:
             "remedy": self.step.remedy,
             "target": self.step.target,
             "sentence": self.sentence,
+            "losses": list(self.step.losses or ()),
             "state": self.state,
             "outcome": self.outcome,
             "time": self.time,
@@ -226,7 +238,13 @@ class Incident:
         return cls(**{**row, "key": Key(Subject(*subject), kind, target), "actions": actions})
 
 
+def losses_text(losses: Sequence[str]) -> str:
+    """Return losses as part of a sentence."""
+    more = len(losses) - LOSSES_SHOWN
+    return "; ".join(losses[:LOSSES_SHOWN]) + (f"; and {more:,} more items" if more > 0 else "")
+
+
 __all__ = (
     "LOOP", "REMEDIES", "Action", "Incident", "Json", "Key", "Kind", "Outcome", "Remedy", "State",
-    "Step", "Subject", "Symptom",
+    "Step", "Subject", "Symptom", "losses_text",
 )  # fmt: skip

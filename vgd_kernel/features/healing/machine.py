@@ -7,7 +7,7 @@ are tried one at a time, those first that have helped before (`guards.in_order`)
     rehearsed   a dry run                                   -> running      `Apply`
     planned     it waits for a quiet time                   -> running | cancelled
     running     it is being carried out                     -> done | failed    `Finished`
-    done        its effect is watched: helped when the symptom goes, no help when it stays
+    done        its effect is watched: no help when the symptom stays; see `outcomes` when it goes
                                                             -> undone       `Undone`
 
 While an action on a subject runs or is watched, no other one begins there. A round that measured
@@ -18,7 +18,7 @@ a rollout that is in progress.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import assert_never
 
@@ -35,7 +35,10 @@ from vgd_kernel.features.healing.incidents import (
     Step,
     Subject,
     Symptom,
+    losses_text,
 )
+from vgd_kernel.features.healing.outcomes import CONTAINING, Baseline, outcome_of
+from vgd_kernel.features.healing.readings import LastFailure
 from vgd_kernel.features.healing.settings import HealingSettings
 
 WATCH_S = 30.0
@@ -51,9 +54,6 @@ UNMEASURED_S = 3600.0
 """An incident of which nothing is heard for so long is closed without a verdict."""
 
 MOST_INCIDENTS = 2000
-
-_CONTAINING = frozenset({"open_circuit", "pause_source", "set_aside"})
-"""Remedies that limit the harm while the symptom stays."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,11 +96,12 @@ class Finished:
 
 @dataclass(frozen=True, slots=True)
 class Undone:
-    """A person has taken an action back, or called off a planned one."""
+    """A person has taken an action back, or called off a planned one; ``losses``: of that."""
 
     action: str
     by: str
     time: float
+    losses: Sequence[str] = ()
 
 
 Event = Round | Request | Apply | Finished | Undone
@@ -144,6 +145,10 @@ class Healer:
         self._gone_s: dict[Key, float] = {}
         self._unmeasured_s: dict[Key, float] = {}
         self._history: list[tuple[Incident, Action]] = []
+        self._findings = Findings()
+        self._seen_s: dict[Key, float] = {}
+        self._failures: dict[Key, LastFailure] = {}
+        self._baselines: dict[str, Baseline] = {}
 
     def load(self, incidents: Iterable[Incident], time: float) -> None:
         """Take up what a server of before has stored, oldest first."""
@@ -188,27 +193,34 @@ class Healer:
                 action.undo, action.remark = event.undo, event.error
                 return [self._enter(incident, action, "failed" if event.error else "done")]
             case Undone():
-                return [self._undo(incident, action, event.by)]
+                return [self._undo(incident, action, event.by, event.losses)]
             case _:
                 assert_never(event)
 
-    def _undo(self, incident: Incident, action: Action, by: str) -> Changed:
+    def _undo(self, incident: Incident, action: Action, by: str, losses: Sequence[str]) -> Changed:
         if action.is_pending:
             self._history.append((incident, action))
             action.by, action.remark = by, f"{by} called it off"
             return self._enter(incident, action, "cancelled")
         action.remark, action.outcome = f"{by} undid this", ""
-        if action.step.remedy in ("restart_copy", "restart_worker"):
+        if losses:
+            action.remark += f", which loses {losses_text(losses)}"
+        if action.step.remedy in ("restart_node", "restart_copy", "restart_worker"):
             action.remark = f"that leaves nothing to undo, but {by} has ruled it out for a day"
         return self._enter(incident, action, "undone")
 
     def _round(self, findings: Findings, elapsed_s: float) -> Iterator[Effect]:
+        self._findings = findings
+        for key in (*self.open, *findings.symptoms):
+            if failure := findings.failures.get((key.subject.flow, key.target)):
+                self._failures[key] = failure
         for key, incident in tuple(self.open.items()):
             if key not in findings.symptoms:
                 yield from self._fade(incident, findings, elapsed_s)
         for key, symptom in findings.symptoms.items():
             self._gone_s.pop(key, None)
             self._unmeasured_s.pop(key, None)
+            self._seen_s[key] = self._now_s
             if key not in self.open:
                 self.open[key] = self._begin(key, symptom.clause)
                 yield Changed(self.open[key], self.open[key].sentence)
@@ -240,19 +252,31 @@ class Healer:
         self._gone_s.pop(key, None)
         self._unmeasured_s.pop(key, None)
         incident.closed, incident.needs_person = max(self._time, incident.opened), ""
+        seen_s, failure = self._seen_s.pop(key, 0.0), self._failures.pop(key, None)
         for action in incident.actions:
+            before = self._baselines.pop(action.id, None)
             if action.state == "planned":
                 action.state, action.remark = "cancelled", "it was not needed in the end"
             elif action.state == "done" and not action.outcome:
-                action.outcome = "helped" if is_measured and not is_stopped else "unknown"
+                action.outcome = "unknown"
+                if is_measured and not is_stopped:
+                    action.outcome, action.remark = outcome_of(
+                        key.kind, action, before, traffic=self._traffic(key.subject),
+                        lasted_s=seen_s - action.steady_s, failure=failure,
+                    )  # fmt: skip
         end = "This is over" if is_measured else "This is no longer measured"
         yield Changed(incident, f"{end}: {incident.clause}.")
+
+    def _traffic(self, subject: Subject) -> float:
+        """Return the messages per second of a deployment; for a worker, those of all."""
+        traffic = self._findings.traffic
+        return traffic.get(subject.flow, 0.0) if subject.flow else sum(traffic.values())
 
     def _treat(self, incident: Incident, symptom: Symptom, findings: Findings) -> Iterator[Effect]:
         key = incident.key
         for done in incident.actions:
             if done.state == "done" and not done.outcome and not self._is_watched(key, done):
-                done.outcome = "helped" if done.step.remedy in _CONTAINING else "no_help"
+                done.outcome = "unknown" if done.step.remedy in CONTAINING else "no_help"
                 yield Changed(incident)
         if key.kind != "poison" and self._is_busy(key.subject):
             return
@@ -273,11 +297,12 @@ class Healer:
             waits_for = waits_for or why or "a remedy waits for approval"
             if action is None or action.state != "proposed":
                 action = action or self._add(incident, step)
-                action.remark = why
+                action.step, action.remark = step, why
                 yield self._enter(incident, action, "proposed")
             action.step = step  # a revision or a worker may have changed since
-        is_contained = bool(taken & _CONTAINING) and key.kind == "poison"
-        yield from self._ask(incident, "" if is_contained else waits_for or "no remedy is left")
+        is_contained = bool(taken & CONTAINING) and key.kind == "poison"
+        why = waits_for or symptom.advice or "no remedy is left"
+        yield from self._ask(incident, "" if is_contained else why)
 
     def mode_of(self, flow: str, step: Step) -> Mode:
         """Return what the rules say of a step."""
@@ -341,6 +366,12 @@ class Healer:
     def _run(self, incident: Incident, action: Action, by: str) -> Iterator[Effect]:
         action.by, action.remark = by, ""
         self._history.append((incident, action))
+        if incident.closed is None:
+            key = incident.key
+            is_present = key in self._findings.symptoms
+            self._baselines[action.id] = Baseline(
+                self._time, is_present, self._traffic(key.subject)
+            )
         yield self._enter(incident, action, "running")
         yield CarryOut(incident, action)
 

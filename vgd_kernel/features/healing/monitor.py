@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Collection, Mapping
+import time
+from collections.abc import Callable, Collection, Mapping
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.control.machine import LOSSES_ALLOWED
@@ -18,6 +19,7 @@ from vgd_kernel.features.healing.readings import (
     CircuitReading,
     CopyReading,
     FlowReading,
+    LastFailure,
     NodeReading,
     Observation,
     TabReading,
@@ -62,8 +64,11 @@ async def ask_copy(deployments: Deployments, id: str, question: str, **args: Any
 class Monitor:
     """Reads the deployments of a server."""
 
-    def __init__(self, deployments: Deployments, *, most_workers: int) -> None:
+    def __init__(
+        self, deployments: Deployments, *, most_workers: int, clock: Callable[[], float] = time.time
+    ) -> None:
         """Look at these; the own cluster may grow to so many workers."""
+        self._clock = clock
         self._deployments = deployments
         self._most_workers = most_workers
         self._errors_before: dict[str, tuple[str, Json]] = {}
@@ -108,7 +113,8 @@ class Monitor:
     async def _report(self, copy: str) -> Json | None:
         try:
             async with asyncio.timeout(ANSWER_LIMIT_S):
-                return dict(await ask_copy(self._deployments, copy, "heal.report"))
+                report = await ask_copy(self._deployments, copy, "heal.report")
+                return {**report, "time": self._clock()}
         except (VgdError, TimeoutError) as error:  # also a worker of a version without healing
             logger.debug("%s does not report: %r", copy, error)
             return None
@@ -159,7 +165,7 @@ class Monitor:
             poison=report.get("poison"),
         )
 
-    def _uncaught(self, copy: str, report: Json) -> dict[str, tuple[float, str]]:
+    def _uncaught(self, copy: str, report: Json) -> dict[str, tuple[float, Json]]:
         """Return, by node, the share of its recent errors that nobody caught, and the last one."""
         run, before = self._errors_before.get(copy, ("", {}))
         shares = {}
@@ -168,7 +174,7 @@ class Monitor:
             if then is None or then["all"] == now["all"]:
                 then = {"all": 0, "uncaught": 0}
             share = (now["uncaught"] - then["uncaught"]) / (now["all"] - then["all"])
-            shares[node] = share, now["text"]
+            shares[node] = share, now | {"time": report["time"] - now.get("age_s", 0.0)}
         return shares
 
 
@@ -187,15 +193,19 @@ def _nodes(
     snapshot: Snapshot,
     labels: Mapping[str, str],
     grown: Mapping[tuple[str, str, str], float],
-    uncaught: Mapping[str, tuple[float, str]],
+    uncaught: Mapping[str, tuple[float, Json]],
 ) -> dict[str, NodeReading]:
     nodes = {}
     for info in snapshot.select("vgd_node_info", **labels):
         id = info.labels["node"]
-        share, error = uncaught.get(id, (0.0, ""))
+        share, error = uncaught.get(id, (0.0, {}))
         messages, errors = (grown.get((name, labels["copy"], id), 0.0) for name in _NODE_COUNTS)
         failures = min(messages, share * errors)
-        nodes[id] = NodeReading(info.labels["name"] or id, messages, failures, error)
+        last = None
+        if failures and "cause" in error:
+            last = LastFailure(error["time"], snapshot.elapsed_s / failures, error["cause"])
+        label = info.labels["name"] or id
+        nodes[id] = NodeReading(label, messages, failures, error.get("text", ""), last)
     return nodes
 
 

@@ -7,6 +7,7 @@ from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.features.healing.failures import Failures
+from vgd_kernel.features.healing.inventory import take_inventory
 from vgd_kernel.model import circuits
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services import exact
@@ -38,6 +39,8 @@ class RunRepairs:
             "heal.send": self._send,
             "heal.circuit": self._switch,
             "heal.restart": lambda node: run().repairs.restart(node),
+            "heal.reset": lambda node: run().repairs.restart(node, reset=True),
+            "heal.inventory": lambda: take_inventory(run()),
             "heal.restore": lambda node: run().repairs.restore(node),
             "heal.limit": lambda tab, limit: run().repairs.set_limit(tab, limit),
             "heal.pause": lambda tab, seconds: run().repairs.pause(tab, seconds),

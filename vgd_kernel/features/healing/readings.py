@@ -5,6 +5,23 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
+from vgd_kernel.features.healing.causes import Cause
+
+
+@dataclass(frozen=True, slots=True)
+class LastFailure:
+    """The last message that a node failed on.
+
+    Attributes:
+        time: Seconds since 1970, on the server's clock.
+        interval_s: Mean time between two failures in that round.
+        cause: What its error points to.
+    """
+
+    time: float
+    interval_s: float
+    cause: Cause = "unknown"
+
 
 @dataclass(frozen=True, slots=True)
 class NodeReading:
@@ -15,12 +32,19 @@ class NodeReading:
         messages: That it received.
         failures: Of these, those that it failed on with no catch node to take the error.
         error: Text of the last of them.
+        last: The last of them; None without one, and from older workers.
     """
 
     label: str
     messages: float = 0.0
     failures: float = 0.0
     error: str = ""
+    last: LastFailure | None = None
+
+    @property
+    def cause(self) -> Cause:
+        """What its errors point to."""
+        return self.last.cause if self.last else "unknown"
 
 
 @dataclass(frozen=True, slots=True)
@@ -151,6 +175,6 @@ class Observation:
 
 
 __all__ = (
-    "CircuitReading", "CopyReading", "FlowReading", "NodeReading", "Observation", "TabReading",
-    "WorkerReading",
+    "CircuitReading", "CopyReading", "FlowReading", "LastFailure", "NodeReading", "Observation",
+    "TabReading", "WorkerReading",
 )  # fmt: skip

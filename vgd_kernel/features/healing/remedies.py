@@ -39,6 +39,8 @@ class Remedies:
         match step.remedy:
             case "restart_node":
                 await self._ask(args["copy"], "heal.restart", node=step.target)
+            case "reset_node":
+                await self._ask(args["copy"], "heal.reset", node=step.target)
             case "restart_copy":
                 await self._restart(step.target)
             case "move_copy":
@@ -75,11 +77,11 @@ class Remedies:
         return {}
 
     async def take_back(self, flow: str, action: Action, by: str) -> None:
-        """Undo what `carry_out` has done; of a restarted copy or worker nothing is left to undo."""
+        """Undo what `carry_out` has done; a restart leaves nothing to undo."""
         step, args = action.step, action.step.args
         self._leave_rollout(flow)
         match step.remedy:
-            case "restart_node":
+            case "reset_node":
                 await self._ask(args["copy"], "heal.restore", node=step.target)
             case "move_copy":
                 await self._restart(step.target, args["from"])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from vgd_kernel.app import Hooks, Platform
 from vgd_kernel.features.deployments.service import Deployments
+from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.healing.service import Healing
 from vgd_kernel.features.healing.settings import HealingSettings
 from vgd_kernel.features.healing.store import HealingTables
@@ -18,6 +19,7 @@ def setup(platform: Platform) -> Hooks:
         platform[Deployments],
         platform.store[HealingTables],
         platform.settings[HealingSettings],
+        states=platform.store[StateTable],
         collector=platform[Collector],
         series=platform[SeriesStore],
         alerts=platform[Alerts],

@@ -18,9 +18,11 @@ from typing import TYPE_CHECKING
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
 from vgd_kernel.features.healing import machine
 from vgd_kernel.features.healing.analysis import Analysis
+from vgd_kernel.features.healing.assessing import Assessment
 from vgd_kernel.features.healing.by_hand import choose
 from vgd_kernel.features.healing.guards import ANY, Mode
 from vgd_kernel.features.healing.incidents import Action, Incident, Json, Remedy, Subject
+from vgd_kernel.features.healing.losses import assessed, losses_of
 from vgd_kernel.features.healing.monitor import Monitor
 from vgd_kernel.features.healing.predicting import SERIES, Outlook, add_predictions, look_ahead
 from vgd_kernel.features.healing.quarantine import Quarantine
@@ -34,6 +36,7 @@ from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.service import Deployments
+    from vgd_kernel.features.deployments.store.state import StateTable
     from vgd_kernel.features.healing.store import HealingTables
     from vgd_kernel.features.monitoring.collector import Collector
     from vgd_kernel.features.monitoring.series.store import SeriesStore
@@ -59,6 +62,7 @@ class Healing:
         tables: HealingTables,
         settings: HealingSettings,
         *,
+        states: StateTable,
         collector: Collector,
         series: SeriesStore,
         alerts: Alerts,
@@ -71,6 +75,7 @@ class Healing:
             deployments: What is looked after.
             tables: Where the knowledge is kept.
             settings: How much it may do.
+            states: The saved states of the deployments.
             collector: Its snapshots are the rounds.
             series: The history that forecasts are made from.
             alerts: Reaches people.
@@ -80,10 +85,11 @@ class Healing:
         self._deployments = deployments
         self._tables = tables
         self._settings = settings
+        self._states = states
         self._collector = collector
         self._series = series
         self._clock = clock
-        self._monitor = Monitor(deployments, most_workers=most_workers)
+        self._monitor = Monitor(deployments, most_workers=most_workers, clock=clock)
         self._analysis = Analysis()
         self._healer = machine.Healer(settings)
         self.quarantine = Quarantine(deployments, tables)
@@ -124,6 +130,7 @@ class Healing:
         findings = self._analysis.look(seen, snapshot.elapsed_s)
         await self._look_ahead(snapshot)
         add_predictions(findings, self._outlook, seen)
+        await Assessment(self._deployments, self._states, seen).complete(findings)
         self._post(machine.Round(findings, snapshot.time_s, snapshot.elapsed_s))
         await self._save()
         await self._set_aside(seen)
@@ -227,17 +234,23 @@ class Healing:
             FlowError: The remedy does not apply, or the target is not clear.
         """
         self._deployments.describe(flow)
-        monitor = Monitor(self._deployments, most_workers=0)  # the loop's counts are left alone
-        seen = await monitor.observe(
-            Snapshot(self._clock(), await self._collector.samples()), {flow}
-        )
+        seen = await self._observe(flow)
         if flow not in seen.flows:
             raise DeploymentStateError(f'"{flow}" is stopped; expected it to run. Start it.')
         step = choose(seen, seen.flows[flow], remedy, target)
+        step = assessed(
+            step, await Assessment(self._deployments, self._states, seen).facts(flow, step)
+        )
         if dry_run:
             action = Action("", step, machine.asked_by(by), "rehearsed", self._clock(), by)
             return action.to_json(is_open=False)
         return await self._await(machine.Request(Subject(flow), step, by, self._clock()))
+
+    async def _observe(self, flow: str) -> Observation:
+        monitor = Monitor(self._deployments, most_workers=0)  # the loop's counts are left alone
+        return await monitor.observe(
+            Snapshot(self._clock(), await self._collector.samples()), {flow}
+        )
 
     async def apply(self, id: str, *, by: str) -> Json:
         """Carry out a proposed, rehearsed or planned action now, and return it.
@@ -263,9 +276,14 @@ class Healing:
         """
         async with self._undoing:
             incident, action = self._need(id, "can_undo", "one that is done or planned")
+            flow = incident.key.subject.flow
+            losses: tuple[str, ...] = ()
             if action.state == "done":
-                await self._remedies.take_back(incident.key.subject.flow, action, by)
-            self._post(machine.Undone(id, by, self._clock()))
+                assessment = Assessment(self._deployments, self._states, await self._observe(flow))
+                facts = await assessment.facts(flow, action.step)
+                losses = losses_of(action.step, facts, is_undo=True)
+                await self._remedies.take_back(flow, action, by)
+            self._post(machine.Undone(id, by, self._clock(), losses))
         await self._save()
         return action.to_json(is_open=False)
 

@@ -1,9 +1,11 @@
-"""Makes remedies concrete, and says which are safe to take without asking. Pure.
+"""Makes remedies concrete, and says which override no choice of the flow's author. Pure.
 
-Each function returns None where its remedy does not apply.
+Each function returns None where its remedy does not apply. `losses` adds what a step destroys.
 """
 
 from __future__ import annotations
+
+from dataclasses import replace
 
 from vgd_kernel.features.deployments.control.scaling import AT_EASE
 from vgd_kernel.features.deployments.copies import partition_of
@@ -25,11 +27,17 @@ MOST_QUEUED = 1_000_000
 
 
 def restart_node(copy: CopyReading, node: str, *, is_safe: bool = False) -> Step | None:
-    """Stop a node and start it anew, as a deployment does that changes it."""
+    """Stop a node and start it again, with its context, its state and the messages it holds."""
     if copy.nodes is None or node not in copy.nodes:
         return None
     phrase = f'the node "{copy.nodes[node].label}"'
     return Step("restart_node", node, phrase, {"copy": copy.id}, is_safe)
+
+
+def reset_node(copy: CopyReading, node: str) -> Step | None:
+    """Restart a node without its context and state, as a deployment does that changes it."""
+    restart = restart_node(copy, node)
+    return restart and replace(restart, remedy="reset_node")
 
 
 def restart_copy(copy: CopyReading, *, is_safe: bool = False) -> Step:
@@ -78,7 +86,7 @@ def raise_limit(copy: CopyReading, tab_id: str = "") -> Step | None:
         "raise_limit",
         tab.id,
         f'the queue limit of the tab "{tab.label}" from {tab.limit:,} to {limit:,}',
-        {"copy": copy.id, "from": tab.limit, "to": limit},
+        {"copy": copy.id, "from": tab.limit, "to": limit, "policy": tab.policy},
         change=(f"limit of {tab.id}", str(tab.limit), str(limit)),
     )
 
@@ -92,11 +100,11 @@ def pause_source(copy: CopyReading, tab_id: str = "") -> Step | None:
     return Step("pause_source", tab.id, phrase, {"copy": copy.id, "seconds": PAUSE_S})
 
 
-def open_circuit(copy: CopyReading, circuit: CircuitReading, *, is_safe: bool = False) -> Step:
+def open_circuit(copy: CopyReading, circuit: CircuitReading) -> Step:
     """Refuse calls to a target at once, until a probe gets an answer."""
     phrase = f"the circuit to {circuit.target} until it answers again"
     args = {"copy": copy.id, "node": circuit.node}
-    return Step("open_circuit", circuit.target, phrase, args, is_safe)
+    return Step("open_circuit", circuit.target, phrase, args)
 
 
 def set_aside() -> Step:
@@ -142,6 +150,6 @@ def those_that_apply(*steps: Step | None) -> tuple[Step, ...]:
 
 __all__ = (
     "PAUSE_S", "add_worker", "move_copy", "open_circuit", "pause_source", "raise_limit",
-    "restart_copy", "restart_node", "restart_worker", "roll_back", "scale", "set_aside",
-    "those_that_apply",
+    "reset_node", "restart_copy", "restart_node", "restart_worker", "roll_back", "scale",
+    "set_aside", "those_that_apply",
 )  # fmt: skip

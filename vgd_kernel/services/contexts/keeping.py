@@ -177,6 +177,11 @@ class StateKeeper:
                 batch, _ = await _changes(self._ledger, whole=True)
                 await self._keep(self._ledger, batch)
 
+    async def unsaved(self) -> list[Key]:
+        """Return the values that would not outlive the run."""
+        await asyncio.shield(self.flush())  # a write is never left half done
+        return [] if self._ledger is None else self._ledger.unsaved()
+
     async def everything(self) -> dict[Key, bytes]:
         """Return all that is there now."""
         async with self._lock:

@@ -54,6 +54,13 @@ class StateTable:
             ).fetchall()
         return {(_text(row[0]), _text(row[1]), _text(row[2])): row[3] for row in rows}
 
+    def scopes(self, copy: str) -> list[tuple[str, str]]:
+        """Return each store and scope that has values."""
+        rows = self._database.read(
+            "SELECT DISTINCT store, scope FROM copy_state WHERE copy = ?", (copy,)
+        )
+        return [(_text(store), _text(scope)) for store, scope in rows]
+
     def version(self, copy: str, epoch: int) -> int:
         """Return the version that is kept of a run; -1 when it is none of this run."""
         rows = self._database.read(

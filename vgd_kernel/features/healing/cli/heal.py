@@ -26,14 +26,18 @@ PERMISSION = {
 }
 
 _MODES = {
-    "allow": "let a remedy be carried out without asking, within the guards",
+    "allow": "let a remedy be carried out without asking, within the guards, if it loses no data",
     "ask": "have a remedy proposed, and wait for `apply`",
     "rehearse": "have a remedy recorded as a dry run, and not carried out",
     "forbid": "never use or propose a remedy",
     "default": "remove such a rule",
 }
 
-_OUTCOMES = {"helped": " It helped.", "no_help": " It did not help."}
+_OUTCOMES = {
+    "helped": " It helped.",
+    "no_help": " It did not help.",
+    "unknown": " Whether it helped is unknown.",
+}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -169,7 +173,7 @@ def _show(overview: dict[str, Any], as_json: bool) -> None:
 
 def _line(action: dict[str, Any]) -> str:
     due = f" Due {_clock(action['due'])}." if action["due"] else ""
-    outcome = _OUTCOMES.get(action["outcome"], "")
+    outcome = "" if action["remedy"] == "set_aside" else _OUTCOMES.get(action["outcome"], "")
     return visible(f"{action['id']}  {action['sentence']}{due}{outcome}".lstrip())
 
 

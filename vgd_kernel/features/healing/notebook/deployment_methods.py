@@ -21,9 +21,10 @@ SHOWN = 10
 class Healing:
     """What the platform does for one deployment when it is unwell; ``deployment.healing``.
 
-    The remedies are ``restart_node``, ``restart_copy``, ``move_copy``, ``scale``, ``raise_limit``,
-    ``pause_source``, ``open_circuit``, ``set_aside``, ``roll_back``, ``add_worker`` and
-    ``restart_worker``. Every method raises `ServerError` when the server refuses.
+    The remedies are ``restart_node``, ``reset_node``, ``restart_copy``, ``move_copy``, ``scale``,
+    ``raise_limit``, ``pause_source``, ``open_circuit``, ``set_aside``, ``roll_back``,
+    ``add_worker`` and ``restart_worker``. An action lists the data that it destroys as ``losses``,
+    and one with any waits for `apply`. Every method raises `ServerError` when the server refuses.
 
     Attributes:
         name: Of the deployment.

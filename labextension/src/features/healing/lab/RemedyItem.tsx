@@ -11,7 +11,8 @@ const STATES: Readonly<Record<string, string>> = {
   proposed: 'waits for you',
   rehearsed: 'only rehearsed',
   helped: 'helped',
-  no_help: 'did not help'
+  no_help: 'did not help',
+  unknown: 'effect unknown'
 };
 
 export function RemedyItem(props: {
