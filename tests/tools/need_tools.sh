@@ -27,6 +27,7 @@ else
   need etcd-client etcdctl
   need etcd-server etcd
   need influxdb influxd
+  need nginx nginx
   need openssl openssl
   need prometheus promtool
   need redis-server redis-server
