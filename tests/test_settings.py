@@ -5,7 +5,14 @@ from pathlib import Path
 import pytest
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.settings import Settings, process_environment, read_settings, state_folder
+from vgd_kernel.settings import (
+    Settings,
+    drop_secret_variables,
+    process_environment,
+    read_settings,
+    state_folder,
+    whole_environment,
+)
 
 
 def test_without_anything_the_defaults_hold(tmp_path):
@@ -44,6 +51,22 @@ def test_each_server_folder_has_a_state_of_its_own(tmp_path, monkeypatch):
 def test_a_state_folder_that_is_set_is_used(tmp_path):
     settings = read_settings(tmp_path, {"VGD_STATE_DIR": str(tmp_path / "here")})
     assert state_folder(settings, tmp_path) == tmp_path / "here"
+
+
+def test_the_secrets_of_the_platform_are_dropped_from_the_environment(monkeypatch):
+    names = {
+        "VGD_MAIL_SERVER",
+        "VGD_JOB_BROKER",
+        "VGD_ADMIN_TOKEN",
+        "VGD_ALERT_TO",
+        "VGD_MAIL_RELAY",
+    }
+    for name in (*names, "VGD_MAIL_SENDER"):
+        monkeypatch.setenv(name, "secret")
+    assert not names & process_environment().keys()
+    drop_secret_variables()
+    assert not names & whole_environment().keys()
+    assert "VGD_MAIL_SENDER" in whole_environment()
 
 
 def test_flows_do_not_see_the_tokens_of_the_platform(monkeypatch):

@@ -10,10 +10,11 @@ import os
 import sys
 import tomllib
 from collections.abc import Mapping
+from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar, get_args
 
-from pydantic import BaseModel, ConfigDict, Field, ValidationError, create_model
+from pydantic import BaseModel, ConfigDict, Field, SecretStr, ValidationError, create_model
 
 from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.feature import parts
@@ -46,7 +47,9 @@ PROCESS_VARIABLES = {
 }
 """Variables that are no settings of a server: they tell a process where it belongs."""
 
-_SECRET_PREFIXES = ("JUPYTERHUB_", "JPY_", "JUPYTER_TOKEN", "VGD_SERVER_", "VGD_INFLUX_")
+_SECRET_PREFIXES = (
+    "JUPYTERHUB_", "JPY_", "JUPYTER_TOKEN", "VGD_SERVER_", "VGD_INFLUX_", "VGD_VAULT_RELAY",
+)  # fmt: skip
 
 
 TableT = TypeVar("TableT", bound=BaseModel)
@@ -245,11 +248,35 @@ def whole_environment() -> dict[str, str]:
 def process_environment() -> dict[str, str]:
     """Return this process's environment variables as flows may see them.
 
-    The tokens that Jupyter and VGD hand to their processes are left out.
+    The platform's secrets, and the tokens that Jupyter and VGD hand to processes, are left out.
     """
     return {
-        name: value for name, value in os.environ.items() if not name.startswith(_SECRET_PREFIXES)
+        name: value
+        for name, value in os.environ.items()
+        if not name.startswith(_SECRET_PREFIXES) and name not in secret_variables()
     }
+
+
+@cache
+def secret_variables() -> frozenset[str]:
+    """Return the variables that hold the platform's secrets: the settings of type `SecretStr`."""
+    tables: list[Any] = [section.annotation for section in Settings.model_fields.values()]
+    return frozenset(
+        f"VGD_{name.upper()}"
+        for table in tables
+        for name, field in table.model_fields.items()
+        if SecretStr in (field.annotation, *get_args(field.annotation))
+    )
+
+
+def drop_secret_variables() -> None:
+    """Remove the platform's secrets from this process's environment, once its settings are read.
+
+    Neither the code that it runs nor any process that it starts (kernels, terminals, workers, job
+    runs, sandboxes) finds them there afterward.
+    """
+    for name in secret_variables():
+        os.environ.pop(name, None)
 
 
 keep_moved_names(__name__)
@@ -258,6 +285,7 @@ __all__ = (
     "FILE",
     "PROCESS_VARIABLES",
     "Settings",
+    "drop_secret_variables",
     "identity_folder",
     "models_folder",
     "palette_folder",
@@ -265,6 +293,7 @@ __all__ = (
     "process_environment",
     "read_settings",
     "revisions_file",
+    "secret_variables",
     "secrets_folder",
     "security_folder",
     "state_folder",

@@ -16,7 +16,13 @@ from traitlets import Unicode
 from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.telemetry.logs import json_handler, log_deployments
-from vgd_kernel.settings import Settings, read_settings, state_folder, whole_environment
+from vgd_kernel.settings import (
+    Settings,
+    drop_secret_variables,
+    read_settings,
+    state_folder,
+    whole_environment,
+)
 from vgd_server.forwarding import Forwarder
 from vgd_server.headless_app import HeadlessApp
 from vgd_server.keeper import PlatformKeeper
@@ -48,6 +54,7 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
     def initialize_settings(self) -> None:
         """Hand the handlers what they share."""
         environment = whole_environment()
+        drop_secret_variables()
         if self.state_dir:
             environment["VGD_STATE_DIR"] = self.state_dir
         settings = cache(partial(self._read, environment))

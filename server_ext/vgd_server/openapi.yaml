@@ -3089,6 +3089,7 @@ components:
         results: {type: object}
         warnings: *warnings
         error: {type: string}
+        undelivered: {type: object, additionalProperties: {type: string}, description: "Why a notification has not reached everybody, by its `to`; absent when there is no such problem."}
         progress:
           type: [object, "null"]
           required: [done, of, text]

@@ -114,7 +114,7 @@ hub:
   secretName: hub
   # -- Its key there.
   secretKey: hub.services.vgd.apiToken
-  # -- Variables of the service, by name; the spaces get those that begin with `VGD_`.
+  # -- Variables of the service, by name; the spaces get those that begin with `VGD_`, except for the mail server, the job broker and Vault, which the service uses for them.
   env: {}
   # -- Size of the volume with the service's audit log.
   storage: 1Gi

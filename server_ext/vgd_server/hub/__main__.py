@@ -21,13 +21,22 @@ from vgd_kernel.features.hub.spaces.folder import spaces_folder
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.heavy.gateway import MARK as GATEWAY
 from vgd_kernel.settings import process_environment, read_settings, whole_environment
+from vgd_kernel.system.http import origin_of
 from vgd_server.forwarding import Forwarder
 from vgd_server.hub.chores import Chores
 from vgd_server.hub.gateway import routes
 from vgd_server.hub.owners import Owners
+from vgd_server.hub.relay import MailHandler, Relay, VaultHandler
+from vgd_server.hub.relay_broker import BrokerHandler
 from vgd_server.hub.running_spaces import RunningSpaces
 from vgd_server.hub.sharing import Sharing
 from vgd_server.hub.whole_hub import hub_routes
+
+RELAY_ROUTES = [
+    ("/relay/([^/]+)/mail", MailHandler),
+    ("/relay/([^/]+)/broker", BrokerHandler),
+    ("/relay/([^/]+)/vault", VaultHandler),
+]
 
 
 async def serve() -> None:
@@ -49,7 +58,10 @@ async def serve() -> None:
     owners = Owners(hub, by_gateway=settings.cluster.tasks.startswith(GATEWAY))
     chores = Chores(folder, settings[SpaceSettings])
     variables = {**process_environment(), **settings.sandbox.for_spaces(), **chores.variables()}
-    spaces = RunningSpaces(folder, settings, variables, owners)
+    variables |= {name: hub[name] for name in ("VGD_ALERT_TO",) if name in hub}  # spaces alert
+    address, key = origin_of(url.hostname, url.port), hub["JUPYTERHUB_API_TOKEN"]
+    relay = Relay(folder, settings, variables, owners, url=address, key=key)
+    spaces = RunningSpaces(folder, settings, relay, owners)
     # by JupyterHub's default, a token or a role that was taken away would last for five minutes
     HubOAuth.instance(cache_max_age=math.ceil(settings[HubSettings].hub_look_every_s))
     forwarder = Forwarder()
@@ -60,10 +72,12 @@ async def serve() -> None:
             (prefix + "oauth_callback", HubOAuthCallbackHandler),
             *hub_routes(prefix),
             *routes(prefix),
+            *RELAY_ROUTES,
         ],
         cookie_secret=secrets.token_bytes(32),
         vgd_rights=settings.rights,
         vgd_spaces=spaces,
+        vgd_relay=relay,
         vgd_chores=chores,
         vgd_sharing=sharing,
         vgd_prefix=prefix,

@@ -14,13 +14,10 @@ from traitlets.config import LazyConfigValue
 
 from vgd_kernel.model.rights import PERMISSIONS, ROLES, granted
 from vgd_kernel.services.heavy.gateway import MARK
-from vgd_server.hub.owners import GATEWAY_ACCESS, SCOPES, TOKEN_SCOPE
+from vgd_server.hub.owners import GATEWAY_ACCESS, RUNS, SCOPES, TOKEN_SCOPE
 from vgd_server.people import HUB_SCOPE
 
 ACCESS = "access:services!service=vgd"
-
-RUNS = frozenset({"deployments:run", "jobs:run"})
-"""Who may do one of these has a Dask cluster, too."""
 
 
 def configure(

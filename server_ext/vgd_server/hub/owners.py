@@ -32,6 +32,9 @@ TOKEN_SCOPE = "tokens"  # noqa: S105 - the name of a scope
 GATEWAY_ACCESS = "access:services!service=dask-gateway"
 """All that such a token is good for; the person must have it, too."""
 
+RUNS = frozenset({"deployments:run", "jobs:run"})
+"""With one of these permissions a person's space may use a Dask cluster and the relay."""
+
 NOTE = "VisualGridDev: the space's Dask cluster"
 """By it people know the token in the hub's list, and we the one of before."""
 
@@ -220,4 +223,4 @@ async def _answer(session: aiohttp.ClientSession, method: str, path: str, **requ
         return found
 
 
-__all__ = ("GATEWAY_ACCESS", "SCOPES", "TOKEN_SCOPE", "HubUser", "Owners")
+__all__ = ("GATEWAY_ACCESS", "RUNS", "SCOPES", "TOKEN_SCOPE", "HubUser", "Owners")

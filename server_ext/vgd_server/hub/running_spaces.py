@@ -24,6 +24,7 @@ from vgd_kernel.settings import Settings
 from vgd_kernel.system.tasks import cancel_and_wait, every
 from vgd_server.hub.lost_roles import enforce, rule, work_of
 from vgd_server.hub.owners import HubUser, Owners
+from vgd_server.hub.relay import Relay
 from vgd_server.hub.space_pods import SpacePod, SpacePods
 
 logger = logging.getLogger(__name__)
@@ -51,7 +52,7 @@ class RunningSpaces:
         self,
         folder: Path,
         settings: Settings,
-        variables: Mapping[str, str],
+        relay: Relay,
         owners: Owners,
     ) -> None:
         """Prepare.
@@ -59,12 +60,12 @@ class RunningSpaces:
         Args:
             folder: For the list, and for spaces of people without an account.
             settings: Of the service.
-            variables: Environment of every space.
+            relay: Provides the environment of each space, without the credentials that it holds.
             owners: Whose they are.
         """
         self._folder = folder
         self._settings = settings
-        self._variables = variables
+        self._relay = relay
         self._owners = owners
         template = settings[SpaceSettings].space_pod
         self._pods = None if template is None else SpacePods(template)
@@ -125,13 +126,12 @@ class RunningSpaces:
                 f"the space {name!r} is locked: the hub had no such user or group for a while; "
                 "expected its owner. Who runs the hub gives it back or removes it: vgd space"
             )
+        shared, configured = self._relay.variables(name)
         if self._pods is not None:
-            return self._pods.start(
-                name, self._variables, {**self._settings[HubSettings].variables_of(name), **own}
-            )
+            return self._pods.start(name, shared, {**configured, **own})
         home = home_of(name, self._settings[SpaceSettings], self._folder)
         # in the environment, so that jobs have the secrets of the space, too
-        variables = {**self._variables, **self._settings[HubSettings].variables_of(name), **own}
+        variables = {**shared, **configured, **own}
         variables |= {"VGD_STATE_DIR": home.state, "VGD_SPACE_NAME": name}
         account = home.account
         if account is not None:

@@ -52,7 +52,7 @@ MAIL = {
 """What a mail server answers to lines that begin so."""
 
 
-async def test_a_mail_is_sent_with_subject_and_reason(store):
+async def test_a_mail_is_sent_with_the_usual_headers(store):
     got = []
 
     async def converse(reader, writer):
@@ -76,7 +76,7 @@ async def test_a_mail_is_sent_with_subject_and_reason(store):
     assert {"Date", "Message-ID", "Auto-Submitted"} <= headers, "else it is taken for spam"
     assert "To: ops@plant.example\r\n" in got
     assert "From: vgd@plant\r\n" in got
-    assert "no network\r\n" in got
+    assert "The job's owner finds the cause with: vgd job logs j r\r\n" in got
 
 
 async def test_a_web_server_gets_json(store):
@@ -101,7 +101,7 @@ async def test_who_cannot_be_told_is_named_in_the_log_after_the_last_try(store, 
         await notifier.look()
         await untold(store)
     told = caplog.text
-    assert f"http://127.0.0.1:{closed_port()}/ was not told" in told
+    assert f"http://127.0.0.1:{closed_port()}/ was not notified" in told
     assert "no such deployment" in told
     assert "Set VGD_MAIL_SERVER" in told
     assert "The job daily failed; Due: 1970-01-01 00:00:00 UTC; Run: r, try 1; no network" in told

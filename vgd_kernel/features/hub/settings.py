@@ -39,14 +39,26 @@ class HubSettings(BaseModel):
     hub_roles: dict[str, tuple[str, ...]] = Field(default_factory=dict)
     """Our roles and permissions by the name of the hub's role that gives them; JSON in a variable.
     The hub's configuration sets it. Without it a lost role is noticed when the person next asks."""
+    hub_mail_recipients: str = "*"
+    """Addresses to which spaces may send email, with commas: `*@plant.example, ops@example.org`."""
+    hub_mails_per_hour: int = Field(default=1000, ge=1)
+    """Emails that one space may send in an hour; each recipient counts."""
+    hub_relay_url: str = Field(default="", pattern=r"^(https?://[^/@]+/?)?$")
+    """Where spaces reach the service, if not where it listens; the Helm chart sets it."""
     space_variables: dict[str, dict[str, str]] = Field(default_factory=dict)
     """Variables for the processes of spaces, by the name of a space or `*` for all. They go before
-    a space's own `vgd.toml`; `{space}` in a value is the name of the space."""
+    a space's own `vgd.toml`; `{space}` in a value is the name of the space. The mail server,
+    the job broker and the login for Vault stay in the service, which uses them for the space."""
 
     @field_validator("hub_roles", "space_variables", mode="before")
     @classmethod
     def _from_json(cls, value: object) -> object:
         return json.loads(value) if isinstance(value, str) else value
+
+    @field_validator("hub_mail_recipients", mode="before")
+    @classmethod
+    def _join(cls, value: object) -> object:
+        return ", ".join(map(str, value)) if isinstance(value, list) else value
 
     @field_validator("hub_address")
     @classmethod

@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection
 from functools import partial
 from pathlib import Path
 
-from vgd_kernel.features.jobs.courier import Attachment
+from vgd_kernel.features.jobs.mail import Attachment
 from vgd_kernel.features.jobs.model import Enclosure
 from vgd_kernel.features.jobs.run_report import RunReport
 from vgd_kernel.model.errors import VgdError

@@ -301,6 +301,7 @@ class JobRun(_Part):
         results: Values that it recorded.
         error: Why it failed or was left out; also of the try before, while it waits.
         progress: How far a run that goes on has come.
+        undelivered: Why a notification has not reached everybody, by its ``to``.
     """
 
     id: str
@@ -324,6 +325,15 @@ class JobRun(_Part):
     results: dict[str, Any] = Field(default_factory=dict)
     error: str = ""
     progress: Progress | None = None
+    undelivered: dict[str, str] = Field(default_factory=dict)
+
+    @model_serializer(mode="wrap")
+    def _without_empty(self, dump: Callable[[JobRun], dict[str, Any]]) -> dict[str, Any]:
+        """Write a run whose notifications arrived so that the previous release can read it."""
+        fields = dump(self)
+        if not self.undelivered:
+            fields.pop("undelivered", None)
+        return fields
 
 
 class Notice(_Part):

@@ -6,18 +6,24 @@ What is to be told lies in the store until it was, so it survives a restart.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
+import sqlite3
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.features.jobs.courier import WAITS_S, Attachment, Courier, Letter, SendToFlow
+from vgd_kernel.features.jobs.courier import WAITS_S, Courier, Letter, SendToFlow
 from vgd_kernel.features.jobs.enclosing import enclose
+from vgd_kernel.features.jobs.mail import Attachment
 from vgd_kernel.features.jobs.model import Notice
 from vgd_kernel.features.jobs.run_report import RunReport
+from vgd_kernel.features.jobs.running.folder import LOG
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.notices import NoticeTable
 from vgd_kernel.features.jobs.telling import link, subject, text
+from vgd_kernel.model.errors import VgdError
 from vgd_kernel.system.tasks import cancel_and_wait
 
 logger = logging.getLogger(__name__)
@@ -73,10 +79,23 @@ class Notifier:
                 level=logging.ERROR if notice.on == "failure" else logging.INFO,
                 attachments=attachments,
             )
-            await self._courier.deliver(letter)
+            record = partial(asyncio.to_thread, self._record, notice)
+            if await self._courier.deliver(letter, record):
+                await record("")
             await asyncio.to_thread(self._table.remove, number)
         finally:
             del self._telling[number]
+
+    def _record(self, notice: Notice, problem: str) -> None:
+        """Report a problem to the job's owner, in the run's record and its log; empty: none."""
+        if problem and notice.run.folder:
+            log = self._root / notice.run.folder / LOG
+            with contextlib.suppress(OSError), log.open("a", encoding="utf-8") as file:
+                file.write(f"--- notification to {notice.to}: {problem}\n")
+        try:
+            self._table.record_delivery(notice, problem)
+        except (VgdError, sqlite3.Error) as error:  # the delivery goes on
+            logger.warning("the run %s cannot be updated: %s", notice.run.id, error)
 
     async def _enclose(self, notice: Notice) -> tuple[list[Attachment], list[str]]:
         if not notice.attach or notice.on == "failure":

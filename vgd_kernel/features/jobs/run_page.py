@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import html
 import json
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -18,6 +19,9 @@ _SHOWN = (
     "text/plain",
 )  # fmt: skip
 """Kinds of outputs that need no kernel and no network, the best first."""
+
+_FRAME = re.compile(r'^([ |+]*)File "[^\n]*", line \d+[^\n]*(?:\n\1  [^\n]*)*\n?', re.MULTILINE)
+"""A frame of a Python traceback, with the lines of source code below it."""
 
 _STYLE = """
 :root { color-scheme: light }
@@ -64,6 +68,8 @@ def notebook_page(title: str, notebook: bytes) -> bytes:
     for cell in cells.cells:
         if cell.cell_type == "code":
             cell.outputs = [each for each in cell.outputs if _is_shown(each)]
+            for stream in (each for each in cell.outputs if "text" in each):
+                stream.text = _FRAME.sub("", stream.text)
             for data in (each.data for each in cell.outputs if PLOTLY in each.get("data", ())):
                 figure = json.dumps(data.pop(PLOTLY)).replace("<", "\\u003c")
                 data["text/html"], has_figures = _FIGURE.format(figure=figure), True
@@ -109,8 +115,17 @@ def results_page(title: str, results: Mapping[str, Any]) -> str:
 
 
 def result_text(value: Any) -> str:
-    """Return a result for people."""
+    """Return a result for people; a traceback in it loses the code that it quotes."""
+    value = _without_frames(value)
     return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
+
+
+def _without_frames(value: Any) -> Any:
+    if isinstance(value, Mapping):
+        return {name: _without_frames(each) for name, each in value.items()}
+    if isinstance(value, list):
+        return [_without_frames(each) for each in value]
+    return _FRAME.sub("", value) if isinstance(value, str) else value
 
 
 def _page(title: str, body: str, scripts: str = "") -> str:

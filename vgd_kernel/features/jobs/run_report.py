@@ -21,8 +21,8 @@ TABLES = (".csv", ".tsv", ".xlsx", ".ods", ".parquet")
 READABLE = (*TABLES, ".html", ".pdf", ".png", ".jpg", ".jpeg", ".svg", ".docx", ".pptx")
 """Endings of the files that belong to a report; notebooks and logs show code, and do not."""
 
-_CACHED = ".page-2"
-"""Name of the cached page. Earlier releases wrote ``.page``, with outputs that tags now remove."""
+_CACHED = ".page-3"
+"""Name of the cached page. Those of earlier versions hold outputs that are now left out."""
 
 _making = threading.RLock()
 """One page or PDF is made at a time: ten readers of a new report would start ten browsers."""

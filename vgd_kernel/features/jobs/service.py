@@ -101,7 +101,13 @@ class Schedule:
         self.calendar = Calendar(store, self._now, clock)
         self._due = DueTimes(store[JobTable], self._execution, self._limits, clock)
         self._files = Files(self._checks.root, store, self._execution, settings.file_look_s)
-        self._topics = Topics(store, self._execution, OwnMqttConnector(), settings.job_broker)
+        self._topics = Topics(
+            store,
+            self._execution,
+            OwnMqttConnector(),
+            settings.job_broker,
+            settings.job_broker_relay,
+        )
 
     async def start(self) -> None:
         """Take up the runs that a stopped server left behind, and begin to look at the clock."""

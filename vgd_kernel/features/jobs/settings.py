@@ -32,9 +32,15 @@ class ScheduleSettings(BaseModel):
     job_broker: SecretStr | None = None
     """MQTT broker whose messages start jobs: ``mqtt://USER:PASSWORD@HOST:1883``, ``mqtts://`` for
     TLS; without one they come by ``POST /vgd/api/events`` alone."""
+    job_broker_relay: SecretStr | None = None
+    """Where a hub's service connects this space to the job broker; set by the service."""
     mail_server: SecretStr | None = None
     """Who sends the mails of jobs: ``smtp://USER:PASSWORD@HOST:587``, or ``smtps://`` for a port
     that is encrypted from the start; no mails when absent."""
+    mail_allow_plaintext: bool = False
+    """Whether the password may be sent without TLS to a mail server on another machine."""
+    mail_relay: SecretStr | None = None
+    """Where a hub's service sends the email of this space; set by the service."""
     mail_sender: str = "visualgriddev@localhost"
     """Address that these mails come from."""
     public_url: str = ""

@@ -65,7 +65,10 @@ def link(notice: Notice, settings: ScheduleSettings) -> str:
 
 
 def text(notice: Notice, settings: ScheduleSettings | None = None) -> str:
-    """Return a notice for people; the settings say where it comes from."""
+    """Return a notice for people; the settings say where it comes from.
+
+    An email leaves out the error, which may quote code: its recipients are a report's readers.
+    """
     settings = settings or ScheduleSettings()
     run = notice.run
     due = utc_text(
@@ -88,8 +91,10 @@ def text(notice: Notice, settings: ScheduleSettings | None = None) -> str:
     if notice.on != "failure" and run.results:
         results = list(run.results.items())[:MOST_RESULTS]
         lines += ["", *(f"{name}: {shorten(result_text(value), 200)}" for name, value in results)]
-    if run.error:
+    if run.error and not notice.to.startswith("mailto:"):
         lines += ["", run.error]
+    elif notice.on == "failure" and run.error:
+        lines += ["", f"The job's owner finds the cause with: vgd job logs {run.job} {run.id}"]
     return "\n".join(lines)
 
 

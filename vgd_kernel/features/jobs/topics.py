@@ -42,7 +42,12 @@ class Topics:
     """Hears messages for all jobs that wait for some."""
 
     def __init__(
-        self, store: Store, execution: Execution, connector: MqttConnector, broker: SecretStr | None
+        self,
+        store: Store,
+        execution: Execution,
+        connector: MqttConnector,
+        broker: SecretStr | None,
+        relay: SecretStr | None = None,
     ) -> None:
         """Prepare; `refresh` connects.
 
@@ -51,11 +56,12 @@ class Topics:
             execution: Takes the runs.
             connector: Makes the client of the broker.
             broker: Its address, ``mqtt://USER:PASSWORD@HOST:1883``; None: there is none.
+            relay: Where a hub's service connects to the broker instead.
         """
         self._store = store
         self._execution = execution
         self._connector = connector.acknowledging(self._handle)
-        self._broker = broker
+        self._broker, self._relay = broker, relay
         self._client: MqttClient | None = None
         self._wanted: frozenset[str] = frozenset()
         self._working: set[asyncio.Task[list[JobRun]]] = set()
@@ -63,7 +69,7 @@ class Topics:
 
     async def refresh(self) -> None:
         """Subscribe to what the jobs wait for now; connect when one does."""
-        if self._broker is None:
+        if self._broker is None and self._relay is None:
             return
         jobs = await asyncio.to_thread(self._store[JobTable].of_kind, "topic")
         wanted = frozenset(
@@ -72,7 +78,7 @@ class Topics:
         before, self._wanted = self._wanted, wanted
         if self._client is None:
             if wanted:
-                self._client = self._connector.connect(self._options(self._broker), self)
+                self._client = self._connector.connect(self._options(), self)
             return
         for topic in before - wanted:
             self._client.unsubscribe(topic)
@@ -116,20 +122,12 @@ class Topics:
             self._execution.add(job, [run])
         return [run for _, run in runs]
 
-    def _options(self, broker: SecretStr) -> MqttOptions:
-        url = urlsplit(broker.get_secret_value())
-        secure = url.scheme == "mqtts"
-        # the broker knows us by it again, so it must be the same after a restart
-        name = hashlib.sha256(str(self._store.folder).encode()).hexdigest()[:12]
-        return MqttOptions(
-            host=url.hostname or "localhost",
-            port=url.port or (8883 if secure else 1883),
-            client_id=f"vgd-jobs-{name}",
-            user=unquote(url.username or ""),
-            password=unquote(url.password or ""),
-            clean=False,
-            tls=as_usual(ssl.create_default_context()) if secure else None,
-        )
+    def _options(self) -> MqttOptions:
+        if self._relay is not None:  # the service logs in, and chooses the client ID
+            url = self._relay.get_secret_value().replace("http", "ws", 1)
+            return MqttOptions(url=url, client_id="vgd-jobs", clean=False)
+        assert self._broker is not None
+        return broker_options(self._broker, str(self._store.folder))
 
     # -- what the client tells -----------------------------------------------------------------
 
@@ -180,6 +178,21 @@ class Topics:
         )
 
 
+def broker_options(broker: SecretStr, identity: str) -> MqttOptions:
+    """Return how to connect to a broker; the same identity gets the same session again."""
+    url = urlsplit(broker.get_secret_value())
+    secure = url.scheme == "mqtts"
+    return MqttOptions(
+        host=url.hostname or "localhost",
+        port=url.port or (8883 if secure else 1883),
+        client_id=f"vgd-jobs-{hashlib.sha256(identity.encode()).hexdigest()[:12]}",
+        user=unquote(url.username or ""),
+        password=unquote(url.password or ""),
+        clean=False,
+        tls=as_usual(ssl.create_default_context()) if secure else None,
+    )
+
+
 def read_payload(payload: bytes) -> Any:
     """Return what a message says: JSON, else text."""
     try:
@@ -188,4 +201,4 @@ def read_payload(payload: bytes) -> Any:
         return payload.decode(errors="replace")
 
 
-__all__ = ("Topics", "read_payload")
+__all__ = ("Topics", "broker_options", "read_payload")

@@ -33,6 +33,8 @@ class SecretSettings(BaseModel):
     """Namespace of Vault, where it has several."""
     vault_ca_file: Path | None = None
     """Certificates by which Vault is trusted; those of the system when absent."""
+    vault_relay: str = Field(default="", repr=False)
+    """Where a hub's service reads Vault for this space; set by the service."""
     vault_timeout_s: Seconds = Field(default=10.0, gt=0, le=300)
     """Time for an answer of Vault."""
 

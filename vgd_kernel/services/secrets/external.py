@@ -85,8 +85,12 @@ class ExternalSecrets:
         from vgd_kernel.services.secrets.vault_api import VaultApi, key_of  # brings an HTTP client
 
         path, _, key = place.partition("#")
-        self._vault = self._vault or VaultApi(self._settings)
-        if path not in documents:
+        if path not in documents and self._settings.vault_relay:
+            from vgd_kernel.services.relay import ask_relay
+
+            documents[path] = ask_relay(self._settings.vault_relay, {"path": path})["data"]
+        elif path not in documents:
+            self._vault = self._vault or VaultApi(self._settings)
             documents[path] = self._vault.read(path)
         return key_of(documents[path], key)
 

@@ -64,6 +64,7 @@ spec:
               "JUPYTERHUB_SERVICE_PREFIX" (printf "%sservices/vgd/" $base)
               "JUPYTERHUB_SERVICE_URL" "http://0.0.0.0:8814"
               "VGD_CONFINE" (and .Values.sandbox.confine (printf "%s,spaces" .Values.sandbox.confine))
+              "VGD_HUB_RELAY_URL" (printf "http://%s-spaces.%s.svc:8814" .Release.Name .Release.Namespace)
               "VGD_HUB_ROLES" $roles
               "VGD_PUBLIC_URL" $hub.publicUrl
               "VGD_SPACES_DIR" "/var/lib/vgd/spaces"

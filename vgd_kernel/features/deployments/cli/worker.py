@@ -127,10 +127,16 @@ def _work(
     from vgd_kernel.model.registry import installed
     from vgd_kernel.services.discretion import print_no_secrets
     from vgd_kernel.services.telemetry.logs import json_handler
-    from vgd_kernel.settings import process_environment, read_settings, tables_file
+    from vgd_kernel.settings import (
+        drop_secret_variables,
+        process_environment,
+        read_settings,
+        tables_file,
+    )
 
     print_no_secrets()
     settings = read_settings(Path.cwd())
+    drop_secret_variables()
     telemetry = settings.telemetry
     if telemetry.log_format == "json":
         logging.basicConfig(level=logging.INFO, handlers=[json_handler()])

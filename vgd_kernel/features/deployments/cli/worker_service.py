@@ -15,7 +15,7 @@ from pathlib import Path
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.deployments.worker import systemd_unit
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.settings import process_environment
+from vgd_kernel.settings import process_environment, secret_variables, whole_environment
 
 _SECRET = re.compile("SECRET|TOKEN|PASSWORD|_KEY|_AUTH")
 """Names of settings that stay out of a unit, which every user of the machine can read."""
@@ -124,8 +124,9 @@ def _variables(*, is_own: bool) -> dict[str, str]:
     """Return the settings of this shell, and what finds Node.js and the state folder."""
     names = ("PATH", "XDG_STATE_HOME") if is_own else ("PATH",)
     variables = {}
-    for name, value in sorted(process_environment().items()):
-        if name.startswith("VGD_") and _SECRET.search(name):
+    secrets = dict.fromkeys(secret_variables() & whole_environment().keys(), "")
+    for name, value in sorted((process_environment() | secrets).items()):
+        if name in secrets or (name.startswith("VGD_") and _SECRET.search(name)):
             say(f"vgd: {name} is left out of the service; put it into vgd.toml.", error=True)
         elif name.startswith("VGD_") or name in names:
             variables[name] = value

@@ -201,6 +201,7 @@ def _run_as_space(name: str, words: list[str], settings: Settings) -> int:
     from vgd_kernel.features.hub.process import search_path
     from vgd_kernel.features.hub.spaces import home_of
     from vgd_kernel.features.hub.spaces.folder import spaces_folder
+    from vgd_kernel.features.hub.spaces.variables import without_credentials
     from vgd_kernel.settings import process_environment
 
     if not words:
@@ -208,7 +209,8 @@ def _run_as_space(name: str, words: list[str], settings: Settings) -> int:
     home = home_of(name, settings[SpaceSettings], spaces_folder(settings))
     own = process_environment()  # ours may hold what the space's people must not see
     variables: dict[str, str] = {key: own[key] for key in ("LANG", "TERM", "TZ") if key in own}
-    variables |= {"PATH": search_path(own), **settings[HubSettings].variables_of(name)}
+    variables["PATH"] = search_path(own)
+    variables |= without_credentials(settings[HubSettings].variables_of(name), home.root)
     variables |= {"VGD_STATE_DIR": home.state, **(home.account.variables() if home.account else {})}
     try:
         return run_command(

@@ -196,6 +196,8 @@ def _show_jobs(arguments: argparse.Namespace, jobs: list[dict[str, Any]]) -> int
     for job in jobs:
         if job.get("problem") and not arguments.json and arguments.verb != "rm":
             say(f"vgd: warning: job {job['name']}: {job['problem']}", error=True)
+        if job.get("last_run") and not arguments.json and arguments.verb != "rm":
+            _warn_of_undelivered(f"job {job['name']}", job["last_run"])
     return 0
 
 
@@ -212,6 +214,13 @@ def _job_row(job: dict[str, Any]) -> dict[str, Any]:
 
 def _show_runs(arguments: argparse.Namespace, runs: list[dict[str, Any]]) -> None:
     print_rows(runs if arguments.json else _run_rows(runs), _RUN, as_json=arguments.json)
+    for run in () if arguments.json else runs:
+        _warn_of_undelivered(f"run {run['id']}", run)
+
+
+def _warn_of_undelivered(subject: str, run: dict[str, Any]) -> None:
+    for to, problem in run.get("undelivered", {}).items():
+        say(f"vgd: warning: {subject}: notification to {to}: {problem}", error=True)
 
 
 def _run_rows(runs: list[dict[str, Any]]) -> Iterator[dict[str, Any]]:

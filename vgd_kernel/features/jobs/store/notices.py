@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlite3
 
-from vgd_kernel.features.jobs.model import Notice
+from vgd_kernel.features.jobs.model import JobRun, Notice
 from vgd_kernel.system.sqlite import Database
 
 
@@ -24,6 +24,20 @@ class NoticeTable:
         """Return what nobody was told yet, by number, oldest first."""
         rows = self._database.read("SELECT number, body FROM job_notice ORDER BY number")
         return {number: Notice.model_validate_json(body) for number, body in rows}
+
+    def record_delivery(self, notice: Notice, problem: str) -> None:
+        """Record in its run why a notice has not arrived; an empty text clears that."""
+        with self._database.transaction() as connection:
+            query = "SELECT body FROM scheduled_run WHERE id = ?"
+            if (row := connection.execute(query, (notice.run.id,)).fetchone()) is None:
+                return
+            run = JobRun.model_validate_json(row[0])
+            problems = {
+                to: why for to, why in {**run.undelivered, notice.to: problem}.items() if why
+            }
+            if problems != run.undelivered:
+                body = run.model_copy(update={"undelivered": problems}).model_dump_json()
+                connection.execute("UPDATE scheduled_run SET body = ? WHERE id = ?", (body, run.id))
 
     def remove(self, number: int) -> None:
         """Forget a notice."""

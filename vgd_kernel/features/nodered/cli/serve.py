@@ -138,11 +138,12 @@ async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
     from vgd_kernel.model.registry import installed
     from vgd_kernel.services.javascript.address_space import lacking
     from vgd_kernel.services.telemetry.metrics_port import metrics_port
-    from vgd_kernel.settings import read_settings
+    from vgd_kernel.settings import drop_secret_variables, read_settings, whole_environment
 
     file = Path(arguments.file) if arguments.file else None
     folder = Path(arguments.folder) if arguments.folder else file.parent if file else Path()
-    settings = read_settings(folder)
+    settings, environment = read_settings(folder), whole_environment()
+    drop_secret_variables()
     given = {
         "network": {
             "http_host": arguments.host,
@@ -179,7 +180,9 @@ async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
     collector.begin(lambda: served.runtime.queued)
     beside = None
     if file is None:
-        beside = loop.create_task(_keep_platform(settings, served, folder.resolve(), waiting))
+        beside = loop.create_task(
+            _keep_platform(settings, environment, served, folder.resolve(), waiting)
+        )
     try:
         async with metrics_port(
             settings.telemetry, lambda: runtime_samples(files.flows.name, served.runtime)
@@ -217,7 +220,11 @@ async def _join(invitation: str, settings: Settings, folder: Path, *, has_file: 
 
 
 async def _keep_platform(
-    settings: Settings, served: ServedRuntime, folder: Path, waiting: list[Waiting]
+    settings: Settings,
+    environment: dict[str, str],
+    served: ServedRuntime,
+    folder: Path,
+    waiting: list[Waiting],
 ) -> None:
     """Keep the process of jobs and deployments running, where Jupyter Server is installed."""
     if importlib.util.find_spec("jupyter_server") is None:
@@ -236,7 +243,7 @@ async def _keep_platform(
     )
     async with served.as_front(folder):
         await keep_running(
-            lambda: HeadlessServer(order, waiting=waiting.pop() if waiting else None)
+            lambda: HeadlessServer(order, environment, waiting=waiting.pop() if waiting else None)
         )
 
 

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'react';
 import { hasSchedule } from '../model/backfills.js';
-import type { Job } from '../model/jobs.js';
+import { undeliveredText, type Job } from '../model/jobs.js';
 import { comingText } from '../../../model/moment.js';
 import { Item } from '../../../lab/sidebar/Item.js';
 import { Pages } from '../../../lab/sidebar/Pages.js';
@@ -37,7 +37,12 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
         .filter(Boolean)
         .map(text => ` · ${text}`)
         .join('')}
-      reason={problem || (last_run?.state === 'failed' ? last_run.error : '')}
+      reason={
+        problem ||
+        [last_run?.state === 'failed' ? last_run.error : '', undeliveredText(last_run)]
+          .filter(Boolean)
+          .join('\n')
+      }
       below={last_run?.progress ? <Bar progress={last_run.progress} of={name} /> : null}
       testId={`job-${name}`}
     >

@@ -5,7 +5,7 @@ import type * as Rest from '../../../generated/rest.js';
 import { Icon } from '../../../canvas/icons.js';
 import { dueText } from '../model/backfills.js';
 import { typedText, type JsonObject } from '../../../model/entry.js';
-import { durationOf, isOver, type Job, type JobRun } from '../model/jobs.js';
+import { durationOf, isOver, undeliveredText, type Job, type JobRun } from '../model/jobs.js';
 import { momentText, spanText } from '../../../model/moment.js';
 import { Facts } from '../../../lab/sidebar/Facts.js';
 import { Refused } from '../../../lab/sidebar/Refused.js';
@@ -53,6 +53,11 @@ export function RunItem({ run, job }: RunProps): JSX.Element {
       {error && open ? (
         <p className="vgd-side-reason" data-testid="run-error">
           {error}
+        </p>
+      ) : null}
+      {undeliveredText(run) ? (
+        <p className="vgd-side-reason" data-testid="run-undelivered">
+          {undeliveredText(run)}
         </p>
       ) : null}
       {open ? <Details run={run} job={job} /> : null}

@@ -60,6 +60,13 @@ export function isOver({ state }: JobRun): boolean {
   return state !== 'queued' && state !== 'running';
 }
 
+/** Why notifications about a run have not reached everybody; empty when they have. */
+export function undeliveredText(run: JobRun | null | undefined): string {
+  return Object.entries(run?.undelivered ?? {})
+    .map(([to, problem]) => `Notification to ${to}: ${problem}`)
+    .join('\n');
+}
+
 /** How long it took; 0: it has not ended, or never began. */
 export function durationOf({ started, finished }: JobRun): number {
   return started && finished ? Math.max(0, finished - started) : 0;

@@ -1,0 +1,361 @@
+"""The relay: the service uses the mail server, the job broker and Vault on behalf of the spaces.
+
+A space runs under a person's account, so that person can read all that the space has. Instead of
+the credentials it gets one address for each purpose, with a token for that space and purpose. A
+person's space is served only while the person may run jobs or deployments. The routes are outside
+the service's prefix, so the hub's proxy does not lead to them.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import hashlib
+import hmac
+import logging
+import math
+import time
+from collections import defaultdict
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass
+from fnmatch import fnmatchcase
+from pathlib import Path
+from typing import Any, TypeVar
+from urllib.parse import quote
+
+from pydantic import Base64Bytes, BaseModel, Field, ValidationError
+from tornado import web
+
+from vgd_kernel.features.audit.log import AuditLog
+from vgd_kernel.features.hub.settings import HubSettings
+from vgd_kernel.features.hub.spaces import SpaceHome, SpaceSettings, home_of
+from vgd_kernel.features.hub.spaces.entry import GROUP
+from vgd_kernel.features.hub.spaces.locks import SpaceLocks
+from vgd_kernel.features.hub.spaces.variables import relays_vault, vault_files, without_credentials
+from vgd_kernel.features.jobs.enclosing import MOST_BYTES
+from vgd_kernel.features.jobs.mail import Attachment, Mail, Rejection, send_by_smtp
+from vgd_kernel.features.jobs.settings import ScheduleSettings
+from vgd_kernel.model.confinement import listed
+from vgd_kernel.model.errors import VgdError
+from vgd_kernel.services.secrets.config import SecretSettings
+from vgd_kernel.services.secrets.vault_api import VaultApi
+from vgd_kernel.services.states.origin import name_of_state
+from vgd_kernel.settings import Settings
+from vgd_kernel.system.http import RateLimiter
+from vgd_server.hub.owners import RUNS, HubUser, Owners
+
+MAX_RECIPIENTS = 100
+"""Of one email; every mail server accepts so many (RFC 5321, 4.5.3.1.8)."""
+
+VAULT_READS_PER_MINUTE = 1200
+
+_VARIABLES = {
+    "mail": "VGD_MAIL_RELAY",
+    "broker": "VGD_JOB_BROKER_RELAY",
+    "vault": "VGD_VAULT_RELAY",
+}
+
+BodyT = TypeVar("BodyT", bound=BaseModel)
+
+logger = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class Grant:
+    """What the administrator has configured for one space.
+
+    Attributes:
+        schedule: Names its mail server and its job broker.
+        vault: The settings of its Vault; None if the service reads none for it.
+        identity: Determines its session at the broker.
+    """
+
+    schedule: ScheduleSettings
+    vault: SecretSettings | None
+    identity: str
+
+    def purposes(self) -> list[str]:
+        """Return what the space may ask for."""
+        schedule = self.schedule
+        uses = {"mail": schedule.mail_server, "broker": schedule.job_broker, "vault": self.vault}
+        return [purpose for purpose, target in uses.items() if target]
+
+
+class Relay:
+    """Holds the credentials, and decides what a space may have done with them."""
+
+    def __init__(
+        self,
+        folder: Path,
+        settings: Settings,
+        variables: Mapping[str, str],
+        owners: Owners,
+        *,
+        url: str,
+        key: str,
+    ) -> None:
+        """Prepare.
+
+        Args:
+            folder: Of the spaces.
+            settings: Of the service.
+            variables: What the service would pass on to every space, credentials included.
+            owners: Knows what people may do.
+            url: Where the spaces reach the service, without a path.
+            key: A secret of the service, from which the tokens are derived.
+        """
+        self._folder, self._settings, self._variables = folder, settings, variables
+        self._hub = settings[HubSettings]
+        self._owners = owners
+        self._url, self._key = self._hub.hub_relay_url.rstrip("/") or url, key.encode()
+        self._grants: dict[str, Grant] = {}
+        self._vaults: dict[str, VaultApi] = {}
+        self._users: dict[str, HubUser] = {}
+        self._users_at_s = -math.inf
+        self._refreshing = asyncio.Lock()
+        self._turns: defaultdict[tuple[str, str], asyncio.Lock] = defaultdict(asyncio.Lock)
+        self._recipients = RateLimiter(self._hub.hub_mails_per_hour, strict=True)
+        self._vault_reads = RateLimiter(VAULT_READS_PER_MINUTE)
+
+    def variables(self, space: str) -> tuple[dict[str, str], dict[str, str]]:
+        """Return the variables of a space: those of the service, and its own. Blocks.
+
+        Raises:
+            PlatformError: A setting is invalid, or the space can have no folder.
+        """
+        home, own = self._home(space), self._hub.variables_of(space)
+        visible = without_credentials({**self._variables, **own}, home.root if home else None)
+        scheme, _, host = self._url.partition("://")
+        addresses = {
+            _VARIABLES[purpose]: f"{scheme}://vgd:{self._token(space, purpose)}@{host}"
+            f"/relay/{quote(space, safe='')}/{purpose}"
+            for purpose in self.grant(space).purposes()
+        }
+        shared = {name: value for name, value in visible.items() if name not in own}
+        return shared, {name: visible[name] for name in own if name in visible} | addresses
+
+    def grant(self, space: str) -> Grant:
+        """Return what is configured for a space; blocks and raises as `variables` does."""
+        if space not in self._grants:
+            self._grants[space] = self._read_grant(space)
+        return self._grants[space]
+
+    def _read_grant(self, space: str) -> Grant:
+        home, variables = self._home(space), {**self._variables, **self._hub.variables_of(space)}
+        defaults = self._settings[ScheduleSettings]
+        schedule = {
+            name: variables.get(f"VGD_{name.upper()}", getattr(defaults, name)) or None
+            for name in ("mail_server", "mail_sender", "mail_allow_plaintext", "job_broker")
+        }
+        vault = {
+            name: variables.get(f"VGD_{name.upper()}") or None
+            for name in SecretSettings.model_fields
+            if name.startswith("vault_")
+        }
+        own = Settings().with_values({"schedule": schedule, "secrets": vault})
+        is_relayed = relays_vault(variables, home.root if home else None)
+        if is_relayed:
+            _warn_of_readable(space, home, vault_files(variables))
+        secrets = own.secrets if is_relayed else None
+        return Grant(own[ScheduleSettings], secrets, _identity(space, home))
+
+    def _home(self, space: str) -> SpaceHome | None:
+        spaces = self._settings[SpaceSettings]
+        return None if spaces.space_pod else home_of(space, spaces, self._folder)
+
+    def _token(self, space: str, purpose: str) -> str:
+        return hmac.new(self._key, f"relay/{purpose}/{space}".encode(), hashlib.sha256).hexdigest()
+
+    async def admit(self, space: str, purpose: str, token: str) -> Grant:
+        """Return what is configured for a space, if it may use it now.
+
+        Raises:
+            web.HTTPError: It may not.
+        """
+        if not hmac.compare_digest(token.encode(), self._token(space, purpose).encode()):
+            raise web.HTTPError(
+                403,
+                "The hub's service does not know this token. After the hub's tokens were rotated, "
+                "replace the workers: vgd hub restart --workers",
+            )
+        if space in await asyncio.to_thread(SpaceLocks(self._folder).all):
+            raise web.HTTPError(403, "The space %s is locked.", space)
+        if not space.startswith(GROUP) and not RUNS & (await self._user(space)).permissions:
+            raise web.HTTPError(
+                403,
+                "%s may not run jobs or deployments, so that space cannot use the hub's mail "
+                "server, job broker or Vault. Ask the administrator for the role runner.",
+                space,
+            )
+        return await asyncio.to_thread(self.grant, space)
+
+    async def _user(self, name: str) -> HubUser:
+        async with self._refreshing:
+            is_stale = time.monotonic() - self._users_at_s > self._hub.hub_look_every_s
+            if is_stale or not RUNS & self._users.get(name, HubUser()).permissions:
+                await asyncio.sleep(self._users_at_s + 1 - time.monotonic())  # once a second
+                self._users = await self._owners.users(self._hub.hub_roles, self._settings.rights)
+                self._users_at_s = time.monotonic()
+        if not self._users:
+            raise web.HTTPError(
+                503,
+                "The hub does not report who has which role. Its administrator finds the cause in "
+                "the hub's log; the service needs VGD_HUB_ROLES, which configure() sets.",
+            )
+        return self._users.get(name, HubUser())
+
+    async def send(self, grant: Grant, mail: Mail) -> list[Rejection]:
+        """Send an email of a space, within the hub's limits.
+
+        Raises:
+            web.HTTPError: It exceeds them.
+            VgdError: The mail server does not accept it.
+        """
+        recipients = mail.recipients()
+        if len(recipients) > MAX_RECIPIENTS:
+            raise web.HTTPError(400, "An email may have %d recipients at most.", MAX_RECIPIENTS)
+        if sum(len(each.content) for each in mail.attachments) > MOST_BYTES:
+            raise web.HTTPError(413, "Attachments may have %g MB in total.", MOST_BYTES / 1e6)
+        patterns = listed(self._hub.hub_mail_recipients.lower())
+        allowed, rejections = [], []
+        for address in recipients:
+            now = time.monotonic() / 60  # the limiter's minute is an hour here
+            if not any(fnmatchcase(address.lower(), each) for each in patterns):
+                why = f"this hub sends email only to {', '.join(patterns)} (hub_mail_recipients)"
+                rejections.append(Rejection(address, 550, why))
+            elif self._recipients.wait_s(mail.space, now):
+                why = f"a space may send {self._hub.hub_mails_per_hour} emails an hour"
+                rejections.append(Rejection(address, 451, f"{why} (hub_mails_per_hour)"))
+            else:
+                self._recipients.count(mail.space, now)
+                allowed.append(address)
+        if rejections:
+            if not allowed:
+                return rejections
+            mail = Mail(", ".join(allowed), mail.subject, mail.text, mail.attachments, mail.space)
+        async with self._turns[mail.space, "mail"]:  # one space does not occupy all threads
+            return rejections + await asyncio.to_thread(send_by_smtp, grant.schedule, mail)
+
+    async def read_vault(self, space: str, grant: Grant, path: str) -> Mapping[str, Any]:
+        """Return a secret that the space's ``VGD_VAULT_PATHS`` allows; raises as `send` does."""
+        if grant.vault is None:
+            raise web.HTTPError(404, "No Vault is configured for the space %s.", space)
+        if self._vault_reads.wait_s(space, time.monotonic()):
+            raise web.HTTPError(
+                429, "A space may read %d secrets a minute.", VAULT_READS_PER_MINUTE
+            )
+        self._vault_reads.count(space, time.monotonic())
+        async with self._turns[space, "vault"]:
+            if space not in self._vaults:
+                self._vaults[space] = VaultApi(grant.vault)
+            return await asyncio.to_thread(self._vaults[space].read, path)
+
+
+def _identity(space: str, home: SpaceHome | None) -> str:
+    """Return the state folder of a space, by which the broker knew it when it connected itself."""
+    if home is None:
+        return space
+    if home.state:
+        return str(Path(home.state).resolve())
+    return f"{home.root}/.local/state/visualgriddev/servers/{name_of_state(home.root.resolve())}"
+
+
+def _warn_of_readable(space: str, home: SpaceHome | None, files: list[Path]) -> None:
+    if home is None or home.account is None or home.account.user == 0:
+        return
+    for file in filter(Path.exists, files):
+        status = file.stat()
+        if status.st_uid == home.account.user or status.st_mode & 0o044:
+            logger.warning(
+                "space %s: people may be able to read %s. Only the service needs it: make it "
+                "root's, with mode 600.", space, file,
+            )  # fmt: skip
+
+
+class FromSpace(web.RequestHandler):
+    """A request of a space, which shows its token by HTTP basic authentication."""
+
+    @property
+    def relay(self) -> Relay:
+        """The relay."""
+        relay: Relay = self.settings["vgd_relay"]
+        return relay
+
+    async def admit(self, space: str, purpose: str) -> Grant:
+        """See `Relay.admit`."""
+        try:
+            login = base64.b64decode(self.request.headers.get("Authorization", "")[len("Basic ") :])
+        except ValueError:
+            login = b""
+        return await self.relay.admit(space, purpose, login.decode("latin-1").partition(":")[2])
+
+    def body(self, model: type[BodyT]) -> BodyT:
+        """Return the request's JSON."""
+        try:
+            return model.model_validate_json(self.request.body)
+        except ValidationError as error:
+            first = error.errors()[0]
+            field = ".".join(map(str, first["loc"])) or "the request"
+            raise web.HTTPError(400, "Invalid %s: %s.", field, first["msg"]) from None
+
+    def log_exception(self, kind: Any, error: Any, trace: Any) -> None:
+        """Log stack traces of bugs only."""
+        if not isinstance(error, VgdError):
+            super().log_exception(kind, error, trace)
+
+    def write_error(self, status_code: int, **kwargs: Any) -> None:
+        """Write an error as JSON."""
+        error, message = (kwargs.get("exc_info") or (None, None))[1], self._reason
+        if isinstance(error, web.HTTPError) and error.log_message:
+            message = error.log_message % error.args
+        elif isinstance(error, VgdError):
+            self.set_status(502)
+            message = str(error)
+        self.finish({"message": message})
+
+
+class _File(BaseModel):
+    name: str = Field(max_length=1000)
+    content: Base64Bytes
+
+
+class _MailBody(BaseModel):
+    to: str = Field(max_length=30_000)
+    subject: str = Field(max_length=10_000)
+    text: str = Field(max_length=1_000_000)
+    attachments: list[_File] = Field(default=[], max_length=1000)
+
+
+class MailHandler(FromSpace):
+    """``/relay/SPACE/mail``: the sender is the administrator's, and a header names the space."""
+
+    async def post(self, space: str) -> None:
+        """Send an email, and record it in the hub's audit log."""
+        grant, body = await self.admit(space, "mail"), self.body(_MailBody)
+        files = [Attachment(each.name, each.content) for each in body.attachments]
+        mail = Mail(body.to, body.subject, body.text, files, space)
+        rejections = await self.relay.send(grant, mail)
+        if sent := mail.recipients().keys() - {each.address for each in rejections}:
+            audit: AuditLog = self.settings["vgd_spaces"].audit
+            change = {"kind": "email", "name": mail.subject[:200], "action": "sent"}
+            after = {"to": ", ".join(sorted(sent))}
+            audit.note(
+                "sent an email", 200, who="vgd", space=space, change=change | {"after": after}
+            )
+        self.finish({"rejections": [asdict(each) for each in rejections]})
+
+
+class _VaultBody(BaseModel):
+    path: str = Field(max_length=1000)
+
+
+class VaultHandler(FromSpace):
+    """``/relay/SPACE/vault``."""
+
+    async def post(self, space: str) -> None:
+        """Answer with the keys and values of a secret."""
+        grant = await self.admit(space, "vault")
+        self.finish({"data": await self.relay.read_vault(space, grant, self.body(_VaultBody).path)})
+
+
+__all__ = ("FromSpace", "Grant", "MailHandler", "Relay", "VaultHandler")
