@@ -64,6 +64,14 @@ def test_every_feature_has_an_integration_test_with_the_defaults():
     assert set(re.findall(r"\w+", marks)) == {file.parent.name for file in features}
 
 
+def test_the_guards_that_long_tests_name_exist():
+    sources = "".join(file.read_text("utf-8") for file in TESTS.rglob("test_*.py"))
+    marks = "".join(re.findall(r"pytest\.mark\.long\((.*?)\)", sources, re.S))
+    guards = re.findall(r'"(.*?)"', marks)
+    assert guards
+    assert [guard for guard in guards if not (TESTS / guard).exists()] == []
+
+
 def test_in_ci_only_an_unexpected_skip_fails(tmp_path):
     (tmp_path / "test_skips.py").write_text(
         "import pytest\n"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import shutil
 import subprocess
 import sys
 import sysconfig
@@ -43,6 +44,15 @@ def call(
     )  # fmt: skip
     assert not check or done.returncode == 0, f"{command}: {done.stdout}\n{done.stderr}"
     return done.stdout + done.stderr
+
+
+def copy_sources(folder: Path) -> Path:
+    """Copy the tracked files into a folder, and return it."""
+    for name in call("git", "ls-files", cwd=ROOT).splitlines():
+        if (ROOT / name).exists():
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy2(ROOT / name, folder / name)
+    return folder
 
 
 def install(programs: Path, *asked: str | Path) -> None:

@@ -56,6 +56,7 @@ pathlib.Path("facts.json").write_text(json.dumps(facts))
 """
 
 
+@pytest.mark.long("features/jobs/exporting/test_airflow_code.py")
 def test_airflow_runs_the_notebooks_in_order_with_their_values_and_retries(tmp_path: Path) -> None:
     programs = make_environment(tmp_path / "environment")
     install(programs, "--no-deps", "-r", Path(__file__).with_name("airflow.lock"))

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 import sys
+from importlib.metadata import metadata, version
 from pathlib import Path
 
 import pytest
-from environments import shell_variables
+from environments import ROOT, call, copy_sources, install, make_environment, shell_variables
 from lab_driver import (
     CHROMIUM_FLAGS,
     browser_path,
@@ -41,15 +43,33 @@ def test_repo2docker_understands_the_recipe(checkout: Path) -> None:
     assert "conda environment for python=3.12" in text
 
 
-def test_the_first_flow_opens_in_what_the_recipe_builds(
-    installed: Path, checkout: Path, tmp_path: Path
-) -> None:
+def test_the_recipe_installs_extras_that_the_package_has() -> None:
+    (extras,) = re.findall(r'pip install "\.\[(.*)\]"', (ROOT / "binder/postBuild").read_text())
+    assert set(extras.split(",")) <= set(metadata("visualgriddev").get_all("Provides-Extra"))
+    assert call(ROOT / "binder/start", "printenv", "VGD_WORKERS", cwd=ROOT) == "1\n"
+
+
+@pytest.fixture
+def built(constraints: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Programs of a fresh environment in which ``binder/postBuild`` has built clean sources."""
+    sources = copy_sources(tmp_path_factory.mktemp("sources"))
+    programs = make_environment(tmp_path_factory.mktemp("fresh"))
+    install(programs, f"pip=={version('pip')}")
+    call(
+        sources / "binder/postBuild",
+        cwd=sources, programs=programs, PIP_CONSTRAINT=str(constraints),
+    )  # fmt: skip
+    return programs
+
+
+@pytest.mark.long("install/test_packaging.py", "e2e/test_first_notebook.py")
+def test_the_first_flow_opens_in_what_the_recipe_builds(built: Path, tmp_path: Path) -> None:
     # 1. JupyterLab starts by binder/start, in the fresh environment.
     lab = make_lab(tmp_path, collaborative=False, whole=True)
-    variables = shell_variables(installed)
+    variables = shell_variables(built)
     hub = {"JUPYTERHUB_SERVICE_URL": lab.url, "JUPYTERHUB_API_TOKEN": "opens-nothing-here"}
     lab.environment = {**lab.environment, **hub, "PATH": variables["PATH"]}
-    lab.launcher = (str(checkout / "binder/start"), str(installed / "jupyter"), "lab")
+    lab.launcher = (str(ROOT / "binder/start"), str(built / "jupyter"), "lab")
     expect.set_options(timeout=120_000)  # for what hangs; here Python compiles all that it imports
     lab.start()
     try:

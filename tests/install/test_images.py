@@ -17,7 +17,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from environments import ROOT, call
+from environments import ROOT, call, install, make_environment, share_bytecode
 
 DEPLOY = ROOT / "server_ext/deploy"
 STORAGE = """\
@@ -43,6 +43,7 @@ def lacking() -> str:
     return ""
 
 
+@pytest.mark.long
 def test_the_worker_image_builds_runs_a_flow_and_lists_what_it_holds(request, tmp_path) -> None:
     if reason := lacking():
         pytest.skip(reason)
@@ -71,6 +72,30 @@ def test_the_worker_image_builds_runs_a_flow_and_lists_what_it_holds(request, tm
     packages = {each["purl"].partition("@")[0] for each in bill["components"]}
     assert packages >= {"pkg:deb/debian/libssl3", "pkg:pypi/distributed", "pkg:npm/js-yaml"}
     assert not packages & {"pkg:deb/debian/apt", "pkg:pypi/pandas", "pkg:pypi/pip"}
+
+
+def test_the_dockerfile_is_clean_and_its_images_run_unprivileged_with_a_health_check() -> None:
+    call(Path(sys.executable).with_name("hadolint"), DEPLOY / "Dockerfile", cwd=ROOT)
+    text = (DEPLOY / "Dockerfile").read_text("utf-8")
+    stages = dict(re.findall(r"^FROM [^\n]* AS (\S+)\n(.*?)(?=^FROM|\Z)", text, re.M | re.S))
+    for target in ("worker", "edge", "server", "lab"):
+        assert re.search(r"^USER 1000:", stages[target], re.M), target
+    for target in ("worker", "edge"):
+        assert 'CMD ["vgd-health", "9464"]' in stages[target]
+        assert "VGD_METRICS_PORT=9464" in stages[target]
+
+
+def test_a_worker_loads_without_what_its_image_leaves_out(wheel, constraints, tmp_path) -> None:
+    programs = make_environment(tmp_path / "worker")
+    without = ("--excludes", DEPLOY / "image/not-on-workers.txt")
+    install(programs, "-c", constraints, *without, f"visualgriddev[telemetry] @ {wheel.as_uri()}")
+    share_bytecode(programs)
+    code = (
+        "import importlib.util, vgd_kernel.app, vgd_kernel.features.deployments.worker.worker\n"
+        "vgd_kernel.app.deployment_services()\n"
+        "print(importlib.util.find_spec('pandas'), importlib.util.find_spec('jupyter_server'))"
+    )
+    assert call(programs / "python", "-c", code, cwd=tmp_path) == "None None\n"
 
 
 def test_the_bill_of_materials_has_every_library_that_is_bundled_for_the_sandbox() -> None:

@@ -1,4 +1,4 @@
-"""The package from clean sources into fresh environments, as a new user's pip does it."""
+"""The wheel in fresh environments. `test_binder.py` also builds its front end anew."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import tomllib
 from pathlib import Path
 
 import pytest
-from environments import ROOT, call, install, make_environment
+from environments import ROOT, UV, call, install, make_environment, share_bytecode
 
 from vgd_kernel._source_version import source_version
 from vgd_kernel.services.guide import guide_files
@@ -22,11 +22,22 @@ EDGE = {
 pytestmark = [pytest.mark.install, pytest.mark.timeout(1500)]
 
 
+@pytest.fixture(scope="module")
+def installed(wheel: Path, constraints: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Programs of a fresh environment that has the wheel and what it asks for."""
+    programs = make_environment(tmp_path_factory.mktemp("fresh"))
+    install(programs, "-c", constraints, wheel)
+    share_bytecode(programs)
+    return programs
+
+
 def test_pip_install_gives_extensions_kernelspec_widget_and_guide(
     installed: Path, tmp_path: Path
 ) -> None:
-    """``binder/postBuild`` has seen that Jupyter lists both extensions as sound."""
     jupyter = installed / "jupyter"
+    listed = call(jupyter, "labextension", "list", cwd=tmp_path)
+    assert re.search("@visualgriddev/labextension.*OK", listed)
+    assert re.search("vgd_server.*OK", call(jupyter, "server", "extension", "list", cwd=tmp_path))
     kernels = json.loads(call(jupyter, "kernelspec", "list", "--json", cwd=tmp_path))
     assert kernels["kernelspecs"]["vgd"]["spec"]["display_name"] == "VGD (Python 3)"
     widget = (
@@ -39,7 +50,7 @@ def test_pip_install_gives_extensions_kernelspec_widget_and_guide(
     guide = "from vgd_kernel.services.guide import guide_files; print(*guide_files(), sep='\\n')"
     brought = call(installed / "python", "-c", guide, cwd=tmp_path).splitlines()
     assert brought == [*guide_files()]
-    assert "No broken requirements" in call(installed / "pip", "check", cwd=tmp_path)
+    call(UV, "pip", "check", "--python", installed / "python", cwd=tmp_path)
 
 
 def test_the_wheel_has_the_version_of_its_sources(

@@ -1,4 +1,4 @@
-"""The guide's notebook about an agent, with a real model."""
+"""The guide's notebook about an agent, with a real model; `test_notebooks.py` runs it without."""
 
 import shutil
 from pathlib import Path
@@ -15,6 +15,7 @@ NOTEBOOK = Path(__file__).parents[2] / "notebooks" / "11_an_agent_that_asks.ipyn
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.timeout(600)]
 
 
+@pytest.mark.long("integration/test_notebooks.py", "integration/test_agent_deployment.py")
 async def test_an_agent_uses_its_tool_asks_and_goes_on_after_a_kill(tmp_path):
     own = {"VGD_STATE_DIR": str(tmp_path / "state"), "JUPYTER_RUNTIME_DIR": str(tmp_path / "ran")}
     outcome = await Runner(FLOW_COMMAND, whole_environment() | own).run(

@@ -1,16 +1,24 @@
 """Faults in a random order, on real processes under load: nothing is lost, nothing runs twice."""
 
+import re
+
 import pytest
-from faults.faults import play
+from faults.faults import FAULTS, play
 from faults.trial import Trial
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 
+FEW = [fault for fault in FAULTS if re.search("worker is killed|disk is full|clock", fault.name)]
+"""The others have tests of their own, without the load."""
+
 
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize("seed", [1, *(pytest.param(n, marks=pytest.mark.long) for n in (2, 3, 4))])
-async def test_whatever_dies_no_message_is_lost_and_order_holds(tmp_path, seed):
+@pytest.mark.parametrize(
+    ("faults", "seed"),
+    [(FEW, 1), *(pytest.param(FAULTS, n, marks=pytest.mark.long) for n in (1, 2, 3, 4))],
+)
+async def test_whatever_dies_no_message_is_lost_and_order_holds(tmp_path, faults, seed):
     trial = Trial(tmp_path, silent_after_s=6)  # only the worker that is frozen is so silent
     async with trial.running():
-        await play(trial, seed)
+        await play(trial, seed, faults)
         assert await trial.complaints() == []

@@ -86,6 +86,17 @@ def month(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Month]:
         yield Month(tmp_path, until_the_end)
 
 
+def test_a_new_hub_keeps_spaces_apart_enforces_roles_and_confines_code(month: Month) -> None:
+    """The month's first day. Each further space and each restart costs seconds."""
+    the_hub_is_made(month)
+    ada, eve = month.log_in("ada"), month.log_in("eve")
+    spaces_are_apart(month.folder, ada, eve)
+    may_do_what_the_role_says(eve, "viewer", "@shared")
+    code_in_flows_is_confined(month, ada)
+    month.stop()
+
+
+@pytest.mark.long("features/hub", "features/backup", "server/hub")
 def test_a_hub_lives_through_a_month(month: Month) -> None:
     the_hub_is_made(month)
     ada, mia = month.log_in("ada"), month.log_in("mia")

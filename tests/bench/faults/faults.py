@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import resource
 import signal
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from random import Random
 
@@ -132,11 +132,11 @@ FAULTS = (
 )
 
 
-async def play(trial: Trial, seed: int) -> dict[str, float]:
-    """Make all faults in a random order; return how long each was felt, in seconds."""
+async def play(trial: Trial, seed: int, faults: Sequence[Fault] = FAULTS) -> dict[str, float]:
+    """Make faults in a random order; return how long each was felt, in seconds."""
     rng = Random(seed)
     taken = {}
-    for fault in rng.sample(FAULTS, len(FAULTS)):
+    for fault in rng.sample(faults, len(faults)):
         taken[fault.name] = await fault.make(trial, rng)
         print(f"{fault.name:40}{taken[fault.name]:8.2f} s", flush=True)
     return taken

@@ -59,3 +59,31 @@ def test_what_airflow_does_not_take_of_a_job_is_named_at_the_top(tmp_path: Path)
         '# - The setting "notify" of the job is left out.',
         "# - A run that is due while others go on waits; Airflow does not skip it.",
     ]
+
+
+def test_the_dag_has_the_order_the_values_and_the_retries_of_the_workflow(tmp_path: Path) -> None:
+    code = sample_flow(tmp_path).to_airflow(timeout_s=600, retries={"times": 1})
+    assert {
+        "load_data_task >> count_task",
+        "[count_task, load_data_task] >> report_task",
+        '"site": params["site"],',
+        '**results(["load_data"], rows="rows"),',
+        '**results(["count", "load_data"], amount="total"),',
+        'return run_notebook("report.ipynb", parameters, copy_to="out/last.ipynb")',
+        '"retries": 1,',
+        '"execution_timeout": timedelta(minutes=10),',
+    } <= set(map(str.strip, code.splitlines()))
+
+
+@pytest.mark.parametrize(
+    ("trigger", "schedule"),
+    [
+        ("0 7 * * 1-5", 'CronTriggerTimetable("0 7 * * MON-FRI", timezone="Europe/Berlin")'),
+        (900, "DeltaTriggerTimetable(timedelta(minutes=15))"),
+        ({"kind": "once", "at": "2040-01-07T01:00+01:00"}, '"@once"'),
+        (None, "None"),
+    ],
+)
+def test_a_trigger_becomes_a_schedule(trigger, schedule: str, tmp_path: Path) -> None:
+    zone = {"timezone": "Europe/Berlin"} if isinstance(trigger, str) else {}
+    assert f"schedule={schedule}," in sample_flow(tmp_path).to_airflow(trigger, **zone)
