@@ -212,8 +212,10 @@ async def test_a_position_that_stays_is_interrupted():
     next(entries)
     watch.begin(entries)
     watch.look(0.0)
+    watch.look(10.0)  # a call has held the interpreter lock, and the handler may return its result
+    watch.look(10.9)
     with pytest.raises(Interrupted):
-        watch.look(10.0)
+        watch.look(11.1)
     watch.end()
 
 
