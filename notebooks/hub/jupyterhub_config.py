@@ -16,6 +16,6 @@ here = Path(__file__).parent
 #   c.JupyterHub.ssl_cert = "/etc/ssl/hub.example.org/fullchain.pem"
 #   c.JupyterHub.ssl_key = "/etc/ssl/hub.example.org/privkey.pem"
 #   c.JupyterHub.public_url = "https://hub.example.org"
-# guide/18_for_administrators.ipynb has the lines for a log-in by OpenID Connect.
+# guide/18_for_administrators.ipynb has the lines for nginx and for a login by OpenID Connect.
 
 configure_folder(c, here)

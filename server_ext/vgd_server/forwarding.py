@@ -98,7 +98,7 @@ class Forwarder:
                 body = await answer.read()
         except (aiohttp.ClientError, TimeoutError) as error:
             raise _silent(place, error) from None
-        if on_success is not None and answer.ok:
+        if on_success is not None and answer.status < 300:
             await on_success(body)
         handler.set_status(answer.status)
         handler.change_header = answer.headers.get(CHANGE, "")
@@ -118,9 +118,13 @@ class Forwarder:
         headers = {"Authorization": f"token {place.token}"}
         limit = aiohttp.ClientTimeout(total=ANSWER_S)
         try:
-            async with self.session().get(url, headers=headers, timeout=limit) as answer:
+            async with self.session().get(
+                url, headers=headers, timeout=limit, allow_redirects=False
+            ) as answer:
                 if answer.status >= 500:
                     answer.raise_for_status()
+                if 300 <= answer.status < 400:
+                    raise _silent(place, ValueError(f"it redirects with status {answer.status}"))
                 return await answer.json() if answer.ok else None
         except (aiohttp.ClientError, TimeoutError) as error:
             raise _silent(place, error) from None

@@ -234,7 +234,12 @@ class BaseClient:
         try:
             data = answer.json()
         except ValueError:
-            return {}
+            if "text/html" not in answer.headers.get("content-type", "") or not answer.content:
+                return {}
+            raise ServerError(
+                f"The server at {self.url} answered with a web page instead of JSON. Check the "
+                "path of VGD_SERVER_URL, and any proxy in front of the server."
+            ) from None
         return data if isinstance(data, dict) else {}
 
     def _send(
@@ -273,6 +278,11 @@ def _refusal(url: str, answer: httpx.Response) -> ServerError:
         data = None
     if isinstance(data, dict) and data.get("reason") and data.get("message"):
         text = str(data["message"])
+    elif answer.has_redirect_location:
+        text = (
+            f"The server at {url} redirects to {answer.headers['location'].partition('?')[0]} "
+            f"(status {status}). Check the scheme and the path of VGD_SERVER_URL, and the token."
+        )
     elif status in (401, 403):
         text = (
             f"the Jupyter server at {url} refused (status {status}); expected a token "

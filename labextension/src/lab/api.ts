@@ -71,6 +71,10 @@ export class Api {
       const reason = reasonOf(error);
       throw new ApiError(`The server is not responding (${reason}). Is it running?`, 0, null);
     }
+    if (response.redirected) {
+      const target = response.url.split('?')[0] ?? '';
+      throw new ApiError(`The server redirected to ${target}. Reload the page to log in.`, 401, null);
+    }
     if (response.ok) return response;
     const data = await readJson(response);
     const message = isObject(data) ? textOf(data['message']) : '';

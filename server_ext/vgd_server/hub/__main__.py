@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import logging
 import math
+import re
 import secrets
 import signal
 from pathlib import Path
@@ -69,9 +70,9 @@ async def serve() -> None:
     prefix = hub["JUPYTERHUB_SERVICE_PREFIX"]
     application = Application(
         [
-            (prefix + "oauth_callback", HubOAuthCallbackHandler),
-            *hub_routes(prefix),
-            *routes(prefix),
+            (re.escape(prefix) + "oauth_callback", HubOAuthCallbackHandler),
+            *hub_routes(re.escape(prefix)),
+            *routes(re.escape(prefix)),
             *RELAY_ROUTES,
         ],
         cookie_secret=secrets.token_bytes(32),

@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 
 from traitlets.config import LazyConfigValue
 
+from vgd_kernel.features.hub.address import PARTS, bind_url, public_url
 from vgd_kernel.model.rights import PERMISSIONS, ROLES, granted
 from vgd_kernel.services.heavy.gateway import MARK
 from vgd_server.hub.owners import GATEWAY_ACCESS, RUNS, SCOPES, TOKEN_SCOPE
@@ -32,7 +33,8 @@ def configure(
 
     It adds scopes for roles and permissions, the service itself, who has which role, and what the
     users' servers must know to hand requests on to the service. What the file has set before
-    (scopes, roles, services, variables) stays and is joined with it, so call this last.
+    (scopes, roles, services, variables) stays and is joined with it, so call this last. ``ip``,
+    ``port`` and ``base_url`` become parts of ``bind_url``, if that is set.
 
     Args:
         c: What ``get_config()`` returned.
@@ -44,17 +46,23 @@ def configure(
             run on Dask compute on a cluster of each person's own. It lets the service ``vgd`` make
             tokens of the hub for everybody (scope ``tokens``), by which spaces say whose they are.
     """
+    listens_at = bind_url(c.JupyterHub)
+    if "bind_url" in c.JupyterHub:  # see `vgd_kernel.features.hub.address`
+        c.JupyterHub.bind_url = listens_at
+        for part in PARTS:
+            c.JupyterHub.pop(part, None)
     scopes = {HUB_SCOPE + role: {"description": f"VisualGridDev: {role}"} for role in ROLES}
     for name, permission in PERMISSIONS.items():
         scopes[HUB_SCOPE + name] = {"description": f"VisualGridDev: {permission.text}"}
     c.JupyterHub.custom_scopes = {**set_before(c.JupyterHub.custom_scopes, dict), **scopes}
     by_gateway = {"VGD_TASKS": MARK + gateway, "DASK_GATEWAY__AUTH__TYPE": "jupyterhub"}
     computing = by_gateway if gateway else {}
+    public = public_url(c.JupyterHub) or _reachable(listens_at)
     service: dict[str, Any] = {
         "name": "vgd",
         "url": f"http://127.0.0.1:{port}",
         "command": [sys.executable, "-P", "-m", "vgd_kernel.cli.main", "serve", "--hub"],
-        "environment": {"VGD_PUBLIC_URL": _public_url(c), **computing, **(environment or {})},
+        "environment": {"VGD_PUBLIC_URL": public, **computing, **(environment or {})},
         "oauth_client_allowed_scopes": list(scopes),
         "oauth_no_confirm": True,
     }
@@ -74,7 +82,7 @@ def configure(
     c.Spawner.server_token_scopes = _joined(
         c.Spawner.server_token_scopes, ["users:activity!user", *passed]
     )
-    address = f"http://127.0.0.1:{port}/services/vgd/"
+    address = f"http://127.0.0.1:{port}{urlsplit(listens_at).path}services/vgd/"
     variables = {"VGD_HUB_SERVICE": address, **computing}
     c.Spawner.environment = {**set_before(c.Spawner.environment, dict), **variables}
 
@@ -88,15 +96,13 @@ def _ours_of(roles: Sequence[Mapping[str, Any]]) -> dict[str, list[str]]:
     }
 
 
-def _public_url(c: Any) -> str:
-    """Return the hub's address as people type it, for the links in notices."""
-    address = set_before(c.JupyterHub.public_url, str) or set_before(c.JupyterHub.bind_url, str)
-    url = urlsplit(address or "http://:8000")
+def _reachable(address: str) -> str:
+    """Return a listening address as people type it, for the links in notifications."""
+    url = urlsplit(address)
     place = url.netloc
     if url.hostname in (None, "0.0.0.0", "::"):  # noqa: S104 - nothing is bound here
         place = socket.gethostname() + (f":{url.port}" if url.port else "")
-    base = (url.path.strip("/") or set_before(c.JupyterHub.base_url, str)).strip("/")
-    return f"{url.scheme}://{place}/{base}".rstrip("/") + "/"
+    return f"{url.scheme}://{place}{url.path}"
 
 
 def set_before(value: Any, kind: type = list) -> Any:

@@ -7,7 +7,7 @@ runs none of their code. A guest reaches only routes that are declared open to a
 are served from a separate origin. Each space enforces its own limits; `vgd_server.hub.chores`
 distributes them, collects the ledgers and makes backups.
 
-- `folder`, `creating`, `process`, `renewing`: the hub's folder and process.
+- `folder`, `creating`, `address`, `process`, `renewing`: the hub's folder, address and process.
 - `accounts`, `api`: its people, as system accounts and in JupyterHub.
 - `sharing`: shares, and the **permissions that a share grants**, which never exceed the receiver's
   role. `guests`: which requests these permit. `shares`: the file that stores them.

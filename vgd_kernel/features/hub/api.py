@@ -41,10 +41,10 @@ class Member:
 class HubApi:
     """Asks a hub on this machine; every method raises a `PlatformError` when it refuses."""
 
-    def __init__(self, port: int, token: str) -> None:
-        """Take the port of its API, and a token that may keep users and groups."""
+    def __init__(self, port: int, token: str, base_url: str = "/") -> None:
+        """Take the port of its API, a token that may manage users and groups, and its path."""
         self._http = httpx.Client(
-            base_url=f"http://127.0.0.1:{port}/hub/api/",
+            base_url=f"http://127.0.0.1:{port}{base_url}hub/api/",
             headers={"Authorization": f"token {token}"},
             timeout=ANSWER_S,
             trust_env=False,
@@ -88,6 +88,11 @@ class HubApi:
         """Return the hub's answer; the status ``harmless`` is no refusal."""
         try:
             answer = self._http.request(method, path, **request)
+            if answer.is_redirect:
+                raise PlatformError(
+                    f"The hub redirects {answer.url} to {answer.headers.get('location')}, so its "
+                    "base URL is not the expected one. Run `vgd hub stop`, then `vgd hub start`."
+                )
             body = answer.json() if answer.content else {}
         except (httpx.HTTPError, ValueError) as error:
             raise PlatformError(

@@ -12,13 +12,16 @@ import os
 import shutil
 import sys
 import time
+import traceback
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import asdict, dataclass
 from pathlib import Path
+from typing import Any
 from urllib.parse import urlsplit
 
 import psutil  # type: ignore[import-untyped]  # it has no types
 
+from vgd_kernel.features.hub.address import PARTS, bind_url, public_url
 from vgd_kernel.features.hub.api import HubApi
 from vgd_kernel.features.hub.creating import is_free
 from vgd_kernel.features.hub.folder import HAND_OVER, SERVICE, HubFolder
@@ -50,12 +53,21 @@ def search_path(environment: Mapping[str, str]) -> str:
 
 @dataclass(frozen=True, slots=True)
 class RunningHub:
-    """What a hub was started with; its settings may say something else by now."""
+    """What a hub was started with; its settings may say something else by now.
+
+    Attributes:
+        pid: Its process.
+        address: Where people reach it.
+        api_port: Of its own API.
+        service_port: Of the service ``vgd``.
+        base_url: The path below which it serves everything, with a slash at both ends.
+    """
 
     pid: int
     address: str
     api_port: int
     service_port: int
+    base_url: str = "/"
 
 
 class HubProcess:
@@ -94,8 +106,8 @@ class HubProcess:
     @contextlib.contextmanager
     def api(self) -> Iterator[HubApi]:
         """Give the API of the running hub; raises as `require` does."""
-        port = self.require().api_port
-        with contextlib.closing(HubApi(port, self._folder.key("admin-token"))) as api:
+        hub, token = self.require(), self._folder.key("admin-token")
+        with contextlib.closing(HubApi(hub.api_port, token, hub.base_url)) as api:
             yield api
 
     def start(self) -> RunningHub:
@@ -106,8 +118,10 @@ class HubProcess:
         """
         if (hub := self.running()) is not None:
             return hub
+        section = read_configuration(self._folder)
+        address = bind_url(section)
         self._end_leftovers()
-        self._check_needs()
+        self._check_needs(address)
         self._hand_over.unlink(missing_ok=True)
         self._folder.run.mkdir(mode=0o700, exist_ok=True)
         command = [*jupyter_command("jupyterhub.app"), "-f", str(self._folder.config)]
@@ -116,9 +130,11 @@ class HubProcess:
                 command, cwd=self._folder.path, env=self._environment, stdout=log, stderr=log
             )
         own = self._settings
-        hub = RunningHub(process.pid, own.hub_address, own.hub_api_port, own.hub_service_port)
+        shown, path = (public_url(section) or address).rstrip("/"), urlsplit(address).path
+        hub = RunningHub(process.pid, shown, own.hub_api_port, own.hub_service_port, path)
         write_private(self._note, json.dumps(asdict(hub)).encode())
-        with contextlib.closing(HubApi(hub.api_port, self._folder.key("admin-token"))) as api:
+        token = self._folder.key("admin-token")
+        with contextlib.closing(HubApi(hub.api_port, token, path)) as api:
             is_over = wait_for(lambda: process.poll() is not None or _serves(api))
         if is_over and process.poll() is None:
             return hub
@@ -161,24 +177,49 @@ class HubProcess:
                     process.terminate()
                     process.wait(LIMIT_S / 6)
 
-    def _check_needs(self) -> None:
+    def _check_needs(self, address: str) -> None:
         if shutil.which(PROXY, path=self._environment["PATH"]) is None:
             raise PlatformError(
                 f"this machine has no {PROXY}; expected JupyterHub's proxy. With Node.js 20 or "
                 f"newer, run: npm install --global --prefix {sys.prefix} {PROXY}"
             )
-        own, public = self._settings, urlsplit(self._settings.hub_address)
+        own, public = self._settings, urlsplit(address)
         for name, host, port in (
             ("hub_address", public.hostname or "", public.port or 0),
             ("hub_api_port", "127.0.0.1", own.hub_api_port),
             ("hub_proxy_port", "127.0.0.1", own.hub_proxy_port),
             ("hub_service_port", "127.0.0.1", own.hub_service_port),
         ):
-            if not is_free(host, port):
+            if port and not is_free(host, port):  # a Unix socket has no port
                 raise PlatformError(
                     f"the hub cannot listen on {host}:{port}; expected a free port of this "
                     f"machine. End what uses it, or change {name} in vgd.toml."
                 )
+
+
+def read_configuration(folder: HubFolder) -> Mapping[str, Any]:
+    """Read the configuration as the hub will, and return its section ``JupyterHub``.
+
+    Raises:
+        PlatformError: The hub would not start with it, or would listen where it was not told to.
+    """
+    from traitlets.config import PyFileConfigLoader
+
+    try:
+        config = PyFileConfigLoader(folder.config.name, str(folder.path)).load_config()
+    except Exception as error:  # noqa: BLE001 - boundary: the file is any Python
+        reason = "".join(traceback.format_exception_only(error)).strip()
+        raise PlatformError(
+            f"{folder.config} cannot be read: {reason}; expected a configuration that the hub "
+            "starts with. Correct it; nothing was stopped."
+        ) from None
+    section: Mapping[str, Any] = config.JupyterHub
+    if "bind_url" in section and (late := [name for name in PARTS if name in section]):
+        raise PlatformError(
+            f"{folder.config} sets c.JupyterHub.{late[0]} after configure_folder(), which would "
+            "replace the hub's address. Move that line above the call; nothing was stopped."
+        )
+    return section
 
 
 def wait_for(claim: Callable[[], bool], limit_s: float = LIMIT_S) -> bool:
@@ -194,9 +235,17 @@ def wait_for(claim: Callable[[], bool], limit_s: float = LIMIT_S) -> bool:
 def _serves(api: HubApi) -> bool:
     """Tell whether the proxy leads to the service, which is the last thing that a hub sees to."""
     try:
-        return f"/services/{SERVICE}/" in api.ask("GET", "proxy")
+        return any(route.endswith(f"/services/{SERVICE}/") for route in api.ask("GET", "proxy"))
     except PlatformError:
         return False
 
 
-__all__ = ("LIMIT_S", "HubProcess", "RunningHub", "jupyter_command", "search_path", "wait_for")
+__all__ = (
+    "LIMIT_S",
+    "HubProcess",
+    "RunningHub",
+    "jupyter_command",
+    "read_configuration",
+    "search_path",
+    "wait_for",
+)

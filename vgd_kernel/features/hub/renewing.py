@@ -1,9 +1,8 @@
-"""Around a restart of a hub: its configuration is tried, its workers and tokens are made anew."""
+"""Around a restart of a hub: its workers and tokens are made anew."""
 
 from __future__ import annotations
 
 import contextlib
-import traceback
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -96,25 +95,6 @@ def await_joining(space: Client, port: int) -> str:
     return problem if wait_for(is_decided, 2 * MOVE_S) else f"nothing listens on port {port}"
 
 
-def database_of(folder: HubFolder) -> str:
-    """Read the configuration as the hub will, and return the address of its database.
-
-    Raises:
-        PlatformError: The hub would not start with it.
-    """
-    from traitlets.config import PyFileConfigLoader
-
-    try:
-        config = PyFileConfigLoader(folder.config.name, str(folder.path)).load_config()
-    except Exception as error:  # noqa: BLE001 - boundary: the file is any Python
-        reason = "".join(traceback.format_exception_only(error)).strip()
-        raise PlatformError(
-            f"{folder.config} cannot be read: {reason}; expected a configuration that the hub "
-            "starts with. Correct it; nothing was stopped."
-        ) from None
-    return str(config.JupyterHub.db_url)
-
-
 def rotate_tokens(folder: HubFolder, database: str) -> None:
     """Make the tokens and the secret of cookies anew, while the hub is stopped.
 
@@ -138,4 +118,4 @@ def rotate_tokens(folder: HubFolder, database: str) -> None:
         folder.renew(name)
 
 
-__all__ = ("await_joining", "database_of", "renew_workers", "rotate_tokens", "workers_in")
+__all__ = ("await_joining", "renew_workers", "rotate_tokens", "workers_in")

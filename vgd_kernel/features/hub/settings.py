@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import Literal
 from urllib.parse import urlsplit
 
@@ -20,7 +21,7 @@ class HubSettings(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     hub_address: str = "http://127.0.0.1:8000"
-    """Where the hub listens for people's browsers."""
+    """Where the hub listens for people's browsers; a path, such as `/jupyter`, is its base URL."""
     hub_api_port: int = Field(default=8081, ge=1, le=65535)
     """Port of the hub's own API, on the loopback interface."""
     hub_proxy_port: int = Field(default=8001, ge=1, le=65535)
@@ -64,8 +65,14 @@ class HubSettings(BaseModel):
     @classmethod
     def _check_address(cls, value: str) -> str:
         url = urlsplit(value)
-        if url.scheme not in ("http", "https") or not url.port or url.path.strip("/"):
-            raise ValueError("an address with a port and no path, such as http://127.0.0.1:8000")
+        is_plain = re.fullmatch(r"(/[\w~-][\w.~-]*)*/?", url.path) and not (
+            url.query or url.fragment
+        )
+        if url.scheme not in ("http", "https") or not url.port or not is_plain:
+            raise ValueError(
+                "an address with a port, and optionally a path, such as http://127.0.0.1:8000 or "
+                "http://127.0.0.1:8000/jupyter"
+            )
         return value.rstrip("/")
 
     def variables_of(self, space: str) -> dict[str, str]:

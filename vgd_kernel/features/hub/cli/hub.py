@@ -41,7 +41,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     init.add_argument("target", nargs="?", type=Path, metavar="DIR", help="the folder; it is made")
     init.add_argument(
         "--address", default="http://127.0.0.1:8000", metavar="URL",
-        help="where it listens (default: http://127.0.0.1:8000)",
+        help="where it listens, optionally with a path (default: http://127.0.0.1:8000)",
     )  # fmt: skip
     init.add_argument(
         "--accounts", choices=("system", "one"),
@@ -134,7 +134,8 @@ def _init(arguments: argparse.Namespace) -> int:
 def _restart(
     arguments: argparse.Namespace, folder: HubFolder, settings: Settings, process: HubProcess
 ) -> None:
-    from vgd_kernel.features.hub.renewing import database_of, rotate_tokens
+    from vgd_kernel.features.hub.process import read_configuration
+    from vgd_kernel.features.hub.renewing import rotate_tokens
 
     has_new_password = arguments.verb == "rotate" and arguments.password
     if has_new_password and settings[HubSettings].hub_accounts == "system":
@@ -142,7 +143,7 @@ def _restart(
             "this hub has no shared password; expected one for --password. People have those of "
             "their accounts: passwd NAME"
         )
-    database = database_of(folder)
+    database = str(read_configuration(folder).get("db_url"))
     old = _workers_by_space(settings) if arguments.verb == "restart" and arguments.workers else {}
     process.hand_over()
     if arguments.verb == "rotate":
@@ -166,7 +167,8 @@ def _start(
     from vgd_kernel.services.client import Client
     from vgd_kernel.settings import read_settings
 
-    spaces = f"http://127.0.0.1:{process.start().service_port}/services/vgd/spaces"
+    hub = process.start()
+    spaces = f"http://127.0.0.1:{hub.service_port}{hub.base_url}services/vgd/spaces"
     for name in settings[HubSettings].listening_spaces():
         port = read_settings(
             folder.path, settings[HubSettings].variables_of(name)

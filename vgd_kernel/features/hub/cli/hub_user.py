@@ -60,7 +60,9 @@ def run(
         before, name, advice = api.members(), "", {}
         if arguments.deed != "list":
             name = arguments.name.lower()  # as the hub writes names
-            advice = _change(arguments, name, before, api, folder, settings)
+            advice = _change(
+                arguments, name, before, api, folder, settings, process.require().address
+            )
         after = api.members()
     if name:
         _note(AuditLog(spaces_folder(settings)), name, before.get(name), after.get(name))
@@ -84,6 +86,7 @@ def _change(
     api: HubApi,
     folder: HubFolder,
     settings: Settings,
+    address: str,
 ) -> dict[str, str]:
     """Add, change or remove somebody, and return what the administrator must know then."""
     from vgd_kernel.features.hub.accounts import give_account
@@ -126,7 +129,7 @@ def _change(
     password = give_account(name) if has_accounts else folder.key("password")
     api.assign(api.add(name), roles, groups)
     how = f"the password {password}" if password else "the password of their account"
-    text = f"{name} logs in at {settings[HubSettings].hub_address} with {how}"
+    text = f"{name} logs in at {address} with {how}"
     return {"text": text, "password": password}
 
 

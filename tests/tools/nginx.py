@@ -1,0 +1,54 @@
+"""A real nginx in front of a hub, with the ``location`` block that the guide gives."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import subprocess
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+
+GUIDE = Path(__file__).parents[2] / "notebooks/18_for_administrators.ipynb"
+
+CONFIG = """
+daemon off;
+master_process off;
+pid nginx.pid;
+events {{}}
+http {{
+    access_log off;
+    client_body_temp_path body;
+    proxy_temp_path proxy;
+    fastcgi_temp_path unused;
+    uwsgi_temp_path unused;
+    scgi_temp_path unused;
+    server {{
+        listen 127.0.0.1:{port};
+        {location}
+    }}
+}}
+"""
+
+
+@contextmanager
+def nginx(folder: Path, port: int, own_words: Mapping[str, str]) -> Iterator[None]:
+    """Run it on a port of loopback, with one's own addresses in place of the guide's."""
+    program = shutil.which("nginx", path=f"{os.environ['PATH']}:/usr/sbin")
+    assert program, "nginx is not installed: run tests/tools/need_tools.sh"
+    text = "".join("".join(cell["source"]) for cell in json.loads(GUIDE.read_bytes())["cells"])
+    (location,) = re.findall(r"^```nginx\n(.*?)^```", text, re.M | re.S)
+    for theirs, own in own_words.items():
+        location = location.replace(theirs, own)
+    folder.mkdir()
+    (folder / "nginx.conf").write_text(CONFIG.format(port=port, location=location))
+    with subprocess.Popen([program, "-p", folder, "-c", "nginx.conf", "-e", "stderr"]) as process:
+        try:
+            yield
+        finally:
+            process.terminate()
+
+
+__all__ = ("nginx",)
