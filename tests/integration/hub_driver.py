@@ -55,6 +55,7 @@ class Person:
 
     Attributes:
         name: Of the user.
+        base: The path below which the hub is; empty at the root.
         token: Of the hub.
     """
 
@@ -62,12 +63,13 @@ class Person:
         """Log in by the form, as a browser does, at ``hub.url``, and ask for a token."""
         self.hub = hub
         self.name = name
+        self.base = httpx.URL(hub.url).path.rstrip("/")
         self._browser = httpx.Client(base_url=hub.url, follow_redirects=True, timeout=60)
         page = self._browser.get("/hub/login").text
         found = re.search(r'name="_xsrf" value="([^"]+)"', page)
         assert found is not None, page
         form = {"username": name, "password": password, "_xsrf": found[1]}
-        answer = self._browser.post("/hub/login?next=/hub/home", data=form)
+        answer = self._browser.post(f"/hub/login?next={self.base}/hub/home", data=form)
         if answer.is_error:
             self.close()
         answer.raise_for_status()
@@ -92,7 +94,7 @@ class Person:
 
     def ask_hub(self, method: str, path: str, **request: Any) -> Any:
         """Use the hub's own API."""
-        headers = {"X-XSRFToken": self._browser.cookies.get("_xsrf", path="/hub/")}
+        headers = {"X-XSRFToken": self._browser.cookies.get("_xsrf", path=f"{self.base}/hub/")}
         headers["Referer"] = f"{self.hub.url}/hub/home"
         answer = self._browser.request(method, f"/hub/api/{path}", headers=headers, **request)
         assert answer.is_success, answer.text

@@ -59,15 +59,15 @@ def spaces_are_apart(folder: Path, ada: Person, eve: Person) -> None:
     for name in ("@plant", "ada"):
         with eve.space(name) as space, pytest.raises(ServerError, match="no space"):
             space.save_flow("mine.flow.json", FLOW)
-    attempt = "PUT /services/vgd/spaces/ada/vgd/api/flows/mine.flow.json"
+    attempt = f"PUT {eve.base}/services/vgd/spaces/ada/vgd/api/flows/mine.flow.json"
     wait_until(lambda: noted(folder, who="eve", space="ada", what=attempt, result=404))
     names = [space["name"] for space in ada.look("/services/vgd/")["spaces"]]
     assert sorted(names) == ["@plant", "@shared", "ada"]
     assert "Your role: operator" in ada.open("/services/vgd/")
     # the server of a space could start kernels for who has its token, as the service does
     for climb in ("../..", "%2e%2e/%2e%2e", "..%2f.."):
-        connection = HTTPConnection(ada.hub.url.removeprefix("http://"), timeout=120)
-        path = f"/services/vgd/spaces/ada/vgd/api/{climb}/api/kernels"
+        connection = HTTPConnection(httpx.URL(ada.hub.url).netloc.decode(), timeout=120)
+        path = f"{ada.base}/services/vgd/spaces/ada/vgd/api/{climb}/api/kernels"
         connection.request("GET", path, headers={"Authorization": f"token {ada.token}"})
         assert connection.getresponse().status in (400, 404)
         connection.close()
@@ -83,7 +83,7 @@ def a_cookie_changes_nothing(folder: Path, person: Person, deployment: str) -> N
         socket.send(json.dumps({"kind": "command", "command": "stop"}))
         refused = next(frame for frame in map(json.loads, socket) if frame["kind"] == "notice")
         assert refused["reason"] == "Forbidden"
-    wait_until(lambda: noted(folder, who=person.name, what=f"stop {path}", result=403))
+    wait_until(lambda: noted(folder, who=person.name, what=f"stop {person.base}{path}", result=403))
 
 
 __all__ = (

@@ -1,7 +1,8 @@
 """A real JupyterHub lives through a month, run by somebody who follows its guide to the letter.
 
-The guide's installations are left to `tests/install`, and its way for root to people: it makes
-accounts on the machine. `test_space_account.py` runs a space as another account.
+It is below a path, behind a real nginx. The guide's installations are left to `tests/install`, and
+its way for root to people: it makes accounts on the machine. `test_space_account.py` runs a space
+as another account.
 """
 
 import json
@@ -10,11 +11,12 @@ import shlex
 import sqlite3
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 from typing import Any
 
 import httpx
+import psutil
 import pytest
 from guide_reader import Reader
 from hub_driver import Person
@@ -25,7 +27,9 @@ from hub_rights import (
     noted,
     spaces_are_apart,
 )
+from mail_server import PASSWORD, mail_server
 from nbformat.v4 import new_code_cell, new_notebook
+from nginx import nginx
 from patience import server_variables
 from ports import free_port
 from waiting import wait_until
@@ -57,10 +61,12 @@ class Month:
     """The hub, who runs it, and who has logged in."""
 
     def __init__(self, home: Path, until_the_end: ExitStack) -> None:
-        port = free_port()
-        self.url = f"http://127.0.0.1:{port}"
+        port, public_port = free_port(), free_port()
+        self.url = f"http://127.0.0.1:{public_port}/jupyter"
         own = {":8000": f":{port}", "10.0.0.5": "127.0.0.1", "8790": str(free_port())}
         self.reader = until_the_end.enter_context(closing(Reader(home, own)))
+        until_the_end.enter_context(nginx(home / "nginx", public_port, own))
+        self.mailbox = until_the_end.enter_context(mail_server())
         self.password = ""
         self._until_the_end = until_the_end
 
@@ -93,6 +99,7 @@ def test_a_new_hub_keeps_spaces_apart_enforces_roles_and_confines_code(month: Mo
     spaces_are_apart(month.folder, ada, eve)
     may_do_what_the_role_says(eve, "viewer", "@shared")
     code_in_flows_is_confined(month, ada)
+    the_service_sends_the_mail(month, ada)
     month.stop()
 
 
@@ -130,11 +137,18 @@ def the_hub_is_made(month: Month) -> None:
     for name in ("proxy", "api", "service"):
         text = re.sub(rf"(hub_{name}_port = )\d+", rf"\g<1>{free_port()}", text)
     text += 'VGD_MDNS = "false"\nVGD_MESH_PORT = "0"\nVGD_MESH = "on"\n'
+    text += f'VGD_MAIL_SERVER = "{month.mailbox.url}"\n'
     text += "".join(f'{name} = "{value}"\n' for name, value in server_variables().items())
     for name in ("ada", "sam", "@lab", "@shared"):
         text += f'[hub.space_variables."{name}"]\nVGD_WORKERS = "0"\n'
     file.write_text(text)
+    file, last = month.folder / "jupyterhub_config.py", "configure_folder(c, here)"
+    lines = f'c.JupyterHub.base_url = "/jupyter/"\nc.JupyterHub.public_url = "{month.url}/"\n'
+    file.write_text(file.read_text().replace(last, lines + last))
     printed = month.reader.follow("Start it")
+    assert f"ada logs in at {month.url} " in printed
+    sockets = [each for process in month.reader.processes() for each in process.net_connections()]
+    assert {each.laddr.ip for each in sockets if each.status == "LISTEN"} == {"127.0.0.1"}
     month.password = re.findall(r"ada logs in at \S+ with the password (\S+)", printed)[0]
     assert re.search(r"^ben +operator +lab, plant", month.reader.follow("Add people"), re.M)
     with pytest.raises(httpx.HTTPStatusError, match="403"):
@@ -191,6 +205,24 @@ def code_in_flows_is_confined(month: Month, ada: Person) -> None:
     plant.save_flow("curious.flow.json", curious)
     job = plant.create_job("curious.flow.json")["id"]
     assert "confined code has only" in run(plant, job)["error"]
+    plant.remove_job(job)
+
+
+def the_service_sends_the_mail(month: Month, ada: Person) -> None:
+    plant = month.space(ada, "@plant")
+    plant.save_flow("mailed.flow.json", FLOW)
+    notify = [{"to": "mailto:board@plant.example", "on": ["success"]}]
+    job = plant.create_job("mailed.flow.json", notify=notify)["id"]
+    assert run(plant, job)["state"] == "succeeded"
+    wait_until(lambda: month.mailbox.mails)
+    link = re.findall(r"Report: (\S+)", month.mailbox.mails[0][1].get_content())[0]
+    assert link.startswith(f"{month.url}/services/vgd/reports/@plant/")
+    assert "<title>mailed" in ada.open(link)
+    wait_until(lambda: noted(month.folder, space="@plant", what="sent an email"))
+    assert PASSWORD not in month.reader.type("vgd hub exec @plant env")
+    for process in month.reader.processes():
+        with suppress(psutil.NoSuchProcess):
+            assert PASSWORD not in str(process.environ()), process.cmdline()
     plant.remove_job(job)
 
 

@@ -71,7 +71,8 @@ export class Api {
       const reason = reasonOf(error);
       throw new ApiError(`The server is not responding (${reason}). Is it running?`, 0, null);
     }
-    if (response.redirected) {
+    const isPage = () => response.headers.get('Content-Type')?.includes('text/html');
+    if (response.redirected && (method !== 'GET' || isPage())) {
       const target = response.url.split('?')[0] ?? '';
       throw new ApiError(`The server redirected to ${target}. Reload the page to log in.`, 401, null);
     }

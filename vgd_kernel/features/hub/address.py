@@ -1,8 +1,8 @@
 """Where a JupyterHub listens, according to its configuration.
 
 JupyterHub has two ways to say it: ``bind_url``, or ``ip``, ``port`` and ``base_url``. If any of the
-three is set, it rebuilds ``bind_url`` from all three, and the default of ``ip`` is every address. So
-``base_url`` beside a ``bind_url`` on loopback would open the hub to the network.
+three is set, it rebuilds ``bind_url`` from all three, and the default of ``ip`` is every address.
+So ``base_url`` beside a ``bind_url`` on loopback would open the hub to the network.
 """
 
 from __future__ import annotations

@@ -1,12 +1,20 @@
 """``vgd hub`` before a hub runs; `tests/integration/test_hub.py` lives with one."""
 
+import re
 import socket
+import tomllib
+from contextlib import closing
+from pathlib import Path
 
+import httpx
 import pytest
 from traitlets.config import PyFileConfigLoader
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.hub import creating
+from vgd_kernel.features.hub.api import HubApi
+from vgd_kernel.model.errors import PlatformError, ServerError
+from vgd_kernel.services.client import Client
 from vgd_kernel.settings import read_settings
 
 
@@ -43,6 +51,79 @@ def test_a_log_in_of_the_administrators_choice_takes_the_place_of_the_shared_pas
     assert (c.JupyterHub.authenticator_class, c.SharedPasswordAuthenticator) == ("pam", {})
     with_it = [role["name"] for role in c.JupyterHub.load_roles if "it" in role.get("groups", ())]
     assert with_it == ["vgd-admin", "vgd-admin-page"]
+
+
+@pytest.mark.parametrize(
+    ("path", "line", "address"),
+    [
+        ("", 'c.JupyterHub.base_url = "/jupyter/"', "http://127.0.0.1:8000/jupyter/"),
+        ("/a/b", "", "http://127.0.0.1:8000/a/b/"),
+        ("/a", 'c.JupyterHub.base_url = "a"', "http://127.0.0.1:8000/a/"),
+        ("", "c.JupyterHub.port = 9000", "http://127.0.0.1:9000/"),
+    ],
+)
+def test_a_path_or_a_port_keeps_the_listening_address(hub, monkeypatch, path, line, address):
+    from jupyterhub.app import JupyterHub
+
+    monkeypatch.setenv("VGD_HUB_ADDRESS", f"http://127.0.0.1:8000{path}")
+    file, last = hub / "jupyterhub_config.py", "configure_folder(c, here)"
+    file.write_text(file.read_text().replace(last, f"{line}\n{last}"))
+    c = configuration(hub)
+    app = JupyterHub(config=c)  # it is not started
+    assert app.bind_url == c.JupyterHub.services[0]["environment"]["VGD_PUBLIC_URL"] == address
+    assert address.endswith(f"0{app.base_url}")
+    assert c.Spawner.environment["VGD_HUB_SERVICE"].endswith(f"{app.base_url}services/vgd/")
+
+
+def test_a_base_url_that_comes_too_late_or_contradicts_the_address_is_refused(
+    hub, capsys, monkeypatch
+):
+    file, last = hub / "jupyterhub_config.py", "configure_folder(c, here)"
+    text, line = file.read_text(), 'c.JupyterHub.base_url = "/jupyter/"\n'
+    file.write_text(text + line)
+    assert main(["hub", "start"]) == 2
+    assert "Move that line above" in capsys.readouterr().err
+    file.write_text(text.replace(last, line + last))
+    monkeypatch.setenv("VGD_HUB_ADDRESS", f"{read_settings(hub).hub.hub_address}/other")
+    assert main(["hub", "start"]) == 2
+    assert "Set only one of them" in capsys.readouterr().err
+
+
+def test_a_redirect_or_a_web_page_is_not_an_empty_answer():
+    def moved(request):
+        return httpx.Response(302, headers={"Location": "/jupyter/hub/"})
+
+    api = HubApi(1, "token")
+    api.close()
+    api._http = httpx.Client(base_url="http://hub", transport=httpx.MockTransport(moved))
+    with closing(api), pytest.raises(PlatformError, match=r"redirects .* to /jupyter/hub/"):
+        api.members()
+    for answer, text in (
+        (moved, "redirects to"),
+        (lambda _: httpx.Response(200, html="<p>"), "page"),
+    ):
+        client = Client("http://hub", transport=httpx.MockTransport(answer))
+        with client, pytest.raises(ServerError, match=text):
+            client.me()
+
+
+def test_the_documented_installation_has_the_extras_that_the_guide_names():
+    root = Path(__file__).parents[4]
+    extras = tomllib.loads((root / "pyproject.toml").read_text())["project"][
+        "optional-dependencies"
+    ]
+
+    def named(text):
+        return {
+            name
+            for names in re.findall(r"visualgriddev\[([\w,]+)]", text)
+            for name in names.split(",")
+        }
+
+    guide = "".join(file.read_text() for file in root.glob("notebooks/*.ipynb"))
+    assert "visualgriddev[hub] @" not in guide
+    assert named(guide) <= {"hub", "guide"} | named(str(extras["guide"]))
+    assert "tables" in named(str(extras["hub"]))
 
 
 @pytest.mark.parametrize(
