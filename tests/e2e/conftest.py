@@ -14,12 +14,30 @@ from pathlib import Path
 import pytest
 from lab_driver import ARTIFACTS, CHROMIUM_FLAGS, Lab, browser_path, make_lab, tidy
 from page_scripts import KEEP_WAITING
+from playwright._impl.assertions import LocatorAssertions
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 
 PATIENCE_MS = 60_000
 """For what hangs; a busy machine is no failure."""
 
 expect.set_options(timeout=PATIENCE_MS)
+
+_call_expect = LocatorAssertions._call_expect
+
+
+async def _expect_once_there(self, expression, options, title):
+    """Wait for an element before an assertion polls it.
+
+    Each poll that misses its element describes the whole page, for the message of a failure that
+    rarely comes. That was a quarter of the browser's work.
+    """
+    is_of_many = expression == "to.have.count" or expression.endswith(".array")
+    if not (is_of_many or options["isNot"] or expression in ("to.be.hidden", "to.be.detached")):
+        await self._actual_locator.first.wait_for(state="attached", timeout=options["timeout"])
+    return await _call_expect(self, expression, options, title)
+
+
+LocatorAssertions._call_expect = _expect_once_there
 
 VIEWPORT = {"width": 1400, "height": 950}
 FAILED = pytest.StashKey[bool]()

@@ -2,32 +2,27 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
 import os
 import re
 import secrets
 import shutil
 import signal
-import subprocess
-import sys
-import time
 import urllib.request
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
 import nbformat
-import psutil
 from page_scripts import GO_ON, RESTART, SETTLE, STAND_STILL, THEME, TIDY, WATCH_PROMPT
 from patience import server_variables
 from playwright.sync_api import Locator, Page, expect
 from ports import KERNEL_PORTS, free_port
+from servers import LAB, Jupyter
 from waiting import wait_until
 
 ARTIFACTS = Path(__file__).parents[1] / "artifacts"
 NOTEBOOKS = Path(__file__).parents[2] / "notebooks"
-QUICK_LAB = Path(__file__).parents[1] / "tools" / "lab.py"
 CHROMIUM_FLAGS = [
     "--no-sandbox",
     "--disable-gpu",
@@ -49,13 +44,6 @@ UNUSED = (
 """Parts of JupyterLab that the tests have no use for, and that each page would load."""
 
 
-STOP_LIMIT_S = 20
-"""Our own workers are killed after 8 s at most; JupyterLab's kernels after 5 s."""
-
-ALONE_LIMIT_S = 3
-"""For what a server has to do when its workers and kernels have ended."""
-
-
 @dataclass
 class Lab:
     """A running JupyterLab: its address, its folder, its process."""
@@ -63,60 +51,32 @@ class Lab:
     url: str
     token: str
     root: Path
-    process: subprocess.Popen[bytes]
     environment: dict[str, str]
     port: int
     collaborative: bool
-    launcher: tuple[str, ...] = (sys.executable, str(QUICK_LAB))
+    launcher: tuple[str, ...] = LAB
     extensions: dict[str, bool] = field(default_factory=dict)
     """Server extensions that are to be on or off."""
     options: tuple[str, ...] = ()
+    server: Jupyter | None = None
 
     def start(self) -> None:
         """Start the server and wait until it answers."""
-        command = [
-            *self.launcher, "--no-browser", "--allow-root",
-            "--ServerApp.ip=127.0.0.1", f"--ServerApp.port={self.port}",
-            "--ServerApp.port_retries=0", f"--IdentityProvider.token={self.token}",
-            f"--ServerApp.root_dir={self.root}", *self.options,
-        ]  # fmt: skip
+        command = [*self.launcher, *self.options]
         extensions = self.extensions | (
             {} if self.collaborative else {"jupyter_server_ydoc": False}
         )
         if extensions:
             command.append(f"--ServerApp.jpserver_extensions={extensions}")
-        with (ARTIFACTS / f"jupyterlab-{self.port}.log").open("ab") as log:
-            self.process = subprocess.Popen(
-                command,
-                cwd=self.root.parent,  # jupyter-collaboration keeps a database where it is started
-                env=self.environment,
-                stdout=log,
-                stderr=log,
-                start_new_session=True,
-            )
-        wait_until(lambda: answers(f"{self.url}/api?token={self.token}"), "JupyterLab to answer")
+        self.server = Jupyter(
+            command, url=self.url, token=self.token, root=self.root, environment=self.environment,
+            log=ARTIFACTS / f"jupyterlab-{self.port}.log",
+        )  # fmt: skip
 
     def stop(self, number: int = signal.SIGTERM) -> None:
-        """Stop the server and what it started.
-
-        A server with jupyter-collaboration often stays after all is closed: a thread of AnyIO waits
-        for a task that the stopped loop never ends (jupyterlab/jupyter-collaboration#161). It is
-        killed when all that it started has ended.
-        """
-        if self.process.poll() is not None:
-            return
-        server = psutil.Process(self.process.pid)
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(self.process.pid, number)
-        began = alone_since = time.monotonic()
-        while self.process.poll() is None:
-            now = time.monotonic()
-            with contextlib.suppress(psutil.NoSuchProcess):
-                alone_since = now if server.children() else alone_since
-            if now - alone_since > ALONE_LIMIT_S or now - began > STOP_LIMIT_S:
-                self.process.kill()
-                self.process.wait()
-            time.sleep(0.05)
+        """Stop the server and what it started."""
+        assert self.server is not None, "it was started"
+        self.server.end(number, may_linger=True)
 
     def fetch(self, path: str, method: str = "GET") -> object:
         """Return the JSON that the server answers; None when it answers nothing."""
@@ -130,15 +90,6 @@ class Lab:
 def browser_path() -> str | None:
     """Return the Chromium that is there, None when none is."""
     return next(filter(None, map(shutil.which, CHROMIUM)), None)
-
-
-def answers(url: str) -> bool:
-    """Tell whether a URL answers with success."""
-    try:
-        with urllib.request.urlopen(url, timeout=2) as answer:
-            return bool(answer.status == 200)
-    except OSError:
-        return False
 
 
 def write_json(file: Path, data: object) -> None:
@@ -187,7 +138,8 @@ def make_lab(folder: Path, *, collaborative: bool, whole: bool = False) -> Lab:
         {
             "buildCheck": False,  # each page would start Node.js, to see whether it is to be built
             "exposeAppInBrowser": True,  # for `TIDY`
-            "disabledExtensions": {f"{name}-extension": True for name in names},
+            "disabledExtensions": {f"{name}-extension": True for name in names}
+            | {"@jupyterlab/notebook-extension:export": not whole},  # it has nbconvert imported
         },
     )
     (folder / "config/jupyter_server_config.py").write_text(KERNEL_PORTS, "utf-8")
@@ -196,7 +148,6 @@ def make_lab(folder: Path, *, collaborative: bool, whole: bool = False) -> Lab:
         url=f"http://127.0.0.1:{port}",
         token=secrets.token_hex(16),
         root=root,
-        process=None,  # type: ignore[arg-type] - set by start()
         environment=environment,
         port=port,
         collaborative=collaborative,

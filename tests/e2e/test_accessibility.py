@@ -88,10 +88,20 @@ def states(page: Page, editor: Locator) -> Iterator[str]:
     editor.get_by_test_id("tool-minimap").click()
 
 
-def test_axe_finds_nothing_in_any_state(lab: Lab, page: Page) -> None:
-    editor = open_flow(page, lab, write_flow(lab, "axe.flow.json"))
+COMMON = ("nodes", "the panel debug", "the dialog import", "the form of start")
+"""One state of each kind. The tests of the features' panels run axe-core too."""
+
+
+@pytest.mark.parametrize("chosen", [COMMON, pytest.param(None, marks=pytest.mark.long)])
+def test_axe_finds_nothing(chosen: tuple[str, ...] | None, lab: Lab, page: Page) -> None:
+    editor = open_flow(page, lab, write_flow(lab, f"axe-{len(chosen or ())}.flow.json"))
     prepare(page)
-    found = [text for state in states(page, editor) for text in violations(page, state)]
+    found = []
+    for state in states(page, editor):
+        if chosen is None or state in chosen:
+            found += violations(page, state)
+        if chosen and state == chosen[-1]:
+            break
     assert found == [], "\n".join(found)
 
 
@@ -179,6 +189,7 @@ flow.canvas.widget.height = 700
 flow"""
 
 
+@pytest.mark.long
 def test_axe_finds_nothing_while_a_run_is_watched(lab: Lab, page: Page) -> None:
     write_json(lab.root / "watched.flow.json", WATCHED)
     editor = open_canvas(page, lab, write_notebook(lab, "watched.ipynb", CELL), "out")

@@ -1,4 +1,4 @@
-"""A flow is built as a new user does it: from the palette, by wires, in forms; one page each."""
+"""A flow is built as a new user does it: from the palette, by wires, from the clipboard."""
 
 from __future__ import annotations
 
@@ -84,64 +84,3 @@ def test_nodes_come_from_the_palette_the_void_and_the_clipboard(lab: Lab, page: 
     assert [entry["type"] for entry in copied] == ["inject", "debug"]
     assert copied[0]["wires"] == [[copied[1]["id"]]]
     picture(page, "building-nodes")
-
-
-def test_forms_have_rules_that_move_configs_made_in_place_and_reasons(lab: Lab, page: Page) -> None:
-    editor = Editor(page, lab, "forms-built.flow.json")
-    area = editor.area
-
-    def add(kind: str) -> str:
-        page.keyboard.press("Shift+A")
-        area.get_by_test_id("chooser-search").fill(kind)
-        page.keyboard.press("Enter")
-        wait_until(lambda: editor.of_type(kind), kind)
-        return str(editor.of_type(kind)[0]["id"])
-
-    # 1. Rules of a switch: each is an output; one is dragged before the other.
-    area.focus()
-    switch = add("switch")
-    page.keyboard.press("Enter")
-    form = area.get_by_test_id("node-form")
-    form.get_by_test_id("field-rules-add").click()
-    form.get_by_test_id("field-rules.0.v").fill("one")
-    form.get_by_test_id("field-rules.1.v").fill("two")
-    first = form.get_by_test_id("field-rules-row-0")
-    form.get_by_test_id("field-rules-grip-1").drag_to(first, target_position={"x": 20, "y": 4})
-    expect(form.get_by_test_id("field-rules.0.v")).to_have_value("two")
-    picture(page, "building-rules")
-    form.get_by_test_id("form-done").click()
-    wait_until(lambda: len(editor.entries()[switch]["rules"]) == 2, "the rules")
-    saved = editor.entries()[switch]
-    assert [rule["v"] for rule in saved["rules"]] == ["two", "one"]
-    assert len(saved["wires"]) == 2
-
-    # 2. What is wrong is said at its field, and cannot be saved.
-    area.focus()
-    add("function")
-    page.keyboard.press("Enter")
-    form.get_by_test_id("field-outputs").fill("-1")
-    expect(form.get_by_test_id("finding-outputs")).to_be_visible()
-    expect(form.get_by_test_id("form-done")).to_be_disabled()
-    form.get_by_test_id("form-cancel").click()
-
-    # 3. A broker is made where it is chosen.
-    area.focus()
-    mqtt = add("mqtt in")
-    page.keyboard.press("Enter")
-    form.get_by_test_id("field-broker-edit").click()
-    form.get_by_test_id("field-port").fill("1884")
-    form.get_by_test_id("field-broker").fill("box.local")
-    form.get_by_test_id("form-done").click()
-    form.get_by_test_id("field-topic").fill("house/#")
-    form.get_by_test_id("form-done").click()
-    wait_until(lambda: editor.entries()[mqtt].get("topic") == "house/#", "both forms")
-    [broker] = editor.of_type("mqtt-broker")
-    assert editor.entries()[mqtt]["broker"] == broker["id"]
-    assert broker["broker"] == "box.local"
-
-    # 4. The panel of config nodes lists it with who uses it; the help tells of the node.
-    area.get_by_test_id("tool-outline").click()
-    area.get_by_test_id("panel-config").click()
-    expect(area.get_by_test_id(f"config-{broker['id']}")).to_contain_text("box.local")
-    area.get_by_test_id("tool-help").click()
-    expect(area.get_by_test_id("help-panel")).to_contain_text("MQTT")

@@ -9,9 +9,10 @@ from typing import Any
 
 import pytest
 from community.mocks import home_assistant
-from lab_driver import Lab, answers, make_lab, open_lab, read_whole, stand_still
+from lab_driver import Lab, make_lab, open_lab, read_whole, stand_still
 from playwright.sync_api import Locator, Page, expect
 from ports import free_port
+from servers import answers
 from waiting import wait_until
 
 from vgd_kernel.services.nodejs.executable import find_nodejs
@@ -121,6 +122,9 @@ def click_both_dashboards(server: Lab, editor: Locator, calls: list[dict[str, An
     )
 
 
+@pytest.mark.long(
+    "features/community", "web/features/community", "integration/test_community_workers.py"
+)
 def test_an_imported_flow_runs_after_one_click_with_its_dashboards_and_original_forms(
     server: Lab, page: Page, calls: list[dict[str, Any]]
 ) -> None:

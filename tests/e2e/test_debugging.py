@@ -52,6 +52,7 @@ def from_menu(editor: Locator, node: str, command: str) -> None:
     editor.get_by_test_id(f"menu-{command}").click()
 
 
+@pytest.mark.long("web/canvas/watch.test.tsx", "notebook/test_canvas.py", "e2e/test_watching.py")
 def test_a_condition_on_a_wire_holds_what_it_means_and_parts_run_alone(
     lab: Lab, page: Page
 ) -> None:

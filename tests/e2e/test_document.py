@@ -62,10 +62,6 @@ def rename(editor: Locator, node: str, name: str) -> None:
     form.get_by_test_id("form-done").click()
 
 
-def test_a_file_of_node_red_keeps_its_style_without_co_editing(plain_lab: Lab, page: Page) -> None:
-    edit_a_file_of_node_red(page, plain_lab)
-
-
 def edit_a_file_of_node_red(page: Page, lab: Lab) -> None:
     """Open it by a double click; an edit changes what it is about, and no other byte."""
     text = "\ufeff" + json.dumps(FLOW, separators=(",", ":")).replace("},{", "},\r\n{")

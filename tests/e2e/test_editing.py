@@ -1,4 +1,4 @@
-"""Editing on the canvas in a real browser: groups, subflows, wires, tabs, the clipboard."""
+"""Editing on the canvas in a real browser: groups and wires, with the mouse."""
 
 from __future__ import annotations
 
@@ -9,14 +9,10 @@ from typing import Any
 import pytest
 from lab_driver import (
     Lab,
-    open_canvas,
     open_lab,
-    output,
     picture,
     read_whole,
-    run_cell,
     stand_still,
-    write_notebook,
 )
 from playwright.sync_api import Locator, Page, expect
 from waiting import wait_until
@@ -198,93 +194,3 @@ def test_wires_are_cut_healed_and_led_through_junctions(lab: Lab, page: Page) ->
     editor.node("l").click()
     expect(editor.area.get_by_test_id("link-wire")).to_have_count(1)
     picture(page, "editing-wires")
-
-
-def test_a_flow_says_the_same_before_and_after_it_becomes_a_subflow(lab: Lab, page: Page) -> None:
-    code = """from vgd_kernel import Flow
-flow = Flow("same")
-def double(msg):
-    msg["payload"] *= 2
-    return msg
-def more(msg):
-    msg["payload"] += 1
-    return msg
-start = flow.add("inject", name="start", props=[{"p": "payload"}], payload="5", payloadType="num")
-out = flow.add("debug", name="out")
-start >> double >> more >> out
-flow"""
-    look = (
-        "run = flow.run(); run.send('start'); run.wait(60); "
-        "print(len(flow.check()), run.values('out')); run.stop()"
-    )
-    editor = open_canvas(page, lab, write_notebook(lab, "subflow.ipynb", code, look), "double")
-    run_cell(page, 1)
-    expect(output(page, 1)).to_have_text("0 [11]")
-
-    # 1. Two function nodes become a subflow, by keys.
-    editor.scroll_into_view_if_needed()
-    editor.get_by_test_id("node-double").click()
-    editor.get_by_test_id("node-more").click(modifiers=["Control"])
-    page.keyboard.press("Alt+Shift+S")
-    expect(editor.get_by_test_id("node-double")).to_have_count(0)
-
-    # 2. Inside: the ports are drawn and wired; the way back is shown.
-    page.keyboard.press("Alt+ArrowDown")
-    expect(editor.get_by_test_id("node-double")).to_be_visible()
-    expect(editor.locator(".vgd-port")).to_have_count(2)
-    expect(editor.locator(".react-flow__edge")).to_have_count(3)
-    picture(page, "editing-subflow")
-    page.keyboard.press("Alt+ArrowUp")
-    expect(editor.get_by_test_id("node-out")).to_be_visible()
-
-    # 3. Nothing is wrong with it, and it says the same.
-    run_cell(page, 1)
-    expect(output(page, 1)).to_have_text("0 [11]")
-
-
-def test_tabs_and_nodes_are_moved_copied_and_locked(lab: Lab, page: Page) -> None:
-    editor = Editor(page, lab, "tabs.flow.json")
-
-    # 1. Align by the menu of the right button.
-    editor.area.get_by_test_id("stage").click(position={"x": 20, "y": 20})
-    page.keyboard.press("Control+a")
-    editor.node("b").click(button="right")
-    editor.area.get_by_test_id("menu-for-look").click()
-    editor.area.get_by_test_id("menu-align-left").click()
-    wait_until(lambda: editor.entries()["d"]["x"] < 300, "the alignment")
-    assert {entry["x"] for entry in editor.entries().values() if "x" in entry} == {140}
-    page.keyboard.press("Control+z")
-    wait_until(lambda: editor.entries()["d"]["x"] == 700, "the undo")
-
-    # 2. Cut here, paste on the other tab, at the mouse.
-    editor.node("b").click()
-    page.keyboard.press("Control+x")
-    expect(editor.node("b")).to_have_count(0)
-    editor.area.get_by_test_id("tab-u").click()
-    stage = editor.area.get_by_test_id("stage")
-    stage.hover(position={"x": 300, "y": 200})
-    editor.area.focus()
-    page.keyboard.press("Control+v")
-    expect(editor.area.locator(".react-flow__node")).to_have_count(1)
-    wait_until(lambda: any(e.get("z") == "u" for e in editor.entries().values()), "the paste")
-
-    # 3. The tab goes before the other one by drag, and is deleted with a way back.
-    editor.area.get_by_test_id("tab-u").drag_to(
-        editor.area.get_by_test_id("tab-t"), target_position={"x": 3, "y": 10}
-    )
-    wait_until(lambda: list(editor.entries())[:2] == ["u", "t"], "the order of the tabs")
-    editor.area.get_by_test_id("tab-close-u").click()
-    expect(editor.area.get_by_test_id("notice")).to_contain_text("“Other” with 1 node")
-    editor.area.get_by_test_id("notice-offer").click()
-    expect(editor.area.get_by_test_id("tab-u")).to_be_visible()
-
-    # 4. A locked tab stays as it is.
-    editor.area.get_by_test_id("tab-t").click()
-    editor.command("lock the tab")
-    before = editor.place(editor.node("a"))
-    editor.stroke(before, (before[0] + 80, before[1] + 80))
-    page.keyboard.press("Delete")
-    expect(editor.node("a")).to_be_visible()
-    picture(page, "editing-locked")
-    wait_until(lambda: editor.entries()["t"].get("locked") is True, "the lock in the file")
-    assert editor.entries()["a"]["x"] == 140

@@ -55,6 +55,7 @@ def test_the_first_notebook_runs_from_top_to_bottom(lab: Lab, page: Page) -> Non
     picture(page, "first-notebook-end")
 
 
+@pytest.mark.long("integration/test_scripts.py", "features/deployments/notebook")
 def test_a_deployment_goes_on_when_the_kernel_is_restarted(lab: Lab, page: Page) -> None:
     # 1. A flow that ticks is deployed from a notebook.
     name = write_notebook(

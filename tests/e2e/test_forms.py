@@ -119,6 +119,7 @@ def test_code_is_edited_with_completion_of_what_was_seen(lab: Lab, page: Page) -
     expect(output(page, 2)).to_contain_text("'msg.payload.net += 1;\\n")
 
 
+@pytest.mark.long("web/extras/codeEditor.test.ts")
 def test_a_problem_of_the_code_stands_at_its_line(lab: Lab, page: Page) -> None:
     editor = open_flow(
         page, lab, "wrong-code.ipynb", "flow.update('f', {'func': 'let a;\\nconst b = = 1;\\n'})"
@@ -180,6 +181,7 @@ print([each["vgd"] for each in requests(flow.entries())], "hunter" in str(flow.e
     assert not [frame for frame in frames if SECRET in frame]
 
 
+@pytest.mark.long("web/canvas/dialogs.test.tsx")
 def test_a_flow_goes_out_as_python_and_comes_in_from_a_snippet(lab: Lab, page: Page) -> None:
     check = (
         "names = {}\nexec(script, names)\n"

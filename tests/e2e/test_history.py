@@ -1,9 +1,9 @@
-"""Revisions of a flow in the editor: kept, compared, brought back; in documents and notebooks."""
+"""Revisions of a flow in the editor: kept, compared, brought back."""
 
 from __future__ import annotations
 
 import pytest
-from lab_driver import Lab, open_canvas, output, picture, run_cell, write_notebook
+from lab_driver import Lab, picture
 from playwright.sync_api import Locator, Page, expect
 from test_document import open_flow, rename, write_flow
 
@@ -40,23 +40,3 @@ def test_a_document_keeps_revisions_shows_what_differs_and_goes_back(lab: Lab, p
     expect(editor.get_by_test_id("node-out")).to_contain_text("out")
     editor.get_by_test_id("tool-undo").click()
     expect(editor.get_by_test_id("node-out")).to_contain_text("shown")
-
-
-def test_a_notebook_and_its_canvas_share_the_revisions(lab: Lab, page: Page) -> None:
-    name = write_notebook(
-        lab,
-        "revisions.ipynb",
-        "from vgd_kernel import Flow; flow = Flow('revised')\n"
-        "flow.add('inject', name='start') >> flow.add('debug', name='out')\n"
-        "flow.commit('from Python'); flow",
-        "flow.restore(1); print([each.message for each in flow.revisions()])",
-    )
-    editor = open_canvas(page, lab, name, "out")
-    editor.get_by_test_id("node-out").click()
-    page.keyboard.press("Delete")
-    editor.get_by_test_id("tool-history").click()
-    expect(editor.get_by_test_id("history")).to_contain_text("from Python")
-    commit(editor, "from the canvas")
-    run_cell(page, 1)
-    expect(output(page, 1)).to_have_text("['from the canvas', 'from Python']")
-    expect(editor.get_by_test_id("node-out")).to_be_visible()

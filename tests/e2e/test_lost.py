@@ -21,7 +21,7 @@ from lab_driver import (
 )
 from line import Line
 from playwright.sync_api import Locator, Page, expect
-from test_document import open_flow, rename, saved, write_flow
+from test_document import edit_a_file_of_node_red, open_flow, rename, saved, write_flow
 from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(400)]
@@ -65,6 +65,7 @@ def test_edits_outlive_a_lost_kernel_a_changed_file_and_a_lost_server(
 ) -> None:
     with Line.to(plain_lab.port) as line:
         far = replace(plain_lab, url=f"http://127.0.0.1:{line.port}")
+        edit_a_file_of_node_red(page, far)  # it keeps its style without co-editing, too
         while_the_kernel_is_away(page, far, line)
         tidy(page, far)
         name = write_flow(far, "changed.flow.json")

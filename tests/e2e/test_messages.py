@@ -50,6 +50,7 @@ def open_flow(page: Page, lab: Lab) -> Locator:
     return editor
 
 
+@pytest.mark.long("web/canvas/debug.test.tsx", "e2e/test_watching.py")
 def test_values_of_all_kinds_are_drawn_filtered_pinned_and_kept(lab: Lab, page: Page) -> None:
     page.context.grant_permissions(["clipboard-read", "clipboard-write"])
     editor = open_flow(page, lab)

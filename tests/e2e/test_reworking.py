@@ -1,13 +1,11 @@
-"""A flow that is there is changed: wires, places of nodes, names, values of subflows."""
+"""A flow that is there is changed: wires, places of nodes, names."""
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
-from lab_driver import Lab, picture
+from lab_driver import Lab
 from playwright.sync_api import Page, expect
-from test_editing import Editor, node
+from test_editing import Editor
 from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared]
@@ -48,6 +46,7 @@ def test_wires_are_led_elsewhere_by_mouse_and_by_keys(lab: Lab, page: Page) -> N
     wait_until(lambda: wires("s") == ["c"], "the same wire elsewhere")
 
 
+@pytest.mark.long("web/canvas/dialogs.test.tsx", "e2e/test_building.py")
 def test_nodes_go_to_another_file_in_another_window_and_names_change_on_all_tabs(
     lab: Lab, page: Page
 ) -> None:
@@ -84,44 +83,3 @@ def test_nodes_go_to_another_file_in_another_window_and_names_change_on_all_tabs
     other.area.focus()
     other.page.keyboard.press("Control+z")
     wait_until(lambda: named("b") == 3, "the old names")
-
-
-def test_a_node_of_a_subflow_gives_the_values_that_the_subflow_asks_for(
-    lab: Lab, page: Page
-) -> None:
-    paint = [{"t": "set", "p": "payload", "pt": "msg", "to": "COLOUR", "tot": "env"}]
-    flow: list[dict[str, Any]] = [
-        {"id": "t", "type": "tab", "label": "Main"},
-        {"id": "sub", "type": "subflow", "name": "Paint",
-         "in": [{"x": 50, "y": 60, "wires": [{"id": "set"}]}],
-         "out": [{"x": 400, "y": 60, "wires": [{"id": "set", "port": 0}]}]},
-        {**node("set", "change", 200, 60, [], rules=paint), "z": "sub"},
-        node("a", "inject", 140, 100, ["i"], props=[{"p": "payload"}]),
-        node("i", "subflow:sub", 360, 100, ["d"]),
-        node("d", "debug", 600, 100),
-    ]  # fmt: skip
-    editor = Editor(page, lab, "paint.flow.json", flow)
-    form = editor.area.get_by_test_id("node-form")
-
-    # 1. The subflow asks for a colour.
-    editor.node("i").dblclick()
-    form.get_by_test_id("edit-subflow").click()
-    form.get_by_test_id("form-part-inputs").click()
-    form.get_by_test_id("field-env-add").click()
-    form.get_by_test_id("field-env-0-name").fill("COLOUR")
-    form.get_by_test_id("field-env-0-value").fill("red")
-    form.get_by_test_id("field-env-0-ui-label").fill("Colour of the paint")
-    form.get_by_test_id("form-done").click()
-
-    # 2. Its node has a field for it, and a run uses what stands there.
-    editor.node("i").dblclick()
-    expect(form).to_contain_text("Colour of the paint")
-    form.get_by_test_id("env-COLOUR").fill("green")
-    picture(page, "subflow-values")
-    form.get_by_test_id("form-done").click()
-    editor.area.get_by_test_id("tool-run").click()
-    expect(editor.area.get_by_test_id("run-state")).to_contain_text("Running")
-    editor.area.get_by_test_id("press-a").click()
-    editor.area.get_by_test_id("tool-debug").click()
-    expect(editor.area.get_by_test_id("debug-panel")).to_contain_text("green")
-    editor.area.get_by_test_id("tool-stop").click()

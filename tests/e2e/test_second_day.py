@@ -93,6 +93,9 @@ def bring_to_life(editor: Locator) -> None:
     expect(editor.get_by_test_id("kept-text")).to_have_text("1 edit of the canvas is kept")
 
 
+@pytest.mark.long(
+    "e2e/test_reopening.py", "e2e/test_one_result.py", "notebook/test_drawn_kernels.py"
+)
 def test_what_was_drawn_is_there_the_next_day_and_a_job_uses_it(lab: Lab, page: Page) -> None:
     name = write_notebook(lab, "orders.ipynb", DRAWN, USED)
 

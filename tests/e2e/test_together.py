@@ -25,6 +25,7 @@ IS_SAVED_AS = """digest =>
 """Until it says so, the server takes a change of the file for its own."""
 
 
+@pytest.mark.long("e2e/test_reopening.py")
 def test_two_views_of_one_flow_in_a_notebook_are_one(lab: Lab, page: Page) -> None:
     first = open_canvas(page, lab, write_notebook(lab, "twice.ipynb", FLOW, "flow"), "out")
     run_cell(page, 1)

@@ -160,6 +160,7 @@ pd.testing.assert_frame_equal(run.values("out")[0], before)
 print("the same", len(before), "rows")"""
 
 
+@pytest.mark.long("web/canvas/watch.test.tsx", "notebook/test_pins.py")
 def test_a_table_is_pinned_whole_and_a_stale_chart_says_so(lab: Lab, page: Page) -> None:
     cells = ('before = flow.live.values("out")[0]\nprint(len(before))', AFTER_PINNING)
     editor = open_canvas(page, lab, write_notebook(lab, "pinned.ipynb", TABLES, *cells), "read")
@@ -186,6 +187,7 @@ def test_a_table_is_pinned_whole_and_a_stale_chart_says_so(lab: Lab, page: Page)
     picture(page, "pin-stale-chart")
 
 
+@pytest.mark.long("web/canvas/watch.test.tsx", "e2e/test_debugging.py", "e2e/test_chat.py")
 def test_a_run_is_recorded_gone_through_and_made_a_test_case(lab: Lab, page: Page) -> None:
     editor = open_flow(page, lab, "replay.ipynb", "print(flow.test())")
     editor.get_by_test_id("tool-record").click()

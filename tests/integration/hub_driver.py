@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import sys
 from pathlib import Path
 from typing import Any
 
@@ -11,15 +10,13 @@ import httpx
 from patience import server_variables
 from ports import free_port
 from processes import Processes
+from servers import jupyter_command, start_hub
 from waiting import wait_until
 
 from vgd_kernel.services.client import Client
 
 ROOT = Path(__file__).parents[2]
 EXAMPLE = Path(__file__).with_name("hub_config_of_0_1.py")
-
-QUICK = "import sys; sys.modules['rfc3987_syntax'] = None; from {} import main; main()"
-"""Starts a program of Jupyter as `tests/tools/lab.py` does, with 2 s less of work."""
 
 KEEPER_TOKEN = "of-who-deletes-users"
 
@@ -32,7 +29,7 @@ c.ConfigurableHTTPProxy.command = [{proxy!r}]
 c.ConfigurableHTTPProxy.api_url = "http://127.0.0.1:{ports[2]}"
 c.JupyterHub.log_level = "WARN"
 c.JupyterHub.cleanup_servers = True
-c.Spawner.cmd = [{python!r}, "-c", {server!r}]
+c.Spawner.cmd = {server!r}
 c.Spawner.port = {ports[4]}
 c.Spawner.http_timeout = 90
 c.Spawner.args = ["--allow-root"]
@@ -135,16 +132,13 @@ class Hub:
             example=str(example),
             ports=ports,
             proxy=proxy,
-            python=sys.executable,
             keeper=KEEPER_TOKEN,
             steady=server_variables(),
-            server=QUICK.format("jupyterhub.singleuser"),
+            server=list(jupyter_command("jupyterhub.singleuser")),
         )
         (folder / "jupyterhub_config.py").write_text(text)
         self.url = f"http://127.0.0.1:{ports[0]}"
-        quick_hub = QUICK.format("jupyterhub.app")
-        processes.start(sys.executable, "-c", quick_hub, "-f", "jupyterhub_config.py")
-        wait_until(self._answers)
+        start_hub(processes, "jupyterhub_config.py", self._answers)
 
     def remove(self, person: Person) -> None:
         """Delete a user, as an administrator of the hub does."""
@@ -153,13 +147,10 @@ class Hub:
         httpx.delete(f"{self.url}/hub/api/users/{person.name}", headers=token).raise_for_status()
 
     def _answers(self) -> bool:
-        try:
-            is_up = httpx.get(f"{self.url}/hub/health").is_success
-            # until the proxy has the route of the service, the hub sends all to its own pages
-            answer = httpx.get(f"{self.url}/services/vgd/spaces/ada/vgd/api/me")
-            return is_up and answer.status_code in (401, 403)
-        except httpx.HTTPError:
-            return False
+        is_up = httpx.get(f"{self.url}/hub/health").is_success
+        # until the proxy has the route of the service, the hub sends all to its own pages
+        answer = httpx.get(f"{self.url}/services/vgd/spaces/ada/vgd/api/me")
+        return is_up and answer.status_code in (401, 403)
 
 
 __all__ = ("EXAMPLE", "Hub", "Person")

@@ -13,10 +13,10 @@ from pathlib import Path
 import httpx
 import nbformat
 import pytest
-from hub_driver import QUICK
 from patience import PATIENCE_S
 from ports import free_port
 from processes import is_alive
+from servers import Jupyter, jupyter_command
 from waiting import wait_until
 
 from vgd_kernel.cli.main import main
@@ -151,41 +151,28 @@ def test_the_server_ends_with_the_process_that_started_it(tmp_path):
     wait_until(lambda: not any(map(is_alive, pids)))
 
 
-class JupyterServer:
+class JupyterServer(Jupyter):
     """A Jupyter server as a person starts it, in a folder and with a state of its own."""
 
     def __init__(self, folder: Path, port: int) -> None:
-        self.port = port
-        self.log = (folder / "server.log").open("ab")
-        self.process = subprocess.Popen(
-            [
-                sys.executable, "-c", QUICK.format("jupyter_server.serverapp"),
-                "--no-browser", "--allow-root",
-                "--ServerApp.ip=127.0.0.1", f"--ServerApp.port={port}",
-                "--ServerApp.port_retries=0", f"--ServerApp.root_dir={folder}",
-                "--IdentityProvider.token=secret",
-                "--ServerApp.jpserver_extensions={'vgd_server': True}",
-            ],
-            env={
-                **os.environ,
-                "VGD_STATE_DIR": str(folder / "state"),
-                "VGD_ORPHAN_TIMEOUT_S": "600",
-                "JUPYTER_RUNTIME_DIR": str(folder / "runtime"),
-                "JUPYTER_CONFIG_DIR": str(folder / "config"),
-                "JUPYTER_NO_CONFIG": "1",
-            },
-            stdout=self.log,
-            stderr=self.log,
+        url = f"http://127.0.0.1:{port}"
+        own = {
+            "VGD_STATE_DIR": str(folder / "state"),
+            "VGD_ORPHAN_TIMEOUT_S": "600",
+            "JUPYTER_RUNTIME_DIR": str(folder / "runtime"),
+            "JUPYTER_CONFIG_DIR": str(folder / "config"),
+            "JUPYTER_NO_CONFIG": "1",
+        }
+        extension = "--ServerApp.jpserver_extensions={'vgd_server': True}"
+        super().__init__(
+            (*jupyter_command("jupyter_server.serverapp"), extension), url=url, token="secret",
+            root=folder, environment=os.environ | own, log=folder / "server.log",
         )  # fmt: skip
-        self.client = Client(f"http://127.0.0.1:{port}/", "secret")
-        wait_until(lambda: self.process.poll() is not None or self.client.answers())
-        assert self.process.poll() is None, (folder / "server.log").read_text()
+        self.client = Client(f"{url}/", "secret")
 
     def end(self, number: int) -> None:
         self.client.close()
-        self.process.send_signal(number)
-        self.process.wait(PATIENCE_S)
-        self.log.close()
+        super().end(number)
 
 
 def test_a_server_killed_with_9_loses_nothing_and_finds_its_flow_running(tmp_path, ticks, port):

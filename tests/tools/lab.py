@@ -3,12 +3,14 @@
 jsonschema would compile a grammar of internet addresses, for a check that Jupyter has no use for.
 """
 
+import gc
 import sys
 import threading
 
 
 def main() -> None:
     """Be ``jupyter lab``."""
+    gc.set_threshold(50_000)  # imports make little garbage
     sys.modules["rfc3987_syntax"] = None  # type: ignore[assignment]  # "not to be imported"
     from jupyterlab.labapp import main as lab
 

@@ -19,7 +19,7 @@ from tornado.httpclient import HTTPClientError
 from vgd_kernel.features.deployments.worker.worker import WorkerOptions, serve
 from vgd_kernel.model import installed
 
-SPEC = yaml.safe_load(Path(vgd_server.__file__).with_name("openapi.yaml").read_text())
+SPEC = yaml.load(Path(vgd_server.__file__).with_name("openapi.yaml").read_text(), yaml.CSafeLoader)
 SPEC_URI = "urn:vgd:openapi"
 REGISTRY = referencing.Registry().with_resource(
     SPEC_URI,

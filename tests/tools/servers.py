@@ -1,4 +1,4 @@
-"""Starts servers for tests and benchmarks: in this process, or by ``vgd serve``.
+"""Starts servers for tests and benchmarks: in this process, by ``vgd serve``, or Jupyter's.
 
 Their limits are those of `patience`, unless the caller names others.
 """
@@ -8,14 +8,19 @@ from __future__ import annotations
 import os
 import signal
 import subprocess
+import sys
 import threading
-from collections.abc import AsyncIterator, Mapping
-from contextlib import asynccontextmanager
+import time
+import urllib.request
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import httpx
+import psutil
 from patience import PATIENCE_S, server_settings, server_variables
-from processes import VGD
+from processes import VGD, Processes
 from waiting import wait_until
 
 from vgd_kernel.app import Platform
@@ -25,6 +30,12 @@ if TYPE_CHECKING:
     from vgd_kernel.features.deployments.service import Deployments
 
 TOKEN = "t"
+
+LAB = (sys.executable, str(Path(__file__).with_name("lab.py")))
+"""JupyterLab, as `make lab` starts it."""
+
+ALONE_S = 3
+"""For what a JupyterLab has to do when its workers and kernels have ended."""
 
 
 def settings_of(folder: Path, **tables: Mapping[str, Any]) -> Settings:
@@ -143,3 +154,86 @@ def always_up(folder: Path, environment: Mapping[str, str] | None = None) -> Ser
     """Start the server that keeps the jobs and deployments of a folder, with `TOKEN`."""
     (folder / "calendar.py").write_text("raise SystemExit('a file of the person, not a module')")
     return Served(folder, environment={**(environment or os.environ), "VGD_ADMIN_TOKEN": TOKEN})
+
+
+def jupyter_command(module: str) -> tuple[str, ...]:
+    """Return the command of a program of Jupyter, which starts 2 s sooner as in ``lab.py``."""
+    code = f"import sys; sys.modules['rfc3987_syntax'] = None; from {module} import main; main()"
+    return sys.executable, "-c", code
+
+
+def answers(url: str) -> bool:
+    """Tell whether a URL answers with success."""
+    try:
+        with urllib.request.urlopen(url, timeout=2) as answer:
+            return bool(answer.status == 200)
+    except OSError:
+        return False
+
+
+class Jupyter:
+    """A Jupyter server or a JupyterLab that has started and answers.
+
+    Args:
+        command: The program and options of its own.
+        url: Its address on loopback, with its base path.
+        token: What it asks for.
+        root: The folder that it serves. It runs in the one above, for its own databases.
+        environment: All its variables.
+        log: The file that its output is appended to.
+    """
+
+    def __init__(
+        self,
+        command: Sequence[str],
+        *,
+        url: str,
+        token: str,
+        root: Path,
+        environment: Mapping[str, str],
+        log: Path,
+    ) -> None:
+        options = (
+            "--no-browser", "--allow-root", "--ServerApp.ip=127.0.0.1",
+            f"--ServerApp.port={httpx.URL(url).port}", "--ServerApp.port_retries=0",
+            f"--IdentityProvider.token={token}", f"--ServerApp.root_dir={root}",
+        )  # fmt: skip
+        with log.open("ab") as output:
+            self.process = subprocess.Popen(
+                (*command, *options), cwd=root.parent, env=environment,
+                stdout=output, stderr=output, start_new_session=True,
+            )  # fmt: skip
+        wait_until(lambda: self._has_ended() or answers(f"{url}/api?token={token}"), "Jupyter")
+        assert not self._has_ended(), log.read_text("utf-8")
+
+    def _has_ended(self) -> bool:
+        return self.process.poll() is not None
+
+    def end(self, number: int = signal.SIGTERM, *, may_linger: bool = False) -> None:
+        """End it by a signal, unless it has ended.
+
+        A server with jupyter-collaboration may linger after all is closed: a thread of AnyIO waits
+        for a task that the stopped loop never ends (jupyterlab/jupyter-collaboration#161). It is
+        killed when all that it started has ended.
+        """
+        self.process.send_signal(number)
+        busy_s = time.monotonic()
+
+        def is_done() -> bool:
+            nonlocal busy_s
+            with suppress(psutil.NoSuchProcess):
+                if not self._has_ended() and psutil.Process(self.process.pid).children():
+                    busy_s = time.monotonic()
+            return self._has_ended() or (may_linger and time.monotonic() - busy_s > ALONE_S)
+
+        try:
+            wait_until(is_done, "Jupyter to end", every_s=0.1)
+        finally:
+            self.process.kill()
+            self.process.wait()
+
+
+def start_hub(processes: Processes, config: str, is_up: Callable[[], bool]) -> None:
+    """Start a JupyterHub with a file in the folder of the processes, and wait until it is up."""
+    processes.start(*jupyter_command("jupyterhub.app"), "-f", config)
+    wait_until(is_up, "the hub", despite=httpx.HTTPError)

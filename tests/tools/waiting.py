@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import inspect
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import Any
 
 from patience import PATIENCE_S
@@ -47,13 +47,23 @@ async def until(
                 await changed.wait()
 
 
+async def until_value(look: Callable[[], Awaitable[Any]], fits: Callable[[Any], Any]) -> Any:
+    """Return the first result of a coroutine function that fits."""
+
+    async def fitting() -> list[Any]:
+        return [seen] if fits(seen := await look()) else []
+
+    return (await until(fitting))[0]
+
+
 class _Wait:
     """The deadline and the pace of a wait; entered for each look.
 
     Args:
         what: What is awaited, for the failure's message.
         within_s: The deadline.
-        every_s: A fixed pause, for measurements. By default a costly look is repeated less often.
+        every_s: A fixed pause, for measurements. By default it grows with the cost of a look,
+            and with the time waited.
         despite: Errors that mean "not yet". The last one is the cause of the failure.
     """
 
@@ -66,7 +76,8 @@ class _Wait:
         despite: type[Exception] | tuple[type[Exception], ...] = (),
     ) -> None:
         self._failure = f"waited {within_s:g} s for {what or 'a condition'}"
-        self._deadline_s = time.monotonic() + within_s
+        self._began_s = time.monotonic()
+        self._deadline_s = self._began_s + within_s
         self._every_s, self._despite = every_s, despite
         self._error: BaseException | None = None
 
@@ -81,4 +92,5 @@ class _Wait:
         now_s = time.monotonic()
         if now_s > self._deadline_s:
             raise AssertionError(self._failure) from self._error
-        return self._every_s or min(0.005 + 4 * (now_s - self._looked_s), 0.25)
+        looked_s, waited_s = now_s - self._looked_s, now_s - self._began_s
+        return self._every_s or min(0.005 + 4 * looked_s + waited_s / 50, 0.25)

@@ -11,9 +11,10 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 from goals import Row, middle_of
-from lab_driver import STOP_LIMIT_S, answers
+from patience import PATIENCE_S
 from playwright.sync_api import Browser
 from ports import free_port
+from servers import answers
 from waiting import wait_until
 
 ROOT = Path(__file__).parents[3]
@@ -59,7 +60,7 @@ def _start(browser: Browser) -> float:
         finally:
             page.context.close()
             process.terminate()  # make hands it on
-            process.wait(STOP_LIMIT_S)
+            process.wait(PATIENCE_S)
 
 
 __all__ = ("start_rows",)

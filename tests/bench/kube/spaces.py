@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import json
-import sys
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -13,6 +12,7 @@ import httpx
 from goals import NO_GOAL, Row, single
 from ports import free_port
 from processes import Processes
+from servers import start_hub
 from vgd_server.hub.chart_values import hub_values
 from waiting import wait_until
 
@@ -100,16 +100,9 @@ def _hub(plane: ControlPlane, port: int) -> Iterator[httpx.Client]:
     folder.mkdir()
     (folder / "hub.json").write_text(json.dumps(config))
     processes, headers = Processes(folder), {"Authorization": f"token {KEEPER_TOKEN}"}
-    processes.start(sys.executable, "-m", "jupyterhub", "-f", "hub.json")
     try:
         with httpx.Client(base_url=public, headers=headers, timeout=120, trust_env=False) as hub:
-            wait_until(lambda: _answers(hub), "the hub")
+            start_hub(processes, "hub.json", lambda: hub.get("hub/health").is_success)
             yield hub
     finally:
         processes.end()
-
-
-def _answers(hub: httpx.Client) -> bool:
-    with contextlib.suppress(httpx.TransportError):
-        return hub.get("hub/health").is_success
-    return False

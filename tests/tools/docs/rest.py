@@ -16,7 +16,7 @@ METHODS = ("get", "put", "post", "patch", "delete")
 def description() -> dict[str, Any]:
     """Return the OpenAPI description."""
     text = Path(vgd_server.__file__).with_name("openapi.yaml").read_text("utf-8")
-    found: dict[str, Any] = yaml.safe_load(text)
+    found: dict[str, Any] = yaml.load(text, yaml.CSafeLoader)
     return found
 
 

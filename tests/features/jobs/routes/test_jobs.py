@@ -16,7 +16,9 @@ def report(jp_root_dir):
     return "report.ipynb"
 
 
-async def test_a_job_is_made_changed_run_cancelled_and_removed(call, report):
+async def test_a_job_is_made_changed_run_cancelled_and_removed(call, report, monkeypatch):
+    # the run waits for a scheduler that this server lacks, and cancelling waits for that attempt
+    monkeypatch.setattr("vgd_kernel.services.heavy.cluster_tasks.CONNECT_LIMIT_S", 5)
     # 1. Made, with all that a job says of itself.
     fields = {
         "target": report, "trigger": NIGHTLY, "retries": {"times": 2}, "timeout_s": 60,
