@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -12,7 +13,7 @@ from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.equipment import deployment_services, make_services, runtime_services
 from vgd_kernel.feature import parts
-from vgd_kernel.model.errors import FlowInvalidError, Problem
+from vgd_kernel.model.errors import FlowInvalidError, Problem, VgdError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.graph import check, refuse
 from vgd_kernel.model.registry import Registry, installed
@@ -67,7 +68,12 @@ def open_revisions(settings: Settings | None = None) -> RevisionStore:
     Raises:
         PlatformError: The file cannot be used.
     """
-    return RevisionStore(revisions_file(settings or read_settings(Path.cwd())))
+    store = RevisionStore(revisions_file(settings or read_settings(Path.cwd())))
+    try:
+        store.move_secrets()
+    except VgdError as error:  # it is tried again the next time
+        logging.getLogger(__name__).warning("Old revisions still contain secrets: %s", error)
+    return store
 
 
 async def start_run(

@@ -17,6 +17,7 @@ from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.telemetry.logs import json_handler, log_deployments
 from vgd_kernel.settings import Settings, read_settings, state_folder, whole_environment
+from vgd_server.file_intake import FileIntake
 from vgd_server.forwarding import Forwarder
 from vgd_server.headless_app import HeadlessApp
 from vgd_server.keeper import PlatformKeeper
@@ -58,6 +59,7 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         self.settings["vgd_forwarder"] = Forwarder()
         hub_token = environment.get("JUPYTERHUB_API_TOKEN", "")
         self.settings["vgd_moves"] = MoveFollower(self.serverapp, hub_token)
+        self.settings["vgd_intake"] = FileIntake(self.serverapp, hub_token)
         self.settings["vgd_audit"] = cache(lambda: AuditLog(state_folder(settings(), self._root)))
 
     def _log_with_the_server(self, settings: Callable[[], Settings]) -> None:
@@ -102,6 +104,7 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
     async def stop_extension(self) -> None:
         """Stop with the server."""
         await self.settings["vgd_moves"].close()
+        await self.settings["vgd_intake"].close()
         await self.settings[SETTING].stop()
         await self.settings["vgd_forwarder"].close()
 

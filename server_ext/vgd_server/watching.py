@@ -128,8 +128,7 @@ class Watch:
 
     async def change(self, after: Facts | None) -> dict[str, Any]:
         """Return the thing's name and the fields that differ, without secrets."""
-        stored = await asyncio.to_thread(secret_store(installed()).export)
-        secrets = [value for values in (stored or {}).values() for value in values.values()]
+        secrets = await asyncio.to_thread(secret_store(installed()).values)
         was, now = difference(self.before, after, secrets)
         return {"name": self.key[:MOST_NAME], "before": was, "after": now}
 

@@ -5,6 +5,7 @@ from drawing import Hand
 
 from vgd_kernel import Flow
 from vgd_kernel.app import secret_store
+from vgd_kernel.model.errors import PlatformError
 
 SECRET = "hunter2-of-the-plant"
 
@@ -53,11 +54,41 @@ def test_a_flow_file_for_a_cell_or_a_job_names_its_secrets_and_finds_them_here(k
         assert [problem for problem in loaded.check() if "no value here" in problem.seen] == []
         given = secret_store(loaded.registry).give(loaded.entries())
         assert given[1]["credentials"] == {"password": SECRET}
+        assert given[1]["url"] == f"http://ada:{SECRET}@old/"
 
     # Somewhere else they are missing, and that is said.
     monkeypatch.setenv("VGD_STATE_DIR", str(kernel.folder / "other"))
-    with pytest.warns(UserWarning, match="secret") as warned:
-        loaded.run().stop()
-    texts = [str(each.message) for each in warned]
+    texts = [str(problem) for problem in loaded.check()]
     assert ['no value here for "password"' in text for text in texts].count(True) == 2
-    assert ['field "url": [secret] is in place of' in text for text in texts].count(True) == 2
+    assert ["no value here for ${secret:url-" in text for text in texts].count(True) == 2
+    with pytest.warns(UserWarning, match="secret"), pytest.raises(PlatformError, match="set url-"):
+        loaded.run()
+
+
+def test_a_secret_that_is_entered_on_the_canvas_is_stored_and_the_next_kernel_has_it(
+    kernel, monkeypatch
+):
+    monkeypatch.setenv("VGD_STATE_DIR", str(kernel.folder / "state"))
+    hand = Hand(kernel.cell(request(), "a"))
+    hand.set("one", url="http://bob:typed-on-canvas@new/")
+    hand.set("two", credentials={"password": "pasted-on-canvas"})
+    kernel.restart()
+    kernel.save()
+    assert "-on-canvas" not in kernel.file.read_text()
+    flow = kernel.cell(request(), "a")
+    flow.settle()
+    given = {entry["id"]: entry for entry in secret_store(flow.registry).give(flow.entries())}
+    assert given["one"]["url"] == "http://bob:typed-on-canvas@new/"
+    assert given["two"]["credentials"] == {"password": "pasted-on-canvas"}
+
+
+def test_a_revision_has_no_secret_and_does_not_differ_from_its_flow(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("VGD_STATE_DIR", str(tmp_path / "state"))
+    flow = request()()
+    flow.commit()
+    assert "hunter2" not in flow.at_revision(1).to_json()
+    assert not flow.diff(1)
+    flow.update("one", {"credentials": {"password": "hunter2-changed"}})
+    assert "one" in str(flow.diff(1))
+    assert "hunter2" not in str(flow.diff(1))

@@ -18,6 +18,7 @@ from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.graph import missing_target, unknown_type
 from vgd_kernel.model.graphs import GRAPH_TYPE, cut_graphs
 from vgd_kernel.model.limits import check_limits
+from vgd_kernel.model.literal_secrets import conceal_literals
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
 from vgd_kernel.model.registry import Registry, has_type
 from vgd_kernel.model.type_names import builtin_type
@@ -335,6 +336,7 @@ class Configs:
         found = None if key is None else self._read.get(key)
         if found is not None:
             return found
+        conceal_literals(entry)
         try:
             config = cls.parse(entry)
         except NodeConfigError as error:

@@ -182,12 +182,10 @@ class _Changes:
 
 
 def _differ(before: Mapping[str, Any], after: Mapping[str, Any]) -> bool:
-    """Tell whether more than its place and wires changed; new credentials count always."""
+    """Tell whether more than its place and wires changed."""
     places = _GROUP_PLACES if after["type"] == "group" else _PLACES
     keys = (before.keys() | after.keys()) - places
-    return bool(after.get("credentials")) or any(
-        key not in before or key not in after or before[key] != after[key] for key in keys
-    )
+    return any(key not in before or key not in after or before[key] != after[key] for key in keys)
 
 
 def _connected(old: Entries, new: Entries, ids: Iterable[str]) -> list[str]:

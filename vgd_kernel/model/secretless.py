@@ -2,8 +2,8 @@
 
 A notebook, the edits beside it and the flow files that it writes are mailed and put under version
 control. Out of them stay the credentials of a node, also where somebody wrote one into a field of
-its own, secret values of environments, and these texts wherever else they stand, as in a URL:
-there `SHOWN` says that something was left out.
+its own, all other `literal_secrets`, and these texts wherever else they stand: there `SHOWN` says
+that something was left out. `SecretStore.take_out` is for flows that must still run.
 """
 
 from __future__ import annotations
@@ -13,8 +13,14 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.literal_secrets import (
+    UNCHANGED,
+    is_literal,
+    password_fields,
+    references_in,
+    replace_literals,
+)
 from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.secrecy import SHOWN, conceal, redact
@@ -26,9 +32,14 @@ def secrets_of(entry: Mapping[str, Any]) -> dict[str, str]:
     """Return the secrets that an entry carries, by name, as a run takes them from it."""
     own = entry.get(_CREDENTIALS)
     own = own if isinstance(own, Mapping) else {}
-    own = own.get("map", own) if entry.get("type") == "global-config" else own
-    values = {**{row["name"]: row.get("value") for row in _secret_rows(entry)}, **own}
-    return {str(key): str(value) for key, value in values.items() if value not in (None, "", True)}
+    if entry.get("type") == "global-config" and isinstance(own.get("map"), Mapping):
+        own = own["map"]
+    values = {**{row.get("name"): row.get("value") for row in _secret_rows(entry)}, **own}
+    return {
+        str(key): str(value)
+        for key, value in values.items()
+        if value not in (None, "", UNCHANGED, SHOWN) and not isinstance(value, bool)
+    }
 
 
 def without_secrets(fields: Mapping[str, Any], registry: Registry, *, type: str = "") -> Entry:
@@ -40,18 +51,18 @@ def without_secrets(fields: Mapping[str, Any], registry: Registry, *, type: str 
         type: Of the entry, for fields without one.
     """
     kind = registry.get(str(fields.get("type") or type))
-    known = kind.credential_fields if kind and issubclass(kind, NodeWithCredentials) else {}
-    secret = {name for name, shape in known.items() if shape == "password"}
+    secret = password_fields(kind)
     own = fields.get(_CREDENTIALS)
     for name in secret:
         for value in (fields.get(name), own.get(name) if isinstance(own, Mapping) else None):
-            conceal(value if isinstance(value, str) else "")
+            conceal(value if isinstance(value, str) and is_literal(value) else "")
     for row in _secret_rows(fields):
-        conceal(str(row.get("value") or ""))
+        if is_literal(row.get("value")):
+            conceal(str(row["value"]))
     return {
         key: value if key in DOCUMENT_FIELDS else _discreet(value)
-        for key, value in fields.items()
-        if key != _CREDENTIALS and key not in secret
+        for key, value in replace_literals(dict(fields), kind, lambda *_: SHOWN).items()
+        if (key != _CREDENTIALS and key not in secret) or _are_references(fields[key])
     }
 
 
@@ -90,8 +101,17 @@ def _discreet(value: Any) -> Any:
         return [_discreet(item) for item in value]
     if not isinstance(value, Mapping):
         return value
-    is_secret = value.get("type") == "cred" and value.get("value")
+    secret = value.get("value") if value.get("type") == "cred" else None
+    is_secret = secret and not _are_references(secret)
     return {k: SHOWN if is_secret and k == "value" else _discreet(v) for k, v in value.items()}
+
+
+def _are_references(value: Any) -> bool:
+    """Tell whether credentials, or one of them, only refer to the secret store."""
+    values = value.values() if isinstance(value, Mapping) else [value]
+    return bool(references_in(value)) and not any(
+        is_literal(each) or isinstance(each, Mapping | list) for each in values
+    )
 
 
 __all__ = ("secrets_of", "with_secrets", "without_secrets")

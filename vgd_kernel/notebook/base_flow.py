@@ -25,7 +25,6 @@ from vgd_kernel.model.parts import Part, part_of
 from vgd_kernel.model.pins import pins_of, without_pin
 from vgd_kernel.model.python_script import python_script, run_script
 from vgd_kernel.model.revisions.difference import differences
-from vgd_kernel.model.secretless import secrets_of
 from vgd_kernel.model.snippet import from_snippet, to_snippet
 from vgd_kernel.model.times import Duration, to_seconds
 from vgd_kernel.model.to_notebook import notebook_of
@@ -49,8 +48,6 @@ if TYPE_CHECKING:
 
 _MARGIN_X, _MARGIN_Y = 110, 60
 """From the centres of the outermost nodes to the frame of their group, in pixels."""
-
-_VARIABLE = re.compile(r"\$\{[^}]*\}|\$\([^)]*\)")
 
 
 class BaseFlow(FlowDocument):
@@ -169,21 +166,14 @@ class BaseFlow(FlowDocument):
         Raises:
             PlatformError: The secrets cannot be written.
         """
-        holders = [
-            entry
-            for entry in self
-            if not all(_VARIABLE.fullmatch(text) for text in secrets_of(entry).values())
-        ]
-        if not holders:
-            return self
+        entries = self.entries()
+        taken = self._take_out(entries, file or Path(f"{self.name}.flow.json"))
+        return self if taken == entries else FlowDocument(taken)
+
+    def _take_out(self, entries: list[Entry], file: Path) -> list[Entry]:
         from vgd_kernel.app import secret_store
 
-        file = file or Path(f"{self.name}.flow.json")
-        document = FlowDocument(self.entries())
-        for plain in secret_store(self.registry).take_out(map(dict, holders), file):
-            marks: Entry = {key: plain[key] for key in ("env", "vgd") if key in plain}
-            document.update(plain["id"], marks, remove=("credentials",))
-        return document
+        return secret_store(self.registry).take_out(entries, file)
 
     # Text forms
 
@@ -524,7 +514,9 @@ class BaseFlow(FlowDocument):
         elif isinstance(other, (str, Path)):
             other = FlowDocument.from_json(Path(other).read_text(encoding="utf-8"))
         self.take_edits()
-        return Differences(differences(other, self))
+        file = Path(self.revision_key)
+        before = self._take_out([dict(entry) for entry in other], file)
+        return Differences(differences(before, self._shareable(file)))
 
     @property
     def revision_key(self) -> str:

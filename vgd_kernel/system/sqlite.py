@@ -31,6 +31,9 @@ STRICT_SINCE = (3, 37, 0)
 WAIT_S = 10
 """Time that a process waits for another one that writes to the same file, in seconds."""
 
+ERASE = "PRAGMA secure_delete=ON"
+"""A statement that changes no row; a replica that replays it calls `erase_old_content`."""
+
 _DISK_FAULTS = frozenset({sqlite3.SQLITE_FULL, sqlite3.SQLITE_IOERR, sqlite3.SQLITE_READONLY})
 
 Parameters = Sequence[Any] | Mapping[str, Any]
@@ -100,6 +103,20 @@ def lock(path: Path) -> sqlite3.Connection | None:
         connection.close()
         return None
     return connection
+
+
+def erase_old_content(connection: sqlite3.Connection) -> bool:
+    """Rewrite a file and empty its write-ahead log, so that nothing deleted remains in either.
+
+    The rowids of tables with a primary key or another index stay. Returns False if a reader kept
+    the log from being emptied.
+
+    Raises:
+        sqlite3.Error: The file is locked, or the disk has no room for a copy of it.
+    """
+    connection.execute("VACUUM")
+    is_busy, _, _ = connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()
+    return not is_busy
 
 
 class Statement(NamedTuple):
@@ -294,6 +311,16 @@ class Database:
                     ) from error
                 raise
 
+    def erase_old_content(self) -> bool:
+        """Call `erase_old_content` here and on the other servers; False if it must be repeated."""
+        with self.transaction() as connection:
+            connection.execute(ERASE)
+        with self._lock:
+            try:
+                return erase_old_content(self._connection)
+            except sqlite3.OperationalError:
+                return False
+
     def sequence_by(self, sequencer: Sequencer | None) -> None:
         """Commit on several servers from the next transaction on; with None, here alone."""
         with self._lock:
@@ -356,5 +383,6 @@ def _advice(error: Exception) -> str:
 
 
 __all__ = (
-    "Database", "Sequencer", "Statement", "UnwritableError", "connect", "lock", "opened",
+    "ERASE", "Database", "Sequencer", "Statement", "UnwritableError", "connect",
+    "erase_old_content", "lock", "opened",
 )  # fmt: skip

@@ -94,6 +94,7 @@ class FlowHandler(VGDHandler):
         exists = await ensure_async(self.contents_manager.file_exists(path))
         if exists:
             await self._check_revision(path, body.revision)
+        document = await self._secretless(document, path)
         model = {"type": "file", "format": "text", "content": document.to_json()}
         await ensure_async(self.contents_manager.save(model, path))
         self.answer(_describe(path, document), 200 if exists else 201)
@@ -118,7 +119,11 @@ class FlowHandler(VGDHandler):
             )
 
     async def _load(self, path: str) -> FlowDocument:
-        return FlowDocument.from_json(await self._load_text(path))
+        """Return a flow file; one that another program has written may hold literal secrets."""
+        return await self._secretless(FlowDocument.from_json(await self._load_text(path)), path)
+
+    async def _secretless(self, document: FlowDocument, path: str) -> FlowDocument:
+        return FlowDocument(await self.settings["vgd_intake"].take_out(document.entries(), path))
 
     async def _load_text(self, path: str) -> str:
         if not await ensure_async(self.contents_manager.file_exists(path)):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import logging
 import sys
 
 from vgd_kernel.app import Hooks, Platform
@@ -9,8 +11,10 @@ from vgd_kernel.features.deployments.control.cluster import DaskCluster
 from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
 from vgd_kernel.features.deployments.gateway.ports import Ports
 from vgd_kernel.features.deployments.service import Deployments
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.trust import Trust
 from vgd_kernel.features.serving.registry import Registry
+from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.confinement.entries import confined
 from vgd_kernel.services.mesh.opening import is_wanted
 from vgd_kernel.services.network.port_holders import PortHolders
@@ -26,6 +30,8 @@ from vgd_kernel.system.http import is_loopback
 
 WORKER_COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.cli.main", "worker")
 """Starts a worker of the own cluster; ``-P`` keeps its working directory from hiding modules."""
+
+logger = logging.getLogger(__name__)
 
 
 def open_trust(settings: Settings) -> Trust | None:
@@ -49,6 +55,8 @@ def setup(platform: Platform) -> Hooks:
     if not settings.cluster.scheduler:
         embedded = EmbeddedCluster(settings.cluster, folder, WORKER_COMMAND, root, trust=trust)
         platform.provide(own_cluster=embedded)
+    table = platform.store[DeploymentTable]
+    table.secrets = platform.secrets
     deployments = Deployments(
         platform.store,
         settings.cluster,
@@ -75,6 +83,12 @@ def setup(platform: Platform) -> Hooks:
         trust is not None and is_wanted(mesh, listen)
     )
 
+    async def move_secrets() -> None:
+        try:
+            await asyncio.to_thread(table.move_secrets)
+        except PlatformError as error:  # the deployments run all the same
+            logger.warning("Old revisions keep their secrets until the next start: %s", error)
+
     async def start() -> None:
         await deployments.start()
         await deployments.gateway.start(ports)
@@ -82,6 +96,7 @@ def setup(platform: Platform) -> Hooks:
             deployments.ensure_cluster()
 
     return Hooks(
+        before_start=move_secrets,
         start=start,
         stop=deployments.close,
         follow_move=lambda move: deployments.follow_move(move.old, move.new),

@@ -231,7 +231,8 @@ class Deployments:
                 f"the deployment name {name!r} cannot be used; expected 1 to 63 letters, digits, "
                 "dots, hyphens or underscores, a letter or digit first. Choose another name."
             )
-        entries = FlowDocument(flow).entries()
+        table = self._store[DeploymentTable]
+        entries = await asyncio.to_thread(table.take_out, name, FlowDocument(flow).entries())
         async with self.rollouts.changing(name), self.gateway.admitting(name) as admit_routes:
             self.rollouts.refuse_during(name)
             note = ""

@@ -35,6 +35,7 @@ def setup(platform: Platform) -> Hooks:
         {**whole_environment(), KERNEL_START_VARIABLE: str(own.kernel_start_s), **environment},
         ClusterRuns(partial(_dask_scheduler, deployments), client, deliver_here, environment),
     )
+    runner.give = platform.secrets.for_other_machine
     schedule = Schedule(
         store,
         runner,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import sys
 from dataclasses import replace
 from functools import partial
@@ -11,6 +12,8 @@ from vgd_kernel.engine import RunOptions
 from vgd_kernel.equipment import make_services
 from vgd_kernel.features.nodered.settings import ServeSettings
 from vgd_kernel.model.confinement import Policy
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.network import HttpServer
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.services import (
@@ -18,15 +21,19 @@ from vgd_kernel.model.services import (
 )
 from vgd_kernel.services.contexts import ContextStores, FileKeeper
 from vgd_kernel.services.network.http_server import FlowHttpServer
+from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.settings import (
     Settings,
     process_environment,
+    secrets_folder,
 )
 
 if TYPE_CHECKING:
     from vgd_kernel.features.nodered.admin import ServedRuntime
     from vgd_kernel.features.nodered.runtime import RuntimeFiles
     from vgd_kernel.features.nodered.runtime.spreading import Spreading
+
+logger = logging.getLogger(__name__)
 
 
 async def open_runtime(
@@ -77,6 +84,8 @@ async def open_runtime(
         spreading = _spreading(settings, files, stores)
         options = stores.options(options)
         runtime = Runtime(files, vault, registry, options, keep=keep, spreading=spreading)
+        store = SecretStore(secrets_folder(settings), registry)
+        runtime.credentials.from_store = partial(_with_stored_secrets, store)
         served = ServedRuntime(
             runtime,
             files,
@@ -93,6 +102,17 @@ async def open_runtime(
         await hold.close()
         raise
     return served
+
+
+def _with_stored_secrets(store: SecretStore, entry: Entry) -> Entry:
+    """Give an entry the secrets that were moved out of the file when JupyterLab saved it."""
+    try:
+        for problem in store.missing([entry]):
+            logger.error("%s", problem)
+        return store.give([entry])[0]
+    except PlatformError as error:  # the other nodes run
+        logger.error('The node "%s" starts without its secrets: %s', entry["id"], error)
+        return entry
 
 
 def _spreading(settings: Settings, files: RuntimeFiles, stores: ContextStores) -> Spreading | None:

@@ -9,12 +9,12 @@ from __future__ import annotations
 import sqlite3
 import threading
 from collections.abc import Mapping
-from contextlib import closing
+from contextlib import closing, suppress
 from pathlib import Path
 
 from vgd_kernel.features.servers.log import decode
 from vgd_kernel.services.store.migrations import LOCAL_TABLES
-from vgd_kernel.system.sqlite import connect
+from vgd_kernel.system.sqlite import ERASE, connect, erase_old_content
 
 NOTHING = -1
 """How far a file has come that needs a snapshot first."""
@@ -33,6 +33,7 @@ class Replica:
         """Open the file, made when it is not there."""
         self.path = path
         self._lock = threading.Lock()
+        self._must_erase = False
         self._connection = connect(path, autocommit=True)
         path.chmod(0o600)
         for pragma in ("journal_mode=WAL", "synchronous=FULL", "foreign_keys=ON"):
@@ -72,9 +73,13 @@ class Replica:
             finally:
                 if self._connection.in_transaction:
                     self._connection.execute("ROLLBACK")
+            if self._must_erase:
+                with suppress(sqlite3.OperationalError):  # tried again after the next entry
+                    self._must_erase = not erase_old_content(self._connection)
 
     def _replay(self, index: int, entry: bytes) -> None:
         for sql, parameters, changed_rows in decode(entry):
+            self._must_erase |= sql == ERASE
             try:
                 cursor = self._connection.execute(sql, parameters)
                 cursor.fetchall()
@@ -105,6 +110,7 @@ class Replica:
         """Replace all that is in the file, in one transaction."""
         with closing(connect(snapshot, autocommit=True)) as source, self._lock:
             source.backup(self._connection)
+            self._connection.execute("PRAGMA wal_checkpoint(TRUNCATE)")  # the old pages go, too
 
     def close(self) -> None:
         """Close the connection."""

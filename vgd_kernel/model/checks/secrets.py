@@ -14,25 +14,16 @@ from typing import Any
 
 from vgd_kernel.model.checks.view import Entry, View, finding
 from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.literal_secrets import (
+    LITERAL_TYPES,
+    SHORTEST,
+    is_secret_name,
+    is_typed_as_text,
+    looks_secret,
+)
 from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.model.secrecy import SHOWN
 
-SHORTEST = 4
-"""Characters of a text under a telling name that may be a secret; shorter ones are samples."""
-
-_NAME = re.compile(
-    r"(?:^|[_\-.\s\[\"'])(?:pass(?:word|wd|phrase)|pwd|secret|api[_-]?key|apikey|"
-    r"(?:access|auth|bearer|refresh|api|bot)[_-]?token|token|private[_-]?key|client[_-]?secret|"
-    r"authorization)[\]\"']*$",
-    re.IGNORECASE,
-)
-_CAMEL = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
-_PLACEHOLDER = re.compile(
-    r"\[secret\]|\$\{|\$\(|\{\{|<[^>]*>|\*{3}|^x+$|\.\.\.|…|your[\s_-]|example|change[\s_-]?me|placeholder|"
-    r"^(?:password|passwd|secret|token|api[_-]?key|apikey|test|none|null|true|false|undefined|user|"
-    r"basic|bearer|digest|str|msg|flow|global|env|cred|payload)$|^msg\.|^env\.|process\.env",
-    re.IGNORECASE,
-)
 _FORMS = (
     ("a private key", re.compile(r"-----BEGIN (?:[A-Z0-9]+ )*PRIVATE KEY-----")),
     ("an AWS access key", re.compile(r"\b(?:AKIA|ASIA)[0-9A-Z]{16}\b")),
@@ -51,8 +42,6 @@ _ASSIGNED = re.compile(
     r"""\s*[:=]\s*(?:"([^"\n]+)"|'([^'\n]+)'|`([^`\n]+)`)""",
     re.IGNORECASE,
 )
-_LITERAL_TYPES = frozenset({"str", "other", "", None})
-"""Types of a typed input whose value is the text itself."""
 
 
 def check_secrets(view: View) -> Iterator[Problem]:
@@ -106,7 +95,7 @@ def _value(
         for index, item in enumerate(value):
             yield from _value(item, f"{field}.{index}", "", beside)
     elif isinstance(value, str) and value:
-        if _tells(name) and _is_literal(name, beside) and _is_secret(value):
+        if is_secret_name(name) and is_typed_as_text(name, beside) and looks_secret(value):
             yield field, f"{_article(name)} of {len(value)} characters"
         else:
             yield from ((field, what) for what in _by_form(value))
@@ -126,7 +115,7 @@ def _named_pair(item: Mapping[str, Any], field: str) -> Iterator[tuple[str, str]
         name, value = item.get(name_key), item.get(value_key)
         if not isinstance(name, str) or not isinstance(value, str):
             continue
-        if item.get(type_key) in _LITERAL_TYPES and _tells(name) and _is_secret(value):
+        if item.get(type_key) in LITERAL_TYPES and is_secret_name(name) and looks_secret(value):
             yield f"{field}.{value_key}", f"{_article(name)} of {len(value)} characters"
 
 
@@ -139,33 +128,18 @@ def _by_form(text: str) -> Iterator[str]:
             yield what
             return
     for match in _URL.finditer(text):
-        if _is_secret(match[1]):
+        if looks_secret(match[1]):
             yield "a URL with a password"
             return
     for match in _HEADER.finditer(text):
-        if _is_secret(match[1]) and any(letter.isdigit() for letter in match[1]):
+        if looks_secret(match[1]) and any(letter.isdigit() for letter in match[1]):
             yield "the value of an Authorization header"
             return
     for match in _ASSIGNED.finditer(text):
         value = match[2] or match[3] or match[4]
-        if _is_secret(value) and " " not in value:
+        if looks_secret(value) and " " not in value:
             yield f"{_article(match[1])} of {len(value)} characters"
             return
-
-
-def _tells(name: str) -> bool:
-    """Tell whether a name promises a secret: ``apiKey``, ``headers.authorization``."""
-    return bool(_NAME.search(_CAMEL.sub("_", name)))
-
-
-def _is_literal(name: str, beside: Mapping[str, Any]) -> bool:
-    """Tell whether a field is the text itself, not the name of a property or variable."""
-    kinds = (beside.get(f"{name}Type"), beside.get(f"{name}type"), beside.get(f"{name}T"))
-    return all(kind in _LITERAL_TYPES for kind in kinds)
-
-
-def _is_secret(text: str) -> bool:
-    return len(text) >= SHORTEST and not _PLACEHOLDER.search(text)
 
 
 def _article(name: str) -> str:

@@ -11,16 +11,19 @@ nothing of the canvas.
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Literal
 
 from vgd_kernel.model.changing import changing
-from vgd_kernel.model.errors import FlowError, UnknownNodeError
-from vgd_kernel.model.flow import Change, FlowDocument
+from vgd_kernel.model.errors import FlowError, PlatformError, UnknownNodeError
+from vgd_kernel.model.flow import Change, Entry, FlowDocument
+from vgd_kernel.model.literal_secrets import literals_in, replace_literals
 from vgd_kernel.model.revisions.difference import MISSING
 from vgd_kernel.model.revisions.merging import Conflict
+from vgd_kernel.model.secrecy import SHOWN
 from vgd_kernel.model.secretless import without_secrets
 from vgd_kernel.notebook.drawn.edits import (
     Edit,
@@ -39,6 +42,7 @@ from vgd_kernel.notebook.drawn.edits import (
 from vgd_kernel.notebook.drawn.identity import Mark, follow, mark_of, state_of
 from vgd_kernel.notebook.drawn.keeping import Keeping
 from vgd_kernel.notebook.drawn.record import Sheet
+from vgd_kernel.services.secrets.intake import Intake
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.drawn.notebook import Notebook
@@ -259,8 +263,40 @@ class Drawn:
     def _discreet(self) -> Edits:
         """Return the edits without secrets."""
         registry = self.flow.registry
-        edits = {id: discreet(edit, self._type(id), registry) for id, edit in self.edits.items()}
+        edits = {
+            id: discreet(replace(edit, canvas=edit.canvas and self.stored(id, edit.canvas)),
+                         self._type(id), registry)
+            for id, edit in self.edits.items()
+        }  # fmt: skip
         return {id: edit for id, edit in edits.items() if edit is not None}
+
+    def stored(self, id: str, fields: Entry) -> Entry:
+        """Return fields of a node with references for the secrets that were entered on the canvas.
+
+        Those that the code has, too, stay: the code provides them again.
+        """
+        kind = self.flow.registry.get(self._type(id))
+        if not (entered := literals_in(fields, kind)):
+            return fields
+        code = dict(self.code.entry(id)) if id in self.code else {}
+        of_code = literals_in(code, kind)
+        if set(entered) <= set(of_code):
+            return fields
+        from vgd_kernel.app import secret_store
+
+        def move(intake: Intake) -> Entry:
+            moved = intake.fields(fields, self._type(id), besides=of_code)
+            if fields.get("credentials", code.get("credentials")) == code.get("credentials"):
+                return moved
+            return moved | intake.fields({"credentials": fields["credentials"]}, "")  # one value
+
+        try:
+            return secret_store(self.flow.registry).take_in(f"canvas:{self.flow.name}", move)
+        except PlatformError as error:
+            logging.getLogger(__name__).warning("A secret of the canvas was not saved: %s", error)
+            return replace_literals(
+                fields, kind, lambda _, text: text if text in of_code else SHOWN
+            )
 
     def _type(self, id: str) -> str:
         return next(

@@ -184,7 +184,8 @@ def recalled(edit: Edit, code: Mapping[str, Any], registry: Registry) -> Edit:
         missing = {key: code[key] for key in secret if key not in plain}
         return Edit(_with_secrets(edit.code, plain, code) | missing, None, edit.passed)
     before, drawn = (_with_secrets(side, plain, code) for side in (edit.code, edit.canvas))
-    return Edit(before, drawn, edit.passed)
+    replaced = {key: code[key] for key in secret if key in drawn and key not in plain}
+    return Edit(before | replaced, drawn, edit.passed)
 
 
 def _with_secrets(side: Entry, plain: Entry, code: Mapping[str, Any]) -> Entry:

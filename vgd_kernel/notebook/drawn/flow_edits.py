@@ -142,7 +142,7 @@ def rewrite(drawn: Drawn) -> dict[str, str]:
     before = flow._built_in.source
     path = drawn.keeping.flow_file(before)
     after, loads_file = rewritten_cell(
-        before, drawn.code.canonical(), flow.canonical(),
+        before, drawn.code.canonical(), [drawn.stored(e["id"], e) for e in flow.canonical()],
         flow=flow.name, file=path.name, new_flow=flow._new_flow, variables=_variables(flow),
     )  # fmt: skip
     if loads_file:

@@ -1,7 +1,8 @@
 """Revisions of flow files, in one SQLite file for all of a user's flows.
 
 Server and notebook kernels write to the same file (write-ahead log, so they do not block each
-other); a flow is known by the absolute path of its file. Texts are kept compressed.
+other); a flow is known by the absolute path of its file. Texts are kept compressed, and
+their literal secrets in the secret store.
 """
 
 from __future__ import annotations
@@ -15,6 +16,8 @@ from typing import Any
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.registry import installed
+from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.system.sqlite import Database
 
 MIGRATIONS = (
@@ -30,6 +33,11 @@ MIGRATIONS = (
         flow BLOB NOT NULL,
         PRIMARY KEY (path, number)
     ) STRICT;
+    """,
+    # 0: stored by a release that left literal secrets in it; see `RevisionStore.move_secrets`
+    """
+    ALTER TABLE flow_revision ADD COLUMN secretless INTEGER NOT NULL DEFAULT 0;
+    CREATE INDEX flow_revision_with_secrets ON flow_revision (path, number) WHERE NOT secretless;
     """,
 )
 
@@ -65,12 +73,37 @@ class RevisionStore:
     """Reads and writes revisions; blocking, thread-safe, shared by processes."""
 
     def __init__(self, file: Path) -> None:
-        """Open the file, made when it is not there.
+        """Open the file, made when it is not there; the user's secret store is beside it.
 
         Raises:
             PlatformError: It cannot be used.
         """
         self._database = Database(file, MIGRATIONS)
+        self._secrets = SecretStore(file.parent / "secrets", installed())
+
+    def move_secrets(self) -> None:
+        """Move the secrets out of revisions of earlier releases, and erase them from the file.
+
+        The rows are marked last, so an interrupted migration is repeated.
+
+        Raises:
+            PlatformError: The secrets or the database cannot be written.
+        """
+        rows = self._database.read("SELECT path, number FROM flow_revision WHERE NOT secretless")
+        for path, number in rows:
+            before = self._stored(path, number)
+            if (after := self._secrets.take_out(before, path)) != before:
+                document = FlowDocument(after)
+                text = zlib.compress(document.to_json().encode())
+                with self._database.transaction() as connection:
+                    connection.execute(
+                        "UPDATE flow_revision SET flow = ?, digest = ? "
+                        "WHERE path = ? AND number = ?",
+                        (text, document.revision(), path, number),
+                    )
+        if rows and self._database.erase_old_content():
+            with self._database.transaction() as connection:
+                connection.execute("UPDATE flow_revision SET secretless = 1 WHERE NOT secretless")
 
     def commit(
         self,
@@ -93,7 +126,7 @@ class RevisionStore:
         Raises:
             FlowSyntaxError: The entries are no flow.
         """
-        document = FlowDocument(entries)
+        document = FlowDocument(self._secrets.take_out(FlowDocument(entries).entries(), path))
         text = document.to_json()
         nodes = sum("x" in entry for entry in document)
         with self._database.transaction() as connection:
@@ -102,7 +135,7 @@ class RevisionStore:
             ).fetchone()
             revision = FlowRevision(last + 1, message, author, now, document.revision(), nodes)
             connection.execute(
-                "INSERT INTO flow_revision VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
+                "INSERT INTO flow_revision VALUES (?, ?, ?, ?, ?, ?, ?, ?, 1)",
                 (path, last + 1, message, author, now, revision.digest, nodes,
                  zlib.compress(text.encode())),
             )  # fmt: skip
@@ -118,11 +151,14 @@ class RevisionStore:
         return [FlowRevision(*row) for row in rows]
 
     def entries(self, path: str, number: int) -> list[Entry]:
-        """Return the entries of one revision.
+        """Return the entries of one revision, without secrets even if it awaits its migration.
 
         Raises:
             UnknownRevisionError: There is none of this number.
         """
+        return self._secrets.take_out(self._stored(path, number), path)
+
+    def _stored(self, path: str, number: int) -> list[Entry]:
         rows = self._database.read(
             "SELECT flow FROM flow_revision WHERE path = ? AND number = ?", (path, number)
         )

@@ -3,25 +3,33 @@
 What a deployment brings in an entry's ``credentials`` updates what is known: a field that is not
 there and ``__PWRD__`` keep the old value, an empty text removes it. Entries of unknown types keep
 whatever they bring. Source: Node-RED, ``nodes/credentials.js``.
+
+Unlike Node-RED, this also takes the other literal secrets, such as a password in a URL. They are
+kept with the credentials, under the names of their references.
 """
 
 from __future__ import annotations
 
 import copy
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.literal_secrets import UNCHANGED, references_in, replace_references
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.secretless import secrets_of
+from vgd_kernel.services.secrets.intake import VALUE, Intake, marked, unmarked
 
-KEPT = "__PWRD__"
-"""What an editor sends in place of a password that it does not know."""
+KEPT = UNCHANGED
 
 Change = tuple[int, Entry, Entry]
 """The place of an entry, the old one and the new one."""
 
 _GLOBAL = "global-config"
+
+_LITERAL = "$secret"
+"""The one field of what a reference names."""
 
 
 class CredentialSet:
@@ -30,6 +38,8 @@ class CredentialSet:
     Attributes:
         values: All of them.
         dirty: They differ from what was saved.
+        referring: Ids of the entries that have references or marks of secrets.
+        from_store: Gives such an entry what the user's secret store has for it.
     """
 
     def __init__(self, registry: Registry, values: Mapping[str, Any] | None = None) -> None:
@@ -37,11 +47,14 @@ class CredentialSet:
         self._registry = registry
         self.values: dict[str, Any] = dict(values or {})
         self.dirty = False
+        self.referring: set[str] = set()
+        self.from_store: Callable[[Entry], Entry] = lambda entry: entry
 
     def copy(self) -> CredentialSet:
         """Return a copy that can be given up when a deployment fails."""
         made = CredentialSet(self._registry, copy.deepcopy(self.values))
-        made.dirty = self.dirty
+        made.dirty, made.referring = self.dirty, set(self.referring)
+        made.from_store = self.from_store
         return made
 
     def replace(self, values: Mapping[str, Any]) -> None:
@@ -64,12 +77,30 @@ class CredentialSet:
             given = entry.pop("credentials")
             if isinstance(given, Mapping) and given:
                 self._update(entry, given)
+                taken[index] = unmarked(entry, secrets_of({**entry, "credentials": given}))
+        taken, references = self._take_literals(taken)
         if self.values and forget:
-            ids = {entry["id"] for entry in taken}
+            ids = {entry["id"] for entry in taken} | references
             for id in [id for id in self.values if id not in ids]:
                 del self.values[id]
                 self.dirty = True
         return taken
+
+    def _take_literals(self, entries: list[Entry]) -> tuple[list[Entry], set[str]]:
+        """Return entries without the secrets in their fields, and the names that they refer to."""
+        stored = {name: {VALUE: text} for name in self.values if (text := self._literal(name))}
+        intake = Intake(stored, "", self._registry)
+        taken = [intake.fields(entry, entry["type"]) for entry in entries]
+        self.replace({name: {_LITERAL: values[VALUE]} for name, values in intake.added.items()})
+        references = set(references_in(taken))
+        self.referring -= {entry["id"] for entry in taken}
+        self.referring |= {
+            entry["id"] for entry in taken if marked(entry) or (references and references_in(entry))
+        }
+        return taken, references
+
+    def _literal(self, name: str) -> str | None:
+        return _mapping(self.values.get(name)).get(_LITERAL)
 
     def take_changed(
         self, entries: list[Entry], changes: list[Change] | None
@@ -142,12 +173,15 @@ class CredentialSet:
 
     def give(self, entries: Iterable[Entry]) -> list[Entry]:
         """Return entries with their credentials, as a run takes them."""
-        if not self.values:
+        if not self.values and not self.referring:
             return list(entries)
         return [self._given(entry) for entry in entries]
 
     def _given(self, entry: Entry) -> Entry:
         values = self.values.get(entry["id"])
+        if entry["id"] in self.referring:
+            entry = self.from_store(replace_references(entry, self._literal))
+            values = {**(values or {}), **entry.get("credentials", {})}
         if not values:
             return entry
         secrets = _mapping(values.get("map")) if entry["type"] == _GLOBAL else values

@@ -6,9 +6,8 @@ Node-RED's credentials are (`cipher`), with a key that is made once and readable
 that keeps secrets out of backups and searches of the flows' folders, not from who can read the
 user's whole home. Kernels and the server of a user share the file; writers take turns by a lock.
 
-Ids are unique in a flow, not among flows: code gives the nodes of two notebooks the same ones. So
-the secrets that a flow file of a notebook is written without are kept by file and id, and their
-entry names them by ``vgd.secretsOf``.
+Every flow that is saved, deployed or kept as a revision passes `SecretStore.take_out` first; see
+`intake`.
 
 The secrets of a deleted node stay: undo, a revision, a copy of the flow file or a deployment may
 bring the node back or run it, and nobody can know of all of them. Who wants one gone removes it in
@@ -18,25 +17,37 @@ the form of the node, or by ``vgd secret rm``.
 from __future__ import annotations
 
 import contextlib
-import hashlib
 import secrets
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
-from vgd_kernel.model.errors import PlatformError, Problem
-from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.errors import FlowSyntaxError, PlatformError, Problem
+from vgd_kernel.model.file_style import FileStyle
+from vgd_kernel.model.flow import Entry, parse_entries
+from vgd_kernel.model.literal_secrets import reference_to, references_in, replace_references
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.secretless import secrets_of, without_secrets
 from vgd_kernel.services.json_text import read_json, write_json
 from vgd_kernel.services.secrets.cipher import decrypt, encrypt
 from vgd_kernel.services.secrets.credentials import CredentialSet
 from vgd_kernel.services.secrets.external import ExternalSecrets
+from vgd_kernel.services.secrets.intake import (
+    VALUE,
+    VARIABLES,
+    Intake,
+    marked,
+    overriding,
+    place_of,
+    unmarked,
+)
+from vgd_kernel.services.shared_files import wait_until_shared
 from vgd_kernel.system.files import locked, write_private
 
 _FILE = "secrets.json"
 _KEY = "secrets.key"
 _LOCK = "secrets.lock"
+
+ResultT = TypeVar("ResultT")
 
 
 class SecretStore:
@@ -109,61 +120,134 @@ class SecretStore:
         Raises:
             PlatformError: The secrets cannot be read, or one that lies elsewhere cannot be had.
         """
-        with_own = self._with_own(entries)
+        with_own = self._with_references(self._with_own(entries))
         return with_own if self._external is None else self._external.resolve(with_own)
+
+    def for_other_machine(self, entries: list[Entry]) -> list[Entry]:
+        """Return entries with their secrets, and without marks if none of those is missing."""
+        lacking = {problem.node for problem in self.missing(entries)}
+        return [
+            unmarked(entry, marked(entry)) if entry["id"] not in lacking else entry
+            for entry in self.give(entries)
+        ]
 
     def _with_own(self, entries: Iterable[Entry]) -> list[Entry]:
         given = list(entries)
-        if not any(_marked(entry) for entry in given):
+        if not any(marked(entry) for entry in given):
             return given
         kept = self._read()
         values = {
-            entry["id"]: _shaped(entry, kept[_place(entry)])
+            entry["id"]: _shaped(entry, kept[place_of(entry)])
             for entry in given
-            if _marked(entry) and _place(entry) in kept
+            if marked(entry) and place_of(entry) in kept
         }
         return CredentialSet(self._registry, values).give(_with_rows(entry) for entry in given)
 
-    def take_out(self, entries: Iterable[Entry], file: Path) -> list[Entry]:
-        """Return entries as a flow file may hold them; their secrets are kept here.
+    def _with_references(self, entries: list[Entry]) -> list[Entry]:
+        if not references_in(entries):
+            return entries
+        kept = self._read()
+
+        def resolve(entry: Entry) -> Entry:
+            if not (names := references_in(entry)):
+                return entry
+            if problem := _missing_reference(entry, kept):
+                raise PlatformError(str(problem))
+            stored = {**entry, "env": None, "credentials": {n: kept[n][VALUE] for n in names}}
+            if self._external is not None:
+                (stored,) = self._external.resolve([stored])
+            resolved: Entry = replace_references(entry, stored["credentials"].get)
+            return resolved
+
+        return [resolve(entry) for entry in entries]
+
+    def take_out(self, entries: Iterable[Entry], scope: Path | str) -> list[Entry]:
+        """Return entries without literal secrets, which are stored here; `give` is the inverse.
 
         Args:
-            entries: As a run takes them, not changed.
-            file: The flow file that is written.
+            entries: Not changed; one without literal secrets is returned itself.
+            scope: The file or the deployment that they are for. The same secrets in the same scope
+                give the same entries.
 
         Raises:
             PlatformError: The secrets cannot be read or written; nothing was changed.
         """
-        digest = hashlib.sha256(str(file.resolve()).encode("utf-8", "surrogateescape"))
-        taken = []
-        for entry in entries:
-            plain = without_secrets(entry, self._registry)
-            # what was typed in a form goes before what code says, as in a run
-            if (secrets := secrets_of(entry)) and not _marked(entry):
-                place = f"{entry['id']}@{digest.hexdigest()[:12]}"
-                self.set(place, None)
-                self.set(place, secrets)
-                own = entry.get("vgd")
-                own = own if isinstance(own, Mapping) else {}
-                plain["vgd"] = {**own, "secrets": sorted(secrets), "secretsOf": place}
-                if isinstance(env := entry.get("env"), list):
-                    plain["env"] = [_without_value(row) for row in env]
-            taken.append(plain)
-        return taken
+        given = list(entries)
+        return self.take_in(scope, lambda intake: [intake.entry(entry) for entry in given])
+
+    def take_out_of_file(self, content: bytes, file: Path) -> bytes:
+        """Return the content of a file, after `take_out` if it is a flow; its formatting stays.
+
+        Raises:
+            PlatformError: The secrets cannot be read or written; nothing was changed.
+        """
+        entries = flow_in(content, file)
+        if (taken := self.take_out(entries, file)) == entries:
+            return content
+        return FileStyle(content.decode()).write(taken).encode("utf-8", "backslashreplace")
+
+    def take_in(self, scope: Path | str, work: Callable[[Intake], ResultT]) -> ResultT:
+        """Call a pure function that moves secrets, store them, and return its result.
+
+        With several servers this returns when a majority has the secrets.
+
+        Raises:
+            PlatformError: The secrets cannot be read or written; nothing was changed.
+        """
+        scope = str(scope.resolve()) if isinstance(scope, Path) else scope
+        trial = Intake({}, scope, self._registry)
+        result = work(trial)
+        if not trial.added:  # most flows have no secrets, and need no store
+            return result
+        with self.locked():
+            kept = self._read()
+            intake = Intake(kept, scope, self._registry)
+            result = work(intake)
+            if intake.added:
+                self._write(kept | intake.added)
+        if intake.added:
+            wait_until_shared(self.folder)
+        return result
+
+    def with_variables(self, variables: Mapping[str, str]) -> dict[str, str]:
+        """Return variables with the values of their references; those that are lost stay such."""
+        if not references_in(variables):
+            return dict(variables)
+        kept: dict[str, dict[str, str]] = {}
+        with contextlib.suppress(PlatformError):  # the flow that needs them reports it
+            kept = self._read()
+        resolved: dict[str, str] = replace_references(
+            dict(variables), lambda name: kept.get(name, {}).get(VALUE)
+        )
+        return resolved
+
+    def used_by(self, entries: Iterable[Entry]) -> dict[str, dict[str, str]]:
+        """Return the stored secrets that entries name, by what `set` knows them."""
+        given = list(entries)
+        places = {*references_in(given), *(place_of(entry) for entry in given if marked(entry))}
+        kept = self._read() if places else {}
+        return {place: values for place, values in kept.items() if place in places}
+
+    def values(self) -> list[str]:
+        """Return every secret but the variables of deployments, which are often common words."""
+        stored = (self.export() or {}).items()
+        return [
+            value
+            for place, values in stored
+            if not place.startswith(VARIABLES)
+            for value in values.values()
+        ]
 
     def missing(self, entries: Iterable[Mapping[str, Any]]) -> list[Problem]:
-        """Return a finding for each entry that is marked to have a secret which is not here.
+        """Return a finding for each entry that names a secret which is not here.
 
         Raises:
             PlatformError: The secrets cannot be read.
         """
-        marked = [entry for entry in entries if _marked(entry)]
-        kept = self._read() if marked else {}
-        return [
-            _missing(entry, names)
-            for entry in marked
-            if (names := [n for n in _marked(entry) if n not in kept.get(_place(entry), {})])
-        ]
+        naming = [entry for entry in entries if marked(entry) or references_in(entry)]
+        kept = self._read() if naming else {}
+        problems = (f(entry, kept) for entry in naming for f in (_missing_mark, _missing_reference))
+        return [problem for problem in problems if problem is not None]
 
     def export(self) -> dict[str, dict[str, str]] | None:
         """Return all secrets, for the other servers; None when there is no file. Hold `locked`."""
@@ -220,40 +304,77 @@ class SecretStore:
             yield
 
 
-def _marked(entry: Mapping[str, Any]) -> list[str]:
-    own = entry.get("vgd")
-    names = own.get("secrets") if isinstance(own, Mapping) else None
-    return [str(name) for name in names] if isinstance(names, list) else []
+def require_variables(variables: Mapping[str, str]) -> None:
+    """Raise `PlatformError` if `SecretStore.with_variables` has not found a value."""
+    lost = [
+        name
+        for name, value in variables.items()
+        if any(each.startswith(VARIABLES) for each in references_in(value))
+    ]
+    if lost:
+        raise PlatformError(
+            f"The secret store has no value for the environment variable {', '.join(lost)}. "
+            "Restore the store from a backup, or deploy again with --env."
+        )
 
 
-def _place(entry: Mapping[str, Any]) -> str:
-    """Return under what the secrets of an entry are kept."""
-    return str(entry["vgd"].get("secretsOf") or entry["id"])
+def flow_in(content: bytes, file: Path) -> list[Entry]:
+    """Return the entries of a flow file; none for any other file, such as JSON data."""
+    if file.suffix.lower() != ".json":
+        return []
+    try:
+        entries = parse_entries(content.decode())
+    except (FlowSyntaxError, ValueError):
+        return []
+    is_flow = file.name.lower().endswith((".flow.json", "flows.json")) or any(
+        "wires" in entry or "credentials" in entry for entry in entries
+    )
+    return entries if is_flow else []
 
 
-def _without_value(row: Any) -> Any:
-    return {**row, "value": ""} if isinstance(row, Mapping) and row.get("type") == "cred" else row
+def _missing_mark(
+    entry: Mapping[str, Any], kept: Mapping[str, Mapping[str, str]]
+) -> Problem | None:
+    if not (names := marked(entry)):
+        return None
+    place = place_of(entry)
+    present = {*kept.get(place, ()), *overriding(entry)}
+    listed = ", ".join(f'"{name}"' for name in names if name not in present)
+    action = f"Enter it in the node's form, or with vgd secret set {place} NAME."
+    return _problem(entry, listed, action) if listed else None
 
 
-def _missing(entry: Mapping[str, Any], names: Iterable[str]) -> Problem:
-    listed = ", ".join(f'"{name}"' for name in names)
+def _missing_reference(
+    entry: Mapping[str, Any], kept: Mapping[str, Mapping[str, str]]
+) -> Problem | None:
+    for name in references_in(entry):
+        if VALUE not in kept.get(name, {}):
+            action = f"Type it in place of the reference, or run vgd secret set {name} {VALUE}."
+            return _problem(entry, reference_to(name), action)
+    return None
+
+
+def _problem(entry: Mapping[str, Any], secrets: str, action: str) -> Problem:
     return Problem(
         severity="error",
         node=str(entry["id"]),
         type=str(entry["type"]),
         field="",
-        seen=f"no value here for {listed}",
+        seen=f"no value here for {secrets}",
         expected="the secret, which flow files and notebooks do not contain",
-        action=f"Enter it in the node's form, or with vgd secret set {_place(entry)} NAME.",
+        action=action,
         code="secret",
         name=str(entry.get("name") or ""),
     )
 
 
 def _shaped(entry: Entry, values: Mapping[str, str]) -> dict[str, Any]:
-    """Return the secrets of an entry that it is marked to have, in Node-RED's shape."""
-    found = {name: values[name] for name in _marked(entry) if name in values}
-    return {"map": found} if entry["type"] == "global-config" else found
+    """Return an entry's credentials with those that it is marked to have, in Node-RED's shape."""
+    is_global, own = entry["type"] == "global-config", entry.get("credentials")
+    own = own.get("map", own) if is_global and isinstance(own, Mapping) else own
+    stored = {name: values[name] for name in marked(entry) if name in values}
+    found = {**(own if isinstance(own, Mapping) else {}), **stored, **overriding(entry)}
+    return {"map": found} if is_global else found
 
 
 def _with_rows(entry: Entry) -> Entry:
@@ -263,8 +384,8 @@ def _with_rows(entry: Entry) -> Entry:
     env = entry.get("env")
     rows = env if isinstance(env, list) else []
     there = {row.get("name") for row in rows if isinstance(row, Mapping)}
-    more = [{"name": name, "type": "cred"} for name in _marked(entry) if name not in there]
+    more = [{"name": name, "type": "cred"} for name in marked(entry) if name not in there]
     return {**entry, "env": [*rows, *more]} if more else entry
 
 
-__all__ = ("SecretStore",)
+__all__ = ("SecretStore", "flow_in", "require_variables")

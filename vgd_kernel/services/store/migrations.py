@@ -203,6 +203,8 @@ MIGRATIONS: tuple[str, ...] = (
     """,
     "CREATE TABLE cluster (id TEXT PRIMARY KEY) STRICT",
     "ALTER TABLE revision ADD COLUMN origin TEXT NOT NULL DEFAULT '{}'",
+    # 0: stored by a release that left literal secrets in it; see `DeploymentTable.move_secrets`
+    "ALTER TABLE revision ADD COLUMN secretless INTEGER NOT NULL DEFAULT 0",
 )
 """One script per schema version; released ones are never changed, only followed by others."""
 

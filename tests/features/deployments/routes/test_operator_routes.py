@@ -51,9 +51,11 @@ async def test_a_flow_is_deployed_once_restored_after_drift_and_left_rolled_back
     async with httpx.AsyncClient(base_url=url, headers=jp_auth_header, timeout=120) as http:
         platform = Platform(http)
 
-        async def settle(name, *types):
+        async def settle(name, *types, **config):
             """Do what an operator does that has just started."""
-            spec = read_spec({"spec": {"nodes": [{"type": each} for each in types]}})
+            spec = read_spec(
+                {"spec": {"nodes": [{"type": each, "config": config} for each in types]}}
+            )
             request = deployment_request(name, spec, None, limit_bytes=10_000)
             accepted = await Deploying(name, platform).settle(
                 request, await platform.deployment(name)
@@ -70,3 +72,6 @@ async def test_a_flow_is_deployed_once_restored_after_drift_and_left_rolled_back
         assert await settle("a", "debug", "debug") == ("Deployed", 5)
         await call("PUT", one, name="theirs", body={"flow": echo}, expect=201)
         assert await settle("theirs", "debug") == ("NameTaken", 1)
+        for password, revision in (("first", 1), ("first", 1), ("second", 2), ("second", 2)):
+            secrets = {"url": f"http://a:{password}@plant", "credentials": {"password": password}}
+            assert await settle("b", "http request", **secrets) == ("Deployed", revision)

@@ -94,3 +94,18 @@ def test_whole_credentials_take_the_place_of_the_old():
     credentials.replace({"br": {"user": "x"}})
     assert (credentials.values, credentials.dirty) == ({"br": {"user": "x"}}, True)
     assert CredentialSet(installed(), OLD).copy().values == OLD
+
+
+def test_secrets_in_fields_are_kept_with_the_credentials_while_a_node_refers_to_them():
+    credentials = CredentialSet(installed())
+    entries = [
+        {"id": "t", "type": "tab", "env": [{"name": "KEY", "type": "cred", "value": "s3cr-row"}]},
+        {"id": "h", "type": "http request", "url": "http://ada:s3cr-url@plant"},
+    ]
+    taken = credentials.take(entries)
+    assert "s3cr" not in str(taken)
+    assert credentials.take(entries) == taken
+    restarted = CredentialSet(installed(), credentials.values)
+    assert restarted.give(restarted.take(taken)) == entries
+    restarted.take(taken[:1])
+    assert "s3cr-url" not in str(restarted.values)

@@ -37,6 +37,7 @@ from vgd_kernel.model.partitions import Crossing
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.replicated import is_declared
 from vgd_kernel.services.contexts.config import ContextSettings
+from vgd_kernel.services.secrets.secret_store import require_variables
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.tasks import TaskSet
 
@@ -200,6 +201,7 @@ class Orders:
 
     def _flow(self, revision: Revision, partition: str) -> tuple[list[Entry], tuple[Crossing, ...]]:
         """Return the flow of a partition as its worker gets it, and the crossings of the whole."""
+        require_variables(revision.environment)
         entries, crossings = self._wirer.partition(revision, partition)
         return self._controller.give(entries), crossings
 

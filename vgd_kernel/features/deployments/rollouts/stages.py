@@ -2,8 +2,9 @@
 
 Any deployment is a test stage. Promoting ``plant`` to *production* gives its flow to the deployment
 ``plant.production``, which keeps its environment and placement from revision to revision as every
-deployment does. No secret travels with the flow: a node's secrets in a stage are those kept under
-``NODE@plant.production``, and a promotion is refused while one is missing.
+deployment does. No credential travels with the flow: a node's credentials in a stage are those kept
+under ``NODE@plant.production``, and a promotion is refused while one is missing. A password inside
+a URL belongs to that address, and goes with it.
 """
 
 from __future__ import annotations
@@ -21,10 +22,10 @@ from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.model.registry import Registry, installed
 from vgd_kernel.model.revisions.difference import differences
-from vgd_kernel.model.secretless import secrets_of, without_secrets
+from vgd_kernel.model.secretless import secrets_of
 from vgd_kernel.services.secrets import SecretStore
+from vgd_kernel.services.secrets.intake import marked
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.service import Deployments
@@ -63,7 +64,7 @@ class Promotion:
 
     def to_json(self) -> dict[str, Any]:
         """Return what differs, as ``openapi.yaml`` describes it; of values only their names."""
-        before = for_stage(self.present.flow, self.target, installed()) if self.present else []
+        before = for_stage(self.present.flow, self.target) if self.present else []
         changes = [change for change in differences(before, self.flow) if change.kind != "moved"]
         tested = self.source.environment
         return {
@@ -79,9 +80,7 @@ class Promotion:
                 for name in sorted({*tested, *self.environment})
             },
             "secrets": {
-                entry["vgd"]["secretsOf"]: names
-                for entry in self.flow
-                if (names := _secrets(entry))
+                entry["vgd"]["secretsOf"]: names for entry in self.flow if (names := marked(entry))
             },
             "placement": {
                 "source": self.source.placement.model_dump(exclude_defaults=True),
@@ -97,15 +96,15 @@ def _standing(tested: str | None, staged: str | None) -> str:
     return "same" if tested == staged else "differs"
 
 
-def for_stage(entries: Iterable[Entry], target: str, registry: Registry) -> list[Entry]:
+def for_stage(entries: Iterable[Entry], target: str) -> list[Entry]:
     """Return a flow without secrets, whose nodes name those of a stage's deployment."""
     staged = []
     for entry in entries:
-        names = sorted({*_secrets(entry), *secrets_of(entry)})
+        names = sorted({*marked(entry), *secrets_of(entry)})
         if not names:
             staged.append(entry)
             continue
-        plain = without_secrets(entry, registry)
+        plain = {key: value for key, value in entry.items() if key != "credentials"}
         plain["vgd"] = {
             **entry.get("vgd", {}),
             "secrets": names,
@@ -120,12 +119,6 @@ def for_stage(entries: Iterable[Entry], target: str, registry: Registry) -> list
             ]
         staged.append(plain)
     return staged
-
-
-def _secrets(entry: Entry) -> list[str]:
-    own = entry.get("vgd")
-    names = own.get("secrets") if isinstance(own, Mapping) else None
-    return [str(name) for name in names] if isinstance(names, list) else []
 
 
 async def prepare(
@@ -162,7 +155,7 @@ async def prepare(
     staged = deployments.rollouts.outcome(target)
     present = await deployments.revision(target, staged.revision) if staged else None
     values = {**(present.environment if present else {}), **(environment or {})}
-    flow = await asyncio.to_thread(for_stage, source.flow, target, installed())
+    flow = await asyncio.to_thread(for_stage, source.flow, target)
     text = json.dumps(flow)
     obstacles = [
         *(f'"{each}" is in the middle of a rollout. Finish or abort it first.'

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
 from vgd_server.access import allowed
 from vgd_server.base import VGDHandler
 
 from vgd_kernel.features.deployments.service import Deployments
-from vgd_kernel.features.deployments.store.deployments import Revision
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 
 
 class RevisionsHandler(VGDHandler):
@@ -27,10 +28,12 @@ class RevisionHandler(VGDHandler):
 
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str, number: str) -> None:
-        """Return one revision with its flow."""
+        """Return one revision with its flow, without secrets even if it awaits its migration."""
         platform = await self.platform()
         revision = await platform[Deployments].revision(name, self.path_number("revision", number))
-        self.answer({**_describe(revision), "flow": revision.flow})
+        table = platform.store[DeploymentTable]
+        flow = await asyncio.to_thread(table.take_out, name, revision.flow)
+        self.answer({**_describe(revision), "flow": flow})
 
 
 def _describe(revision: Revision) -> dict[str, Any]:

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import json
+import logging
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
 from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.registry import installed
+from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.system.sqlite import Database
 
 Desired = Literal["running", "stopped"]
@@ -22,6 +25,8 @@ _REVISIONS = (
     "origin FROM revision"
 )
 
+logger = logging.getLogger(__name__)
+
 
 @dataclass(frozen=True, slots=True)
 class Revision:
@@ -30,9 +35,11 @@ class Revision:
     Attributes:
         deployment: Name of the deployment.
         number: 1, 2, ...
-        flow: Entries of the flow document. The paths in its notebook nodes follow their files.
+        flow: Entries of the flow document, without literal secrets. The paths in its notebook nodes
+            follow their files.
         placement: What the flow asks of its workers, around what its parts say.
-        environment: Environment variables that the flow sees.
+        environment: Environment variables that the flow sees. The values are in the secret store;
+            one that is missing there is its reference.
         owner: Who made it.
         created: Seconds since the epoch.
         strict: Nothing is started when anything is wrong.
@@ -76,11 +83,58 @@ class Deployment:
 
 
 class DeploymentTable:
-    """Reads and writes deployments; every method is one transaction."""
+    """Reads and writes deployments; every method is one transaction.
+
+    Attributes:
+        secrets: Gets the secrets and variables of revisions; by default, the store beside the file.
+    """
 
     def __init__(self, database: Database) -> None:
         """Use an open database."""
         self._database = database
+        self.secrets = SecretStore(database.path.parent / "secrets", installed())
+
+    def take_out(self, name: str, flow: list[Entry]) -> list[Entry]:
+        """Return a flow as a revision of a deployment holds it; see `SecretStore.take_out`."""
+        return self.secrets.take_out(flow, _scope(name))
+
+    def _secretless(
+        self, name: str, flow: list[Entry], environment: Mapping[str, str]
+    ) -> tuple[list[Entry], dict[str, str]]:
+        return self.secrets.take_in(
+            _scope(name),
+            lambda intake: ([intake.entry(each) for each in flow], intake.variables(environment)),
+        )
+
+    def move_secrets(self) -> None:
+        """Move the secrets out of revisions of earlier releases, and erase them from the file.
+
+        The rows are marked last, so an interrupted migration is repeated.
+
+        Raises:
+            PlatformError: The secrets or the database cannot be written.
+        """
+        rows = self._database.read("SELECT deployment, number FROM revision WHERE NOT secretless")
+        for key in rows:
+            where = "WHERE deployment = ? AND number = ?"
+            (texts,) = self._database.read(f"SELECT flow, environment FROM revision {where}", key)  # noqa: S608
+            before = tuple(map(json.loads, texts))
+            if (after := self._secretless(key[0], *before)) != before:
+                with self._database.transaction() as connection:
+                    connection.execute(
+                        f"UPDATE revision SET flow = ?, environment = ? {where}",  # noqa: S608
+                        (*map(json.dumps, after), *key),
+                    )
+        if not rows:
+            return
+        if not self._database.erase_old_content():
+            logger.warning(
+                "%s is in use or its disk is full, so it may still contain old passwords. They are "
+                "erased at the next start.", self._database.path,
+            )  # fmt: skip
+            return
+        with self._database.transaction() as connection:
+            connection.execute("UPDATE revision SET secretless = 1 WHERE NOT secretless")
 
     def all(self) -> list[Deployment]:
         """Return all deployments by name."""
@@ -105,6 +159,7 @@ class DeploymentTable:
     ) -> Revision:
         """Add a revision (the first one makes the deployment) and want it running."""
         origin = origin or Origin()
+        flow, references = self._secretless(name, flow, environment)
         with self._database.transaction() as connection:
             row = connection.execute(
                 "SELECT max(number) FROM revision WHERE deployment = ?", (name,)
@@ -119,9 +174,10 @@ class DeploymentTable:
             )
             connection.execute(
                 "INSERT INTO revision (deployment, number, flow, labels, environment, placement, "
-                "owner, created, strict, origin) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                "owner, created, strict, origin, secretless) "
+                "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 1)",
                 (name, number, json.dumps(flow), json.dumps(placement.labels),
-                 json.dumps(dict(environment)),
+                 json.dumps(references),
                  placement.model_dump_json(exclude={"labels"}, exclude_unset=True),
                  owner, now, strict, json.dumps(origin.to_json())),
             )  # fmt: skip
@@ -180,7 +236,7 @@ class DeploymentTable:
             f"{_REVISIONS} WHERE deployment = ? ORDER BY number",
             (name,),
         )
-        return [_revision(row) for row in rows]
+        return [self._with_variables(_revision(row)) for row in rows]
 
     def revision(self, name: str, number: int) -> Revision | None:
         """Return one revision, None when there is none."""
@@ -188,7 +244,10 @@ class DeploymentTable:
             f"{_REVISIONS} WHERE deployment = ? AND number = ?",
             (name, number),
         )
-        return _revision(rows[0]) if rows else None
+        return self._with_variables(_revision(rows[0])) if rows else None
+
+    def _with_variables(self, revision: Revision) -> Revision:
+        return replace(revision, environment=self.secrets.with_variables(revision.environment))
 
     def set_desired(self, name: str, desired: Desired, *, now: float) -> None:
         """Write down what the user wants."""
@@ -210,6 +269,10 @@ class DeploymentTable:
         """Forget a deployment with its revisions and its journal."""
         with self._database.transaction() as connection:
             connection.execute("DELETE FROM deployment WHERE name = ?", (name,))
+
+
+def _scope(name: str) -> str:
+    return f"deployment:{name}"
 
 
 def _deployment(row: tuple[Any, ...]) -> Deployment:

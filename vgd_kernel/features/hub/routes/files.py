@@ -53,13 +53,15 @@ class FileHandler(_Handler):
         if ".vgd.tar.gz" in path.lower() and not await has_permission(self, "jobs:change"):
             raise web.HTTPError(403, refusal("jobs:change"))
         content = await asyncio.to_thread(self.files().read, path)
+        content = await self.settings["vgd_intake"].take_out_of_file(content, path)
         self.answer({"path": path, "content": base64.b64encode(content).decode()})
 
     @allowed("jobs:change")
     async def put(self, path: str) -> None:
         """Save a file, in place of one that is there."""
         files, body = self.files(), self.body(FileBody)
-        self.answer(await asyncio.to_thread(files.write, path, body.content))
+        content = await self.settings["vgd_intake"].take_out_of_file(body.content, path)
+        self.answer(await asyncio.to_thread(files.write, path, content))
 
     @allowed("jobs:change")
     async def delete(self, path: str) -> None:

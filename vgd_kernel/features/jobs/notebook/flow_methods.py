@@ -7,7 +7,6 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
-from vgd_kernel.app import secret_store
 from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.features.jobs.model import JobPlan
 from vgd_kernel.features.jobs.notebook.generated_files import GeneratedFiles, scheduled_file
@@ -126,10 +125,10 @@ class FlowJobs(BaseFlow):
     def _write_for_jobs(self, file: Path, entries: list[Entry]) -> Path:
         if not any(secrets_of(entry) for entry in entries):
             self.save(file)
+            if entries == self.canonical():
+                return file
         other = scheduled_file(file)
-        entries = secret_store(self.registry).take_out(entries, other)
-        if entries == self.canonical():
-            return file
+        entries = self._take_out(entries, other)
         write_whole(other, FlowDocument(entries).to_json().encode())
         return other
 

@@ -2,19 +2,25 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from pathlib import Path
 
 from vgd_kernel.features.jobs.running.flow_parameters import read_flow
 from vgd_kernel.features.jobs.running.targets import kind_of
-from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.type_names import BUILTIN_PREFIX
 
 
-def text_for_worker(target: Path) -> bytes:
-    """Return a target's content, with qualified names for types that override built-in ones."""
+def text_for_worker(target: Path, give: Callable[[list[Entry]], list[Entry]] = list) -> bytes:
+    """Return a target's content, with qualified names for types that override built-in ones.
+
+    Args:
+        target: A notebook or a flow.
+        give: Adds the secrets of a flow, which another machine does not have.
+    """
     entries = read_flow(target).entries() if kind_of(target) == "flow" else []
-    pinned = installed().pinned(entries)
+    pinned = installed().pinned(give(entries))
     return target.read_bytes() if pinned == entries else FlowDocument(pinned).to_json().encode()
 
 

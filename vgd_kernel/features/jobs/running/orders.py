@@ -23,7 +23,7 @@ class Order:
     Attributes:
         run: Id of the run.
         target: Path of the notebook or the flow on the server.
-        text: What stands in it.
+        text: Its content; a flow with its secrets.
         folder: Folder of the run on the server.
         parameters: Values of its parameters.
         resume: Id of the run that it goes on with, where the worker sees that one's folder.
@@ -34,7 +34,7 @@ class Order:
 
     run: str
     target: str
-    text: bytes
+    text: bytes = field(repr=False)
     folder: str
     parameters: dict[str, Any]
     resume: str | None = None

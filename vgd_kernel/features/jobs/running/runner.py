@@ -55,6 +55,7 @@ class Runner:
 
     Attributes:
         on_going: Is told of each run that begins.
+        give: Adds its secrets to a flow that is sent to a worker.
     """
 
     def __init__(
@@ -75,6 +76,7 @@ class Runner:
         self._environment = environment
         self._cluster = cluster
         self.on_going: Callable[[Going], None] = lambda going: None
+        self.give: Callable[[list[Entry]], list[Entry]] = list
         self._kernel_start_s = int(environment.get(KERNEL_START_VARIABLE) or KERNEL_START_S)
 
     async def run(
@@ -103,7 +105,9 @@ class Runner:
         self.on_going(going)
         try:
             if self._cluster is not None and placement is not None and placement.names_a_worker:
-                order = await asyncio.to_thread(_order, prepared, resume, variables or {})
+                order = await asyncio.to_thread(
+                    _order, prepared, resume, variables or {}, self.give
+                )
                 results = await self._cluster.carry_out(order, placement, progress)
             else:
                 results = await self._here(prepared, progress, going)
@@ -203,11 +207,16 @@ def _prepare(
     return _Prepared(folder, output, task, environment, record)
 
 
-def _order(prepared: _Prepared, resume: str | None, variables: Mapping[str, str]) -> Order:
+def _order(
+    prepared: _Prepared,
+    resume: str | None,
+    variables: Mapping[str, str],
+    give: Callable[[list[Entry]], list[Entry]],
+) -> Order:
     """Return what a worker needs to do the same."""
     target, record = Path(prepared.task["target"]), prepared.record
     return Order(
-        record["run"], str(target), text_for_worker(target), str(prepared.folder),
+        record["run"], str(target), text_for_worker(target, give), str(prepared.folder),
         record["parameters"], resume, prepared.task["kernel"], dict(variables),
         traceparent=prepared.environment.get(TRACE_VARIABLE, ""),
     )  # fmt: skip

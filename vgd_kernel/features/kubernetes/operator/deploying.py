@@ -11,6 +11,8 @@ from vgd_kernel.features.kubernetes.operator.document import WORKER_LABEL
 from vgd_kernel.features.kubernetes.operator.platform import Platform
 from vgd_kernel.features.kubernetes.operator.spec import ResourceError
 from vgd_kernel.features.kubernetes.operator.status import Condition
+from vgd_kernel.model.registry import installed
+from vgd_kernel.services.secrets.intake import outline
 
 
 class Deploying:
@@ -69,7 +71,7 @@ class Deploying:
         if self._sent == (request, number):
             return True
         revision = await self._platform.get(f"deployments/{self._name}/revisions/{number}")
-        return bool(revision["flow"] == request["flow"])
+        return outline(revision["flow"], installed()) == outline(request["flow"], installed())
 
     async def _deploy(self, request: Json) -> Condition:
         revision = (await self._platform.deploy(self._name, request))["revision"]

@@ -1,7 +1,8 @@
 """From a resource to the request that deploys its flow. Pure.
 
 The flow gets a comment that names the resource and holds a digest of the request's other fields.
-So the flow of a revision alone tells whether the server has what the resource asks for.
+So the flow of a revision alone tells whether the server has what the resource asks for. The server
+moves literal secrets out of the flow, so the digest covers those, too.
 
 Secrets reach the pods as variables, straight from their Secrets; the flow only names the variables.
 """
@@ -31,6 +32,7 @@ from vgd_kernel.model.flow import Entry, check_entries, parse_entries
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.model.wiring import is_structural
+from vgd_kernel.services.secrets.intake import outline
 
 WORKER_LABEL = "kubernetes-flow"
 """Label of a flow's workers and of its deployment; its value is the name of the resource."""
@@ -42,7 +44,7 @@ _NOTE = "kubernetes-note"
 
 
 def deployment_request(
-    name: str, spec: FlowSpec, file_text: str | None, *, limit_bytes: int
+    name: str, spec: FlowSpec, file_text: str | None, *, limit_bytes: int, salt: str = ""
 ) -> dict[str, Any]:
     """Return the body of ``PUT /deployments/NAME``.
 
@@ -51,6 +53,7 @@ def deployment_request(
         spec: Of the resource.
         file_text: What ``flowFrom`` refers to; None when the nodes stand in the resource.
         limit_bytes: Largest flow.
+        salt: Unknown to readers of revisions, so that they cannot guess secrets from the digest.
 
     Raises:
         ResourceError: Names what is wrong with the flow.
@@ -73,7 +76,9 @@ def deployment_request(
         _refer_to(use, entries)
     placement = {"labels": {WORKER_LABEL: name}, "when_alone": spec.placement.when_alone}
     settings = {"placement": placement, "environment": spec.environment}
-    flow = [*entries, _note(name, entries, _digest(settings))]
+    has_secrets = outline(entries, installed()) != entries
+    digest = _digest([salt, settings, entries] if has_secrets else settings)
+    flow = [*entries, _note(name, entries, digest)]
     return {"flow": flow, **settings, "strict": True, "rollout": _rollout(spec)}
 
 

@@ -144,7 +144,7 @@ class Reconciler:
         request, secrets = None, []
         try:
             secrets = [await self._sources.secret(use.secret_key_ref) for use in spec.secrets]
-            request = await self._deployment_request(spec)
+            request = await self._deployment_request(spec, resource["metadata"]["uid"])
             accepted = await self._deploying.settle(request, deployment)
         except ResourceError as error:
             accepted = Condition(False, error.reason, str(error))
@@ -187,11 +187,11 @@ class Reconciler:
                     "expected none. Rename it, or the resource.",
                 )
 
-    async def _deployment_request(self, spec: FlowSpec) -> Json:
+    async def _deployment_request(self, spec: FlowSpec, uid: str) -> Json:
         text = None if spec.flow_from is None else await self._sources.flow_file(spec.flow_from)
         if self._request is None or self._request[0] != (spec, text):
             limit_bytes = self._world.fetcher.limit_bytes
-            request = deployment_request(self._name, spec, text, limit_bytes=limit_bytes)
+            request = deployment_request(self._name, spec, text, limit_bytes=limit_bytes, salt=uid)
             self._request = (spec, text), request
         return self._request[1]
 

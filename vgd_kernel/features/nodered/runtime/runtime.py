@@ -277,6 +277,7 @@ class Runtime:
         """Read the files; return whether the flows shall stay stopped."""
         entries, values, changed, state = await asyncio.to_thread(self._read)
         secrets = CredentialSet(self.registry, values)
+        secrets.from_store = self.credentials.from_store
         taken = secrets.take(entries, forget=False)
         if secrets.dirty:
             logger.warning(
@@ -432,7 +433,7 @@ class HeldFlows:
 
     def document(self, credentials: CredentialSet) -> FlowDocument:
         """Return the flows with their credentials, as a run takes them."""
-        if not credentials.values:
+        if not credentials.values and not credentials.referring:
             return FlowDocument.adopt(self.by_id)
         return FlowDocument.adopt(_by_id(credentials.give(self.entries)))
 

@@ -1,0 +1,198 @@
+"""Decides where the literal secrets of a flow are stored, and what the flow says instead. No I/O.
+
+Credentials and ``cred`` variables leave a *mark*, which forms understand: ``vgd.secrets`` has their
+names, and ``vgd.secretsOf`` their *place* in the store. A secret inside another field leaves a
+reference (`vgd_kernel.model.literal_secrets`).
+
+A place is never overwritten here. The same values in the same scope find their place again, and
+other values get a new one, so each revision keeps its own password. The name of a place is random:
+it says nothing about the value, and the stores of two machines can be merged.
+
+Secrets that are typed into a form are stored under the id of their node, and take precedence over
+literal ones. Literal ones take precedence over those that were moved earlier.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import re
+import secrets
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.literal_secrets import (
+    is_literal,
+    reference_to,
+    references_in,
+    replace_literals,
+    replace_references,
+)
+from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.secretless import secrets_of
+
+VALUE = "value"
+"""Name of the one secret in a place that a reference names."""
+
+VARIABLES = "env."
+"""Prefix of the places that hold the environment variables of deployments."""
+
+_RANDOM_DIGITS = 10
+
+
+class Intake:
+    """Moves secrets for one scope.
+
+    Attributes:
+        added: The places that have to be stored.
+    """
+
+    def __init__(
+        self, stored: Mapping[str, Mapping[str, str]], scope: str, registry: Registry
+    ) -> None:
+        """Take what is stored; ``scope`` names the file or deployment."""
+        self._stored = stored
+        self._scope = hashlib.sha256(scope.encode("utf-8", "surrogatepass")).hexdigest()[:6]
+        self._registry = registry
+        self._places = {
+            (place[:-_RANDOM_DIGITS], repr(sorted(values.items()))): place
+            for place, values in sorted(stored.items(), reverse=True)
+        }
+        self.added: dict[str, dict[str, str]] = {}
+
+    def entry(self, entry: Entry) -> Entry:
+        """Return an entry without literal secrets; the entry itself if it has none."""
+        if "credentials" in entry or "env" in entry:
+            entry = self._marking(entry)
+        return self.fields(entry, entry["type"])
+
+    def fields(self, fields: Entry, type: str, *, besides: Collection[str] = ()) -> Entry:
+        """Return fields of an entry with references in place of literal secrets, except some."""
+
+        def replace(name: str, secret: str) -> str:
+            return secret if secret in besides else self._reference(_word(name), secret)
+
+        return replace_literals(fields, self._registry.get(type), replace)
+
+    def variables(self, variables: Mapping[str, str]) -> dict[str, str]:
+        """Return the environment variables of a deployment as references."""
+        return {
+            name: value
+            if not value or [value] == [reference_to(each) for each in references_in(value)]
+            else self._reference(VARIABLES + _word(name), value)
+            for name, value in variables.items()
+        }
+
+    def _marking(self, entry: Entry) -> Entry:
+        values, names = secrets_of(entry), marked(entry)
+        if not any(map(is_literal, values.values())):
+            return entry
+        if names and not _was_moved(entry):
+            return _without(entry, names)
+        if not _is_flat(entry):
+            return entry
+        before = self._stored.get(place_of(entry), {}) if names else {}
+        values = {name: before[name] for name in names if name in before} | values
+        own = entry["vgd"] if isinstance(entry.get("vgd"), Mapping) else {}
+        place = self._place(f"{entry['id']}@", values)
+        plain = _without(entry, values)
+        plain.pop("credentials", None)
+        return plain | {"vgd": {**own, "secrets": sorted({*names, *values}), "secretsOf": place}}
+
+    def _reference(self, name: str, secret: str) -> str:
+        return reference_to(self._place(f"{name}-", {VALUE: secret}))
+
+    def _place(self, prefix: str, values: dict[str, str]) -> str:
+        key = prefix + self._scope, repr(sorted(values.items()))
+        if key not in self._places:
+            place = self._places[key] = key[0] + secrets.token_hex(_RANDOM_DIGITS // 2)
+            self.added[place] = values
+        return self._places[key]
+
+
+def marked(entry: Mapping[str, Any]) -> list[str]:
+    """Return the names of the secrets that an entry is marked to have."""
+    own = entry.get("vgd")
+    names = own.get("secrets") if isinstance(own, Mapping) else None
+    return [str(name) for name in names] if isinstance(names, list) else []
+
+
+def place_of(entry: Mapping[str, Any]) -> str:
+    """Return where the secrets of a marked entry are stored."""
+    return str(entry["vgd"].get("secretsOf") or entry["id"])
+
+
+def unmarked(entry: Entry, names: Collection[str]) -> Entry:
+    """Return an entry that is no longer marked to have some secrets."""
+    if (rest := [name for name in marked(entry) if name not in names]) == marked(entry):
+        return entry
+    own = {key: value for key, value in entry["vgd"].items() if key not in ("secrets", "secretsOf")}
+    return entry | {"vgd": entry["vgd"] | {"secrets": rest} if rest else own}
+
+
+def overriding(entry: Mapping[str, Any]) -> dict[str, str]:
+    """Return the secrets in a marked entry that take precedence over its stored ones."""
+    return secrets_of(entry) if _was_moved(entry) else {}
+
+
+def outline(entries: list[Entry], registry: Registry) -> list[Entry]:
+    """Return a flow without its secrets and their places: equal before and after they are moved."""
+    intake = Intake({}, "", registry)
+    return [
+        replace_references(
+            {**entry, "vgd": {**entry["vgd"], "secretsOf": ""}} if marked(entry) else entry,
+            lambda _: "[secret]",
+        )
+        for entry in map(intake.entry, entries)
+    ]
+
+
+def _was_moved(entry: Mapping[str, Any]) -> bool:
+    return place_of(entry) != entry["id"] and "@" in place_of(entry)
+
+
+def _is_flat(entry: Entry) -> bool:
+    """Tell whether all credentials fit a place, which holds strings; a community node's may not."""
+    own = entry.get("credentials") or {}
+    if entry["type"] == "global-config" and isinstance(own, Mapping):
+        own = own.get("map", own)
+    return isinstance(own, Mapping) and not any(
+        isinstance(value, dict | list | bool) and not str(name).startswith("has_")
+        for name, value in own.items()
+    )
+
+
+def _without(entry: Entry, names: Collection[str]) -> Entry:
+    """Return a copy of an entry without the values of some credentials and ``cred`` variables."""
+
+    def rest(values: Any) -> Any:
+        if not isinstance(values, Mapping):
+            return values
+        return {k: rest(v) if k == "map" else v for k, v in values.items() if k not in names}
+
+    def row(pair: Any) -> Any:
+        is_secret = isinstance(pair, Mapping) and pair.get("type") == "cred"
+        return {**pair, "value": ""} if is_secret and str(pair.get("name")) in names else pair
+
+    plain = dict(entry)
+    if credentials := rest(plain.pop("credentials", None)):
+        plain["credentials"] = credentials
+    if isinstance(rows := entry.get("env"), list):
+        plain["env"] = [row(pair) for pair in rows]
+    return plain
+
+
+def _word(name: str) -> str:
+    return re.sub(r"[^A-Za-z0-9_]", "_", name)[:40]
+
+
+__all__ = (
+    "VALUE",
+    "VARIABLES",
+    "Intake",
+    "marked",
+    "outline",
+    "overriding",
+    "place_of",
+    "unmarked",
+)
