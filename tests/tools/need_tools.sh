@@ -3,7 +3,7 @@
 # tests Chromium, the servers that flows talk to, etcd, promtool and nftables (lost packets); for the
 # benchmark mosquitto, its clients, etcd and wrk.
 # Debian's packages are installed when they are missing and we may; Kubernetes and Helm come from
-# conda-forge into .venv/kubernetes where there is micromamba.
+# conda-forge into .venv/kubernetes, and Vault into .venv/vault, where there is micromamba.
 set -euo pipefail
 export PATH="$PATH:/usr/sbin:/usr/local/sbin"
 
@@ -59,6 +59,8 @@ from_conda_forge() { # folder package=version…
 if [ "$(uname)" = Linux ]; then
   from_conda_forge "$(cd "$(dirname "$0")/../.." && pwd)/.venv/kubernetes" \
     kubernetes-server=1.34.3 kubernetes-client=1.34.3 kubernetes-helm=4.2.0 actionlint=1.7.12
+  [ "$purpose" = bench ] ||
+    from_conda_forge "$(cd "$(dirname "$0")/../.." && pwd)/.venv/vault" vault=1.21.4
 fi
 
 [ ${#missing[@]} = 0 ] && exit 0

@@ -2,7 +2,10 @@
 
 import asyncio
 import json
+import ssl
+import subprocess
 import threading
+from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
@@ -24,7 +27,11 @@ ANSWERS = {
 class Vault(BaseHTTPRequestHandler):
     def do_GET(self):
         self.server.asked.append((self.path, self.headers["X-Vault-Namespace"]))
-        if self.server.status != 200:
+        if self.server.location:
+            self.send_response(307)
+            self.send_header("Location", self.server.location.format(path=self.path))
+            self.end_headers()
+        elif self.server.status != 200:
             self.answer(self.server.status, {"errors": ["Vault is sealed"]})
         elif self.headers["X-Vault-Token"] != self.server.token:
             self.answer(403, {"errors": ["permission denied"]})
@@ -52,18 +59,29 @@ class Vault(BaseHTTPRequestHandler):
         pass
 
 
-@pytest.fixture
-def vault(tmp_path):
+@contextmanager
+def serving(folder, tls=None):
     with HTTPServer(("127.0.0.1", 0), Vault) as server:
-        server.asked, server.status, server.token = [], 200, "s.good"
-        server.file = tmp_path / "token"
+        if tls:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
+        server.asked, server.status, server.token, server.location = [], 200, "s.good", ""
+        server.file = folder / "token"
         server.file.write_text("s.good\n")
-        server.settings = {"vault_address": f"http://127.0.0.1:{server.server_port}"}
+        server.url = f"{'https' if tls else 'http'}://127.0.0.1:{server.server_port}"
+        server.settings = {"vault_address": server.url}
         thread = threading.Thread(target=server.serve_forever, args=(0.01,))
         thread.start()
+        try:
+            yield server
+        finally:
+            server.shutdown()
+            thread.join()
+
+
+@pytest.fixture
+def vault(tmp_path):
+    with serving(tmp_path) as server:
         yield server
-        server.shutdown()
-        thread.join()
 
 
 def external(**settings):
@@ -160,6 +178,47 @@ def test_a_role_logs_in_again_when_its_token_has_expired(vault):
     secrets = external(**vault.settings, vault_role_id="r", vault_secret_id_file=vault.file)
     for vault.token in ("s.first", "s.second"):
         assert values(secrets, "${vault:kv/mail}") == ["of-version-1"]
+
+
+def test_a_redirect_is_followed_once_to_the_same_path_and_never_from_https_to_http(vault, tmp_path):
+    certificate, key = tmp_path / "vault.pem", tmp_path / "vault.key"
+    request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=vault"
+    subprocess.run(
+        ["openssl", *request.split(), "-addext", "subjectAltName=IP:127.0.0.1",
+         "-out", certificate, "-keyout", key], check=True, capture_output=True,
+    )  # fmt: skip
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(certificate, key)
+    with serving(tmp_path, tls) as standby, serving(tmp_path, tls) as active:
+
+        def read(location):
+            standby.location = location
+            settings = {"vault_token_file": vault.file, "vault_ca_file": certificate}
+            return values(external(**standby.settings, **settings), "${vault:kv/mail}")
+
+        assert read(active.url + "{path}") == ["of-version-1"]
+        for location, reason in (
+            (vault.url + "{path}", "not encrypted, so nothing was sent"),
+            (active.url + "/v1/auth/token/lookup-self", "other than the same path"),
+            (standby.url + "{path}", "expected an active node"),
+        ):
+            with pytest.raises(PlatformError, match=reason):
+                read(location)
+        assert (len(active.asked), vault.asked) == (1, [])
+
+
+@pytest.mark.parametrize(
+    ("settings", "reason"),
+    [
+        ({"vault_kubernetes_role": "a", "vault_role_id": "b"}, "Choose one way"),
+        ({"vault_kubernetes_token_file": "token"}, "needs VGD_VAULT_KUBERNETES_ROLE"),
+        ({"vault_auth_mount": "plant"}, "needs VGD_VAULT_ROLE_ID or"),
+        ({"vault_auth_mount": "../sys", "vault_role_id": "r"}, "must be a path"),
+    ],
+)
+def test_a_login_setting_without_effect_is_refused(vault, settings, reason):
+    with pytest.raises(PlatformError, match=reason):
+        values(external(**vault.settings, **settings), "${vault:kv/mail}")
 
 
 @pytest.mark.asyncio

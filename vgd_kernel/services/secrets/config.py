@@ -29,6 +29,13 @@ class SecretSettings(BaseModel):
     """Role of a log-in by AppRole, in place of a token."""
     vault_secret_id_file: Path | None = None
     """File with the secret id of that role."""
+    vault_kubernetes_role: str = ""
+    """Vault role for a login with the pod's service account, in place of a token."""
+    vault_kubernetes_token_file: Path | None = None
+    """File with the service account's token; by default, where Kubernetes mounts it."""
+    vault_auth_mount: str = ""
+    """Path at which the AppRole or Kubernetes auth method is enabled, such as `k8s/plant`; by
+    default `approle` or `kubernetes`."""
     vault_namespace: str = ""
     """Namespace of Vault, where it has several."""
     vault_ca_file: Path | None = None

@@ -1,7 +1,10 @@
 """Reads the key-value engines of HashiCorp Vault, versions 1 and 2, by its HTTP API.
 
 A path is the one of the API and of policies, after ``/v1/``: version 2 has ``data/`` behind the
-name of the engine. Leases are not renewed, so engines that make short-lived secrets do not fit.
+engine's mount path. Leases are not renewed, so engines that make short-lived secrets do not fit.
+
+A standby that cannot forward a request redirects it to the active node. Like Vault's own client
+(``api/client.go``), this follows one redirect, and none from HTTPS to HTTP.
 
 While Vault is sealed or out of reach, the answer that this process had last stands in: a copy that
 moves to another worker should not depend on it. A refusal ends that.
@@ -17,7 +20,7 @@ from collections.abc import Mapping
 from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any
-from urllib.parse import quote
+from urllib.parse import quote, unquote
 
 import httpx
 
@@ -30,6 +33,10 @@ from vgd_kernel.system.http import is_loopback, limited
 _OF_VAULT_ITSELF = frozenset({"auth", "sys", "identity", "cubbyhole"})
 """``auth/token/lookup-self`` would hand out our own token."""
 
+SERVICE_ACCOUNT_FILE = Path("/var/run/secrets/kubernetes.io/serviceaccount/token")
+
+_REDIRECTS = frozenset({301, 302, 307})
+
 _HEADER_VALUE = re.compile(r"[\x21-\x7e]+")
 
 logger = logging.getLogger(__name__)
@@ -39,7 +46,15 @@ class _AwayError(PlatformError):
     """Vault cannot answer now."""
 
 
-class _RefusedError(PlatformError):
+class _StatusError(PlatformError):
+    """Vault has answered with an error, which ``status`` has without the advice."""
+
+    def __init__(self, status: str, advice: str) -> None:
+        super().__init__(f"{status}; {advice}")
+        self.status = status
+
+
+class _RefusedError(_StatusError):
     """Vault does not take the token for this."""
 
 
@@ -47,26 +62,20 @@ class VaultApi:
     """One Vault; every method raises a `PlatformError` that holds no secret."""
 
     def __init__(self, settings: SecretSettings) -> None:
-        """Check the address; nothing is asked yet."""
-        try:
-            url = httpx.URL(settings.vault_address)
-        except httpx.InvalidURL:
-            url = httpx.URL()
-        if not url.host or not (
-            url.scheme == "https" or (url.scheme == "http" and is_loopback(url.host))
-        ):
+        """Check the settings; nothing is asked yet."""
+        if not _is_private(_parse(settings.vault_address)):
             raise PlatformError(
                 f"VGD_VAULT_ADDRESS is {settings.vault_address!r}; expected https://HOST:PORT of a "
                 "Vault, or http for one on this machine. Who runs the server can set it."
             )
+        _check_login(settings)
         self._settings = settings
         self._token_of_role = ""
         self._last: dict[str, Mapping[str, Any]] = {}
 
     def read(self, path: str) -> Mapping[str, Any]:
         """Return the keys and values of a secret, in its newest version."""
-        steps = path.split("/")
-        is_plain = not {"", ".", ".."} & set(steps) and not _OF_VAULT_ITSELF & set(steps[:1])
+        is_plain = _is_plain(path) and path.partition("/")[0] not in _OF_VAULT_ITSELF
         if not is_plain or not any(
             fnmatchcase(path, p) for p in listed(self._settings.vault_paths)
         ):
@@ -92,22 +101,50 @@ class VaultApi:
 
     def _get(self, path: str) -> dict[str, Any]:
         settings = self._settings
-        if not settings.vault_role_id:  # without a file, an agent adds its own token
-            file = settings.vault_token_file
+        if not (settings.vault_role_id or settings.vault_kubernetes_role):
+            file = settings.vault_token_file  # without one, an agent adds its own token
             return self._ask("GET", path, _token_in(file) if file else "")
         if self._token_of_role:
             try:
                 return self._ask("GET", path, self._token_of_role)
             except _RefusedError:
                 self._token_of_role = ""  # it has expired
-        login = {"role_id": settings.vault_role_id}
-        if settings.vault_secret_id_file:
-            login["secret_id"] = _token_in(settings.vault_secret_id_file)
-        answer = self._ask("POST", "auth/approle/login", "", json=login)
-        self._token_of_role = str((answer.get("auth") or {}).get("client_token", ""))
+        self._token_of_role = self._log_in()
         return self._ask("GET", path, self._token_of_role)
 
+    def _log_in(self) -> str:
+        settings = self._settings
+        if settings.vault_kubernetes_role:  # the kubelet replaces the token, so it is read anew
+            file = settings.vault_kubernetes_token_file or SERVICE_ACCOUNT_FILE
+            method = "kubernetes"
+            login = {"role": settings.vault_kubernetes_role, "jwt": _token_in(file)}
+        else:
+            method, login = "approle", {"role_id": settings.vault_role_id}
+            if settings.vault_secret_id_file:
+                login["secret_id"] = _token_in(settings.vault_secret_id_file)
+        path = f"auth/{quote(_mount(settings) or method)}/login"
+        try:
+            auth = self._ask("POST", path, "", json=login).get("auth")
+        except _StatusError as error:
+            raise PlatformError(
+                f"The login at {path} failed: {error.status}. Check the role, its credentials and "
+                "VGD_VAULT_AUTH_MOUNT."
+            ) from None
+        if not isinstance(auth, dict) or not (token := auth.get("client_token")):
+            raise PlatformError(f"The login at {path} gave no token. Use a role without MFA.")
+        return str(token)
+
     def _ask(self, method: str, path: str, token: str, **request: Any) -> dict[str, Any]:
+        url = httpx.URL(f"{self._settings.vault_address.rstrip('/')}/v1/{path}")
+        answer, body = self._send(method, url, token, request)
+        if answer.status_code in _REDIRECTS:
+            active = _active_node(url, answer.headers.get("Location", ""), path)
+            answer, body = self._send(method, active, token, request)
+        return _content(answer.status_code, body)
+
+    def _send(
+        self, method: str, url: httpx.URL, token: str, request: Mapping[str, Any]
+    ) -> tuple[httpx.Response, bytes]:
         settings = self._settings
         headers = {
             "X-Vault-Request": "true",  # an agent may demand it
@@ -124,17 +161,17 @@ class VaultApi:
         too_large = PlatformError("Vault's answer has more than 1 MiB; expected less.")
         try:
             with httpx.stream(
-                method, f"{settings.vault_address.rstrip('/')}/v1/{path}", verify=trust,
+                method, url, verify=trust,
                 headers={name.encode(): value.encode() for name, value in headers.items() if value},
                 timeout=settings.vault_timeout_s, trust_env=False, **request,
             ) as answer:  # fmt: skip
                 body = b"".join(limited(answer.iter_bytes(), MOST_BYTES, too_large))
         except httpx.HTTPError as error:
             raise _AwayError(
-                f"Vault does not answer at {settings.vault_address}: {error or 'no reason'}; "
+                f"Vault does not answer at {_origin(url)}: {error or 'no reason'}; "
                 "expected it to. See to it, or correct VGD_VAULT_ADDRESS and VGD_VAULT_CA_FILE."
             ) from None
-        return _content(answer.status_code, body)
+        return answer, body
 
 
 def key_of(secret: Mapping[str, Any], key: str) -> str:
@@ -148,6 +185,65 @@ def key_of(secret: Mapping[str, Any], key: str) -> str:
         )
     value = secret[key]
     return value if isinstance(value, str) else json.dumps(value)
+
+
+def _parse(address: str) -> httpx.URL:
+    try:
+        return httpx.URL(address)
+    except httpx.InvalidURL:
+        return httpx.URL()
+
+
+def _origin(url: httpx.URL) -> str:
+    return f"{url.scheme}://{url.netloc.decode()}"
+
+
+def _is_private(url: httpx.URL) -> bool:
+    """Tell whether nobody on the network can read what is sent to a URL."""
+    return bool(url.host) and (
+        url.scheme == "https" or (url.scheme == "http" and is_loopback(url.host))
+    )
+
+
+def _is_plain(path: str) -> bool:
+    return not {"", ".", ".."} & set(path.split("/"))
+
+
+def _mount(settings: SecretSettings) -> str:
+    return settings.vault_auth_mount.strip("/").removeprefix("auth/")
+
+
+def _check_login(settings: SecretSettings) -> None:
+    is_approle, is_kubernetes = bool(settings.vault_role_id), bool(settings.vault_kubernetes_role)
+    if is_kubernetes and (is_approle or settings.vault_token_file or settings.vault_secret_id_file):
+        raise PlatformError(
+            "VGD_VAULT_KUBERNETES_ROLE is set together with a token file or an AppRole. Choose "
+            "one way to log in."
+        )
+    if settings.vault_kubernetes_token_file and not is_kubernetes:
+        raise PlatformError("VGD_VAULT_KUBERNETES_TOKEN_FILE needs VGD_VAULT_KUBERNETES_ROLE.")
+    if settings.vault_auth_mount and not (is_approle or is_kubernetes):
+        raise PlatformError(
+            "VGD_VAULT_AUTH_MOUNT needs VGD_VAULT_ROLE_ID or VGD_VAULT_KUBERNETES_ROLE."
+        )
+    if settings.vault_auth_mount and not _is_plain(_mount(settings)):
+        raise PlatformError("VGD_VAULT_AUTH_MOUNT must be a path such as k8s/plant.")
+
+
+def _active_node(standby: httpx.URL, location: str, path: str) -> httpx.URL:
+    """Return where a standby redirects, if the credentials may be sent there."""
+    url = _parse(location)
+    if not url.host or not url.path.endswith(f"/v1/{unquote(path)}"):
+        raise PlatformError(
+            "Vault redirects to something other than the same path on its active node. Check "
+            "VGD_VAULT_ADDRESS."
+        )
+    if not _is_private(url) or (standby.scheme == "https" and url.scheme != "https"):
+        raise PlatformError(
+            f"Vault redirects to {_origin(url)}, which is not encrypted, so nothing was sent "
+            "there. Set api_addr of the active node to an https address."
+        )
+    return url
 
 
 def _token_in(file: Path) -> str:
@@ -169,20 +265,22 @@ def _content(status: int, body: bytes) -> dict[str, Any]:
     reasons = " ".join(" ".join(map(str, errors)).split())[:200] if isinstance(errors, list) else ""
     seen = f"Vault answers {status} {reasons}".strip()
     if status == httpx.codes.NOT_FOUND:
-        raise PlatformError(
-            f"{seen}; expected a secret there that is not deleted. With version 2 of the engine "
-            "the path has data/ behind the engine's name: secret/data/plant/db"
+        raise _StatusError(
+            seen,
+            "expected a secret there that is not deleted. With version 2 of the engine the path "
+            "has data/ behind the engine's mount path: secret/data/plant/db",
         )
     if status in (httpx.codes.BAD_REQUEST, httpx.codes.FORBIDDEN):
         raise _RefusedError(
-            f"{seen}; expected a valid log-in whose policy may read the path. Look at "
-            "VGD_VAULT_TOKEN_FILE or VGD_VAULT_ROLE_ID, and at the policy."
+            seen,
+            "expected a valid login whose policy may read the path. Check VGD_VAULT_TOKEN_FILE or "
+            "the role, and the policy.",
         )
+    if status in _REDIRECTS:  # a second one: the nodes are electing a leader
+        raise _AwayError(f"{seen}; expected an active node. Try again, or check api_addr.")
     if status == httpx.codes.TOO_MANY_REQUESTS or httpx.codes.is_server_error(status):
         raise _AwayError(f"{seen}; expected it to be unsealed and well. See to it.")
-    raise PlatformError(  # a redirection is not followed: it would get the token
-        f"{seen}; expected a secret as JSON. VGD_VAULT_ADDRESS must name the active Vault."
-    )
+    raise _StatusError(seen, "expected a secret as JSON. Check VGD_VAULT_ADDRESS.")
 
 
 __all__ = ("VaultApi", "key_of")
