@@ -7,7 +7,7 @@ import signal
 import pytest
 from patience import PATIENCE_S
 from servers import host_pid, run_platform, signal_host
-from waiting import until
+from waiting import until, until_value
 
 from vgd_kernel.features.deployments.control import scaling
 from vgd_kernel.features.deployments.errors import DeploymentStateError
@@ -152,10 +152,9 @@ async def test_flows_go_on_when_the_scheduler_dies_and_workers_join_the_next_one
         await asyncio.to_thread(processes.scheduler, port)
         distributed = import_distributed()
         async with distributed.core.rpc(address) as asked:
-            names = []
-            while names != ["edge-1"]:
-                names = [card.name for card in read_cards(await asked.identity())]
-                await asyncio.sleep(0.1)
+            await until_value(
+                asked.identity, lambda it: [card.name for card in read_cards(it)] == ["edge-1"]
+            )
         await more_ticks(service, "plant")
 
         assert has_missed_none(service, "plant")

@@ -1,10 +1,8 @@
 """A graph on real workers, which are killed in the middle of a step and during a question."""
 
-import asyncio
-
 import pytest
 from servers import host_pid, signal_host, start_platform
-from waiting import until
+from waiting import until, until_value
 
 from vgd_kernel import Flow
 
@@ -46,10 +44,9 @@ async def test_a_thread_goes_on_at_the_very_node_on_other_workers(tmp_path):
         await until(lambda: pid() not in (None, victim))
 
     async def questions(count: int) -> list[dict]:
-        async with asyncio.timeout(120):
-            while len(open_now := await service.ask("letter", "person.questions", {})) < count:
-                await asyncio.sleep(0.05)
-        return open_now
+        return await until_value(
+            lambda: service.ask("letter", "person.questions", {}), lambda it: len(it) >= count
+        )
 
     try:
         await service.put("letter", letter().entries())

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import json
-import time
 import urllib.error
 import urllib.request
 
 import pytest
 from model_server import Call, ModelServer
 from patience import PATIENCE_S
+from waiting import wait_until
 
 from vgd_kernel import Flow, equipment
 from vgd_kernel.model import installed
@@ -43,11 +43,13 @@ def first(run, node):
 
 
 def wait_for_page(folder, text, meanwhile=lambda: None):
-    deadline = time.monotonic() + PATIENCE_S
-    while not any(text in page.read_text("utf-8") for page in folder.glob("*.report.html")):
-        assert time.monotonic() < deadline, f"no report has {text!r}"
+    def is_there():
+        if any(text in page.read_text("utf-8") for page in folder.glob("*.report.html")):
+            return True
         meanwhile()
-        time.sleep(0.5)
+        return False
+
+    wait_until(is_there, f"a report with {text!r}", every_s=0.5)
 
 
 @pytest.mark.parametrize("name", starters())

@@ -1,12 +1,12 @@
 """jupyter-scheduler's own jobs run as ours: notebooks and flows, with typed parameters."""
 
-import asyncio
 import json
 from functools import partial
 from pathlib import Path
 
 import nbformat
 import pytest
+from waiting import until_value
 
 pytestmark = [
     pytest.mark.integration,
@@ -37,11 +37,11 @@ def finished(jp_fetch):
         }  # fmt: skip
         made = await fetch("scheduler/jobs", method="POST", body=json.dumps(body))
         id = json.loads(made.body)["job_id"]
-        while True:
-            job = json.loads((await fetch("scheduler/jobs", id)).body)
-            if job["status"] in ("COMPLETED", "FAILED"):
-                return job
-            await asyncio.sleep(0.2)
+
+        async def look():
+            return json.loads((await fetch("scheduler/jobs", id)).body)
+
+        return await until_value(look, lambda job: job["status"] in ("COMPLETED", "FAILED"))
 
     return run
 

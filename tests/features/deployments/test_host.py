@@ -291,11 +291,11 @@ async def test_records_of_before_are_not_told_again_when_a_revision_is_taken(hos
     pushed, seen = [], []
 
     async def told(count):
-        async with asyncio.timeout(30):
-            while len(seen) < count:
-                await asyncio.sleep(0.01)
-                found = [r for push in pushed for r in push.get("records", ())]
-                seen[:] = [(record["seq"], record["body"]["value"]) for record in found]
+        def records():
+            return [record for push in pushed for record in push.get("records", ())]
+
+        await until(lambda: len(records()) >= count)
+        seen[:] = [(record["seq"], record["body"]["value"]) for record in records()]
 
     async with served(host) as (endpoint, _), linked(endpoint.card, pushed) as (link, _):
         await link.request("start", **START)

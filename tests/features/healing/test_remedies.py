@@ -145,12 +145,10 @@ async def test_a_limit_is_raised_and_sources_are_paused_until_that_is_undone(pla
     pausing = await plant.do("pause_source", "Main")
     await plant.handled()
     count, ticks = await received("n"), await received("clock")
-    while await received("clock") < ticks + 3:
-        await asyncio.sleep(0.01)
+    await until_value(lambda: received("clock"), lambda now: now >= ticks + 3)
     assert await received("n") == count
     await plant.undo(pausing)
-    while await received("n") == count:
-        await asyncio.sleep(0.01)
+    await until_value(lambda: received("n"), lambda now: now != count)
 
 
 async def test_copies_are_restarted_moved_and_scaled_and_workers_added_and_replaced(plant):

@@ -4,7 +4,7 @@ import asyncio
 import os
 
 import pytest
-from waiting import until
+from waiting import until, until_value
 
 from vgd_kernel.features.jobs.files import Look, look, pause_s, settled
 from vgd_kernel.features.jobs.running.written import PROGRAM, WRITTEN
@@ -115,10 +115,7 @@ async def test_a_file_that_a_shell_of_each_run_may_have_written_starts_one_more_
     await baseline(store, job)
 
     async def runs(count):
-        async with asyncio.timeout(60):
-            while len(found := await schedule.runs(job.id)) < count:
-                await asyncio.sleep(0.001)
-        return found
+        return await until_value(lambda: schedule.runs(job.id), lambda runs: len(runs) >= count)
 
     (root / "first.csv").touch()
     for number, names in enumerate((["curl.csv"], ["curl.csv", "other.csv"]), 1):

@@ -6,6 +6,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from waiting import until
 
 from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
 from vgd_kernel.features.jobs.execution import MOST_RESTARTS, STOPPED
@@ -341,9 +342,8 @@ async def test_the_process_of_a_run_is_started_before_its_due_time(schedule, run
         clock.now = 1000 * MINUTE + seconds
         runner.expected = None
         schedule._execution.changed.set()
-        async with asyncio.timeout(30):
-            while runner.expected != expected:  # a look that was under way has the time of before
-                await asyncio.sleep(0.001)
+        # a look that was under way has the time of before
+        await until(lambda expected=expected: runner.expected == expected)
 
 
 async def test_another_cron_text_without_a_zone_is_meant_in_the_zone_of_the_one_before(schedule):

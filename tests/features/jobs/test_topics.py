@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 from ports import free_port
+from waiting import until_value
 
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.topics import Topics, read_payload
@@ -73,9 +74,9 @@ async def test_messages_start_jobs_also_those_that_came_while_no_server_ran(
         await schedule.close()
         await sender.send(b"2")
         again = await begin(settings=settings)
-        async with asyncio.timeout(60):
-            while (last := (await again.runs(job.id))[0]).parameters != {"n": 2}:
-                await asyncio.sleep(0.001)
+        last, *_ = await until_value(
+            lambda: again.runs(job.id), lambda it: it[0].parameters == {"n": 2}
+        )
         assert last.cause == "message on plant/press/done"
         assert {run.parameters["n"] for run in await again.runs(job.id)} == {1, 2}
         await again.close()
@@ -103,9 +104,9 @@ async def test_a_message_that_comes_again_because_the_server_died_starts_no_seco
         # 2. It sends all again; the next message starts a run, as it should.
         again = await begin(settings=settings)
         await sender.send(b"2")
-        async with asyncio.timeout(60):
-            while (runs := await again.runs(job.id))[0].parameters != {"n": 2}:
-                await asyncio.sleep(0.001)
+        runs = await until_value(
+            lambda: again.runs(job.id), lambda it: it[0].parameters == {"n": 2}
+        )
         assert [run.id for run in runs[1:]] == [run.id for run in before]
         await again.close()
         await sender.client.close()

@@ -1,11 +1,11 @@
 """Pages of a deployment come through the server in a sandbox, to who has their ticket."""
 
-import asyncio
 import json
 
 import pytest
 from tornado.httpclient import HTTPClientError
 from tornado.websocket import websocket_connect
+from waiting import until_value
 
 from vgd_kernel.features.deployments.routes import page_proxy
 from vgd_kernel.model.network import HttpServer
@@ -46,8 +46,10 @@ async def test_a_ticket_opens_one_path_with_its_websockets_and_nothing_else(
             return error.response
 
     await call("PUT", "/deployments/{name}", name="plant", body={"flow": FLOW}, expect=201)
-    while (await call("GET", "/deployments/{name}", name="plant"))["state"] != "running":
-        await asyncio.sleep(0.02)
+    await until_value(
+        lambda: call("GET", "/deployments/{name}", name="plant"),
+        lambda it: it["state"] == "running",
+    )
     body = {"deployment": "plant", "path": "/plant"}
     address = (await call("POST", "/pages", body=body))["address"]
 

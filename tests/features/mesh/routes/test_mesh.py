@@ -1,8 +1,7 @@
 """The picture of the mesh over REST."""
 
-import asyncio
-
 import pytest
+from waiting import until_value
 
 from vgd_kernel.features.mesh import survey
 
@@ -15,9 +14,9 @@ def _always_fresh(monkeypatch):
 async def test_the_picture_shows_what_runs_where_and_time_is_turned_back(call, echo):
     first = await call("GET", "/mesh")
     await call("PUT", "/deployments/{name}", name="plant", body={"flow": echo}, expect=201)
-    async with asyncio.timeout(60):
-        while not (picture := await call("GET", "/mesh"))["machines"][-1]["parts"]:
-            await asyncio.sleep(0.02)
+    picture = await until_value(
+        lambda: call("GET", "/mesh"), lambda it: it["machines"][-1]["parts"]
+    )
     server, worker = picture["machines"]
     assert (server["leads"], picture["has_gossip"]) == (True, False)
     assert (worker["id"], worker["parts"][0]["deployment"]) == ("worker/here", "plant")

@@ -8,6 +8,7 @@ import sys
 
 import aiohttp
 import pytest
+from waiting import until_value
 
 from vgd_kernel.features.nodered.flows_file import open_runtime
 from vgd_kernel.features.nodered.runtime import RuntimeFiles
@@ -127,11 +128,8 @@ async def scenario(served, flows):
     # 2. a process that is killed comes back with its contexts; the other one never noticed
     before = await served.processes()
     os.kill(before["a"]["pid"], signal.SIGKILL)
-    while (await served.processes())["a"]["pid"] in (0, before["a"]["pid"]):
-        await asyncio.sleep(0.02)
-    while (counted := await served.get("/a/count")) == 503:
-        await asyncio.sleep(0.02)
-    assert counted == [2, 2]
+    await until_value(served.processes, lambda now: now["a"]["pid"] not in (0, before["a"]["pid"]))
+    assert await until_value(lambda: served.get("/a/count"), lambda it: it != 503) == [2, 2]
     assert await served.get("/b/count") == [2, 2]
     assert (await served.processes())["b"] == before["b"]
 
