@@ -23,6 +23,7 @@ from vgd_server.keeper import PlatformKeeper
 from vgd_server.moves import MoveFollower
 from vgd_server.people import HUB_SCOPE
 from vgd_server.routes import routes, server_routes, watches
+from vgd_server.saving import observe_saves
 from vgd_server.scheduler_adapter import take_over
 
 SETTING = "vgd_platform"
@@ -58,6 +59,7 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         self.settings["vgd_forwarder"] = Forwarder()
         hub_token = environment.get("JUPYTERHUB_API_TOKEN", "")
         self.settings["vgd_moves"] = MoveFollower(self.serverapp, hub_token)
+        observe_saves(self.serverapp.contents_manager)
         self.settings["vgd_audit"] = cache(lambda: AuditLog(state_folder(settings(), self._root)))
 
     def _log_with_the_server(self, settings: Callable[[], Settings]) -> None:

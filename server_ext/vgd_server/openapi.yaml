@@ -2001,6 +2001,47 @@ paths:
         "200": {$ref: "#/components/responses/Job"}
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/approval:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+    get:
+      summary: What has changed since the code of a job was approved.
+      operationId: reviewJob
+      x-permission: jobs:change
+      responses:
+        "200":
+          description: The changes.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [files, diff, digest, approved_by, approved_at]
+                additionalProperties: false
+                properties:
+                  files: {type: array, items: {type: string}, description: The files that differ.}
+                  diff: {type: string, description: "Unified diff of the job's notebook or flow."}
+                  digest: {type: string, description: Identifies the files as they are now.}
+                  approved_by: {type: string}
+                  approved_at: {type: [number, "null"], description: Null while the job follows its file.}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+    post:
+      summary: Let a job run its files as they are now.
+      operationId: approveJob
+      x-permission: jobs:change
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                digest: {type: string, description: Of the review; later changes are then refused.}
+      responses:
+        "200": {$ref: "#/components/responses/Job"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+        "409": {$ref: "#/components/responses/Refused"}
   /jobs/{id}/resume:
     parameters:
       - {$ref: "#/components/parameters/id"}
@@ -3026,6 +3067,7 @@ components:
         created: {type: number}
         when: {type: string, description: "When it runs, in words."}
         problem: {type: string, description: "Why it cannot run, such as a missing file; empty when its file is there."}
+        unapproved: {type: array, items: {type: string}, description: Files of its code that changed after the approval; absent without any.}
         next_run: {type: [number, "null"], description: Seconds since the epoch.}
         watches: {type: string, description: "After a change, the absolute pattern of a file trigger."}
         warnings: &warnings

@@ -21,7 +21,7 @@ ASSEMBLED = ("vgd_kernel.app", "vgd_kernel.cli", "vgd_kernel.notebook")
 
 FOR_ROUTES = tuple(
     f"vgd_server.{name}"
-    for name in ("access", "auditing", "base", "forwarding", "people", "watching")
+    for name in ("access", "auditing", "base", "forwarding", "people", "saving", "watching")
 )
 """What the server extension offers to the routes of features."""
 

@@ -49,12 +49,14 @@ def check_against(reference, data):
 
 
 class Named(IdentityProvider):
-    """Knows everybody who has the token as Ada."""
+    """Knows everybody who has the token as Ada, or as whom a test names."""
+
+    username = "ada"
 
     async def get_user(self, handler):
         user = super().get_user(handler)
         user = await user if asyncio.iscoroutine(user) else user
-        return None if user is None else User(username="ada", display_name="Ada")
+        return None if user is None else User(self.username, display_name=self.username.title())
 
 
 class OneWorker:

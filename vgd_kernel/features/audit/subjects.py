@@ -19,7 +19,7 @@ _NAMED_BY_PATH = frozenset({"file", "flow", "limit"})
 
 _ACTIONS = {
     "abort": "rollout aborted", "acknowledge": "acknowledged", "apply": "applied",
-    "backfills": "backfill requested",
+    "approval": "approved", "backfills": "backfill requested",
     "cancel": "run cancelled", "drain": "drained", "finish": "rollout finished",
     "messages": "sent a message", "pause": "paused", "preview": "previewed",
     "promotion": "promoted", "questions": "asked", "resume": "resumed", "rollback": "rolled back",

@@ -10,6 +10,7 @@ out.
 - `service`: the entry point of the scheduler. `store`: its tables.
 - Triggers: `timetable` and `due_times` (the clock), `files`, `topics`, `backfill`.
 - `decisions`: pure rules for overlapping runs, missed due times and **retries** (``next_try_s``).
+- `approvals` and `job_code`: which revision runs where editors may not schedule.
 - `line`: the queue of runs. `execution`: starts them, records their end, and queues a retry.
 - `running`: one run, by papermill or the engine, on this machine or on a Dask worker.
 - Notifications: `telling` decides who gets one, `notifier` and `courier` deliver it.

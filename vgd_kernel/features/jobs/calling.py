@@ -7,10 +7,12 @@ import contextlib
 import errno
 import logging
 import shutil
-from collections.abc import Iterable
+import tempfile
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.features.jobs.approvals import Approvals
 from vgd_kernel.features.jobs.checks import Checks
 from vgd_kernel.features.jobs.model import FileTrigger, Job, JobRun, Progress, TimeTrigger
 from vgd_kernel.features.jobs.running import JobRunner
@@ -38,15 +40,17 @@ class Calls:
         progress: Id of a run that goes on to how far it has come, as far as it told.
     """
 
-    def __init__(self, runner: JobRunner, checks: Checks) -> None:
+    def __init__(self, runner: JobRunner, checks: Checks, approvals: Approvals) -> None:
         """Prepare.
 
         Args:
             runner: Runs notebooks and flows.
             checks: Knows where targets lie.
+            approvals: Knows what they may run.
         """
         self._runner = runner
         self._checks = checks
+        self._approvals = approvals
         self.progress: dict[str, Progress] = {}
 
     def expect(self, jobs: Iterable[Job]) -> None:
@@ -62,6 +66,26 @@ class Calls:
         """Return a fresh folder for a run, as a path below the server's folder."""
         return new_folder(self._checks.root / job.target).relative_to(self._checks.root).as_posix()
 
+    def values(self, job: Job, given: Mapping[str, Any]) -> dict[str, Any]:
+        """Return values in the types of the parameters that a run will have; see `Checks`."""
+        with contextlib.ExitStack() as stack:
+            source = None
+            with contextlib.suppress(TargetError):  # the run reports it
+                source = stack.enter_context(self._approved_copy(job))
+            return self._checks.values(job, given, source)
+
+    @contextlib.contextmanager
+    def _approved_copy(self, job: Job) -> Iterator[Path | None]:
+        """Provide a file with the approved revision, if the job's target differs from that."""
+        text = self._approvals.text_to_run(job)
+        if text is None:
+            yield None
+            return
+        with tempfile.TemporaryDirectory(prefix="vgd-approved-") as folder:
+            copy = Path(folder, Path(job.target).name)
+            copy.write_text(text, "utf-8")
+            yield copy
+
     def with_due_time(self, job: Job, run: JobRun) -> JobRun:
         """Return a run with its due time among its parameters, unless it has a value there.
 
@@ -74,7 +98,9 @@ class Calls:
         own = job.trigger.parameter if isinstance(job.trigger, TimeTrigger) else ""
         name, parameters = own or run.due_parameter, dict(run.parameters)
         if name and name not in parameters:
-            declared = (read_parameters(self._checks.path(job.target)) or {}).get(name)
+            with self._approved_copy(job) as source:
+                known = read_parameters(source or self._checks.path(job.target))
+            declared = (known or {}).get(name)
             if own or (declared and declared.kind not in NOT_FOR_TIMES):
                 parameters[name] = due_value(declared, due_time)
         return run.model_copy(
@@ -95,9 +121,20 @@ class Calls:
         Raises:
             VgdError: It cannot run, failed, or took too long.
         """
+        async with self._approvals.running(job):
+            with contextlib.ExitStack() as stack:
+                source = await asyncio.to_thread(stack.enter_context, self._approved_copy(job))
+                return await self._call(job, run, resumes, source)
+
+    async def _call(
+        self, job: Job, run: JobRun, resumes: str, source: Path | None
+    ) -> dict[str, Any]:
         target = await asyncio.to_thread(self._checks.path, job.target)
         is_flow = kind_of(target) == "flow"
-        kernel = {"kernel": job.kernel} if job.kernel else {}
+        options = {"kernel": job.kernel, "traceparent": run.traceparent, "source": source}
+        given: dict[str, Any] = {name: value for name, value in options.items() if value}
+        if source is not None:
+            await asyncio.to_thread(_log_approved, self._checks.root / run.folder, job)
         if isinstance(job.trigger, FileTrigger):
             await asyncio.to_thread(_watch_writes, self._checks.root / run.folder)
         try:
@@ -114,8 +151,7 @@ class Calls:
                         DUE_TIME_VARIABLE: run.due_time,
                         DUE_PARAMETER_VARIABLE: run.due_parameter,
                     },
-                    **kernel,
-                    **({"traceparent": run.traceparent} if run.traceparent else {}),
+                    **given,
                 )
         except TimeoutError:
             if not limit.expired():
@@ -171,6 +207,12 @@ class Calls:
     def _text(self, path: Path) -> str:
         below = path.is_relative_to(self._checks.root)
         return (path.relative_to(self._checks.root) if below else path).as_posix()
+
+
+def _log_approved(folder: Path, job: Job) -> None:
+    folder.mkdir(parents=True, exist_ok=True)
+    with (folder / LOG).open("a", encoding="utf-8") as log:
+        log.write(f"--- Running the approved revision: {job.target} has unapproved changes.\n")
 
 
 def _watch_writes(folder: Path) -> None:

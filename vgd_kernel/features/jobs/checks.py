@@ -226,14 +226,16 @@ class Checks:
         )
         return [] if is_read else [warning]
 
-    def values(self, job: Job, given: Mapping[str, Any]) -> dict[str, Any]:
-        """Return values for the parameters of a job's target, in their types.
+    def values(
+        self, job: Job, given: Mapping[str, Any], source: Path | None = None
+    ) -> dict[str, Any]:
+        """Return values for the parameters of a job's target or of a copy, in their types.
 
         Raises:
             FieldError: The target cannot be used, or a value.
         """
         try:
-            return typed_values(self.path(job.target), given)
+            return typed_values(source or self.path(job.target), given)
         except TargetError as error:
             raise FieldError(("target", str(error))) from None
         except ParameterError as error:

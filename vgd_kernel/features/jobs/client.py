@@ -81,6 +81,14 @@ class JobCalls(BaseClient):
             f"no job {job!r}; expected the name or the id of one. The server has: {names}."
         )
 
+    def review_job(self, id: str) -> Json:
+        """Return the ``files`` that changed since a job's approval, a ``diff`` and a ``digest``."""
+        return self._call("GET", url_path("jobs", id, "approval"))
+
+    def approve_job(self, id: str, *, digest: str = "") -> Json:
+        """Let a job run its files as they are now, or only as a review's ``digest`` shows them."""
+        return self._call("POST", url_path("jobs", id, "approval"), json={"digest": digest})
+
     def pause_job(self, id: str) -> Json:
         """Run a job only on demand from now on."""
         return self._call("POST", url_path("jobs", id, "pause"))

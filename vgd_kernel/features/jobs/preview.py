@@ -153,12 +153,15 @@ def count_coming(jobs: Iterable[Job], begin: float, end: float) -> int:
     return count
 
 
-def describe(found: DueJob, last: JobRun | None, problem: str = "") -> dict[str, Any]:
+def describe(
+    found: DueJob, last: JobRun | None, problem: str = "", unapproved: Iterable[str] = ()
+) -> dict[str, Any]:
     """Return a job as JSON, with its next due time, its last run, and why it cannot run."""
     return {
         **found.job.model_dump(mode="json"),
         "when": in_words(found.job.trigger),
         "problem": problem,
+        **({"unapproved": list(unapproved)} if unapproved else {}),
         "next_run": found.due,
         "last_run": None if last is None else last.model_dump(mode="json"),
     }

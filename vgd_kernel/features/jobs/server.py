@@ -42,6 +42,9 @@ def setup(platform: Platform) -> Hooks:
         own,
         send=deployments.send,
         may_run=platform.standing.refusal,
+        has_editors=own.space_name.startswith("@")
+        if own.space_name
+        else settings.rights.has_editors,
         leading=deployments.controller.leading,
     )
     platform.provide(schedule=schedule, runner=runner)

@@ -12,6 +12,7 @@ from datetime import datetime, tzinfo
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.features.jobs.approvals import Approvals
 from vgd_kernel.features.jobs.backfill import Backfills
 from vgd_kernel.features.jobs.calendar import Calendar
 from vgd_kernel.features.jobs.calling import Calls
@@ -61,6 +62,7 @@ class Schedule:
         may_run: Callable[[str], str | None] = anybody,
         send: SendToFlow,
         leading: Leadership | None = None,
+        has_editors: bool = False,
     ) -> None:
         """Prepare; `start` does the work.
 
@@ -73,19 +75,22 @@ class Schedule:
             may_run: Says why an owner may run no jobs, None when he may.
             send: Hands a message to a node of a deployment.
             leading: Given where other servers may take over.
+            has_editors: Whether people who may not schedule can change the files below ``root``.
 
         Attributes:
+            approvals: The revisions that jobs may run.
             backfills: Runs for past ranges.
             calendar: The runs of all jobs by time.
             execution: The runs that wait and go on.
         """
         settings = settings or ScheduleSettings()
         self._store = store
-        self._told: tuple[int, dict[str, str], str] | None = None
+        self._told: tuple[object, dict[str, str], str] | None = None
         self._checks = Checks(root)
         self._clock = clock
         self._limits = Limits(settings.late_limit_s, settings.caught_up_runs, settings.waiting_runs)
-        self._calls = Calls(runner, self._checks)
+        self.approvals = Approvals(store, self._checks.root, has_editors=has_editors)
+        self._calls = Calls(runner, self._checks, self.approvals)
         self._notifier = Notifier(store[NoticeTable], settings, send, root)
         self.execution = self._execution = Execution(
             store,
@@ -105,6 +110,7 @@ class Schedule:
 
     async def start(self) -> None:
         """Take up the runs that a stopped server left behind, and begin to look at the clock."""
+        await asyncio.to_thread(self.approvals.adopt)
         await self._notifier.look()
         await self._execution.recover()
         await self._due.start()
@@ -139,11 +145,12 @@ class Schedule:
         await self._check_order(job)
         due = None if job.paused else next_due(job, now)
         await asyncio.to_thread(self._store[JobTable].put, job, due=due)
+        await asyncio.to_thread(self.approvals.approve, job, owner)
         await self._jobs_changed()
         return job
 
-    async def change(self, id: str, fields: Mapping[str, Any]) -> Job:
-        """Change fields of a job; the same errors as `create`."""
+    async def change(self, id: str, fields: Mapping[str, Any], *, by: str = "") -> Job:
+        """Change fields of a job; the same errors as `create`. A new target is approved."""
         now = self._clock()
         before = await self.get(id)
         _refuse_given(fields)
@@ -156,6 +163,8 @@ class Schedule:
             await asyncio.to_thread(self._store[JobTable].put, job, due=due)
         else:
             await asyncio.to_thread(self._store[JobTable].change, job)
+        if job.target != before.target:
+            await asyncio.to_thread(self.approvals.approve, job, by)
         await self._jobs_changed()
         return job
 
@@ -175,6 +184,7 @@ class Schedule:
     async def follow_move(self, move: Move) -> None:
         """Update the paths that jobs and their runs hold after a file or folder has moved."""
         await asyncio.to_thread(move_jobs, self._store, move, self._checks.root)
+        await asyncio.to_thread(self.approvals.follow_move, move)
         await self._jobs_changed()
 
     async def _jobs_changed(self) -> None:
@@ -243,7 +253,9 @@ class Schedule:
         """Return a job as JSON, with its next due time and its last run."""
         found = await self._found(id)
         problem = await asyncio.to_thread(self._checks.problem, found.job.target)
-        return describe(found, await asyncio.to_thread(self._store[RunTable].last_of, id), problem)
+        last = await asyncio.to_thread(self._store[RunTable].last_of, id)
+        unapproved = await asyncio.to_thread(self.approvals.unapproved)
+        return describe(found, last, problem, unapproved.get(id, ()))
 
     async def describe_all(self) -> str:
         """Return all jobs as the text of a JSON array, oldest first.
@@ -253,7 +265,8 @@ class Schedule:
         return await asyncio.to_thread(self._tell_all)
 
     def _tell_all(self) -> str:
-        written, check = self._store.written, self._checks.problem
+        unapproved, check = self.approvals.unapproved(), self._checks.problem
+        written = self._store.written, unapproved
         if self._told is not None:
             version, problems, text = self._told
             if version == written and all(check(path) == was for path, was in problems.items()):
@@ -261,7 +274,14 @@ class Schedule:
         last = self._store[RunTable].last()
         rows = self._store[JobTable].all()
         problems = {target: check(target) for target in {row.job.target for row in rows}}
-        text = json.dumps([describe(r, last.get(r.job.id), problems[r.job.target]) for r in rows])
+        text = json.dumps(
+            [
+                describe(
+                    r, last.get(r.job.id), problems[r.job.target], unapproved.get(r.job.id, ())
+                )
+                for r in rows
+            ]
+        )
         self._told = written, problems, text
         return text
 
@@ -310,7 +330,7 @@ class Schedule:
                 )
                 raise FieldError(("resume", text))
         await self._check_waiting(job, within)
-        given = await asyncio.to_thread(self._checks.values, job, parameters or {})
+        given = await asyncio.to_thread(self._calls.values, job, parameters or {})
         run = JobRun(
             id=_new_id(),
             job=id,

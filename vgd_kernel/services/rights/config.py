@@ -6,7 +6,7 @@ from typing import Annotated
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, SecretStr
 
-from vgd_kernel.model.rights import PERMISSIONS, ROLES
+from vgd_kernel.model.rights import PERMISSIONS, ROLES, granted
 
 
 def _several(value: object) -> object:
@@ -53,6 +53,15 @@ class RightsSettings(BaseModel):
     hub_service: str = ""
     """Address of the service of a JupyterHub that keeps jobs and deployments for all users, such as
     ``http://127.0.0.1:8814/services/vgd/``; a server of a user hands requests on to it."""
+
+    @property
+    def has_editors(self) -> bool:
+        """Whether somebody may change this server's flows, but not its jobs."""
+        named = (*self.roles.values(), *(user.roles for user in self.users))
+        roles = (*named, self.default_roles) if named else ()
+        return any(
+            "flows:change" in may and "jobs:change" not in may for may in map(granted, roles)
+        )
 
 
 __all__ = ("LocalUser", "RightsSettings", "Roles")

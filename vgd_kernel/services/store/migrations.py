@@ -203,6 +203,12 @@ MIGRATIONS: tuple[str, ...] = (
     """,
     "CREATE TABLE cluster (id TEXT PRIMARY KEY) STRICT",
     "ALTER TABLE revision ADD COLUMN origin TEXT NOT NULL DEFAULT '{}'",
+    """
+    CREATE TABLE job_approval (
+        job TEXT PRIMARY KEY REFERENCES scheduled_job (id) ON DELETE CASCADE,
+        body TEXT NOT NULL
+    ) STRICT
+    """,
 )
 """One script per schema version; released ones are never changed, only followed by others."""
 

@@ -11,6 +11,7 @@ from tornado import web
 from vgd_server.access import allowed, has_permission, refusal
 from vgd_server.base import Body, VGDHandler
 from vgd_server.people import person_of
+from vgd_server.saving import saving
 
 from vgd_kernel.features.hub.spaces.entry import GROUP
 from vgd_kernel.model.errors import FlowError
@@ -59,7 +60,9 @@ class FileHandler(_Handler):
     async def put(self, path: str) -> None:
         """Save a file, in place of one that is there."""
         files, body = self.files(), self.body(FileBody)
-        self.answer(await asyncio.to_thread(files.write, path, body.content))
+        async with saving(self, path):
+            saved = await asyncio.to_thread(files.write, path, body.content)
+        self.answer(saved)
 
     @allowed("jobs:change")
     async def delete(self, path: str) -> None:

@@ -66,7 +66,9 @@ def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
         TargetError: A node was left out, could not start, or failed and nothing took its error.
     """
     file, folder, values = Path(task["target"]), Path(task["folder"]), dict(task["parameters"])
-    document = FlowDocument(with_values(read_flow(file).entries(), values))
+    document = FlowDocument(
+        with_values(read_flow(Path(task.get("source", file))).entries(), values)
+    )
     for problem in check_flow(document, installed()):
         if problem.severity == "error":
             say(f"vgd: error: {problem}", error=True)

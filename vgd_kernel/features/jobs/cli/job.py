@@ -45,6 +45,7 @@ PERMISSION = {
     "cancel": "jobs:run",
     "pause": "jobs:run",
     "resume": "jobs:run",
+    "approve": "jobs:change",
     "rm": "jobs:change",
 }
 
@@ -59,6 +60,7 @@ _VERBS = {
     "cancel": "cancel the running and waiting runs of a job",
     "pause": "run a job only on demand",
     "resume": "resume the schedule of a paused job",
+    "approve": "show the changes that editors made to a job's files, and approve them",
     "rm": "cancel the runs of a job and delete it; executed copies are kept",
 }
 
@@ -104,6 +106,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     made["report"].add_argument("run_id", metavar="RUN", nargs="?", default="", help="run id")
     made["report"].add_argument("-o", "--output", metavar="FILE", help="NAME.html or NAME.pdf")
+    made["approve"].add_argument("--yes", action="store_true", help="do not ask for confirmation")
     take_json(made.values())
 
 
@@ -139,6 +142,7 @@ def run(arguments: argparse.Namespace) -> int:
                 rows = [job] if arguments.json else facts
                 print_rows(rows, ("field", "value"), as_json=arguments.json)
             case "run":
+                _warn_unapproved(job)
 
                 def start(values: dict[str, Any]) -> dict[str, Any]:
                     return client.run_job(
@@ -165,10 +169,25 @@ def run(arguments: argparse.Namespace) -> int:
                 return _show_jobs(arguments, [client.pause_job(job["id"])])
             case "resume":
                 return _show_jobs(arguments, [client.resume_job(job["id"])])
+            case "approve":
+                return _approve(client, job, arguments)
             case "rm":
                 client.remove_job(job["id"])
                 _show_jobs(arguments, [{**job, "next_run": None}])
     return 0
+
+
+def _approve(client: Client, job: dict[str, Any], arguments: argparse.Namespace) -> int:
+    review = client.review_job(job["id"])
+    if not review["files"]:
+        say(f"The job {job['name']} has no unapproved changes.", error=True)
+        return _show_jobs(arguments, [job])
+    say(f"Changed: {', '.join(review['files'])}\n{review['diff']}".strip(), error=True)
+    may_ask = not arguments.yes and sys.stdin.isatty()
+    if not (input("Approve? [y/N] ").lower() in ("y", "yes") if may_ask else arguments.yes):
+        say("Nothing was approved. Add --yes to approve without a question.", error=True)
+        return 1
+    return _show_jobs(arguments, [client.approve_job(job["id"], digest=review["digest"])])
 
 
 def _report(client: Client, arguments: argparse.Namespace) -> int:
@@ -196,7 +215,18 @@ def _show_jobs(arguments: argparse.Namespace, jobs: list[dict[str, Any]]) -> int
     for job in jobs:
         if job.get("problem") and not arguments.json and arguments.verb != "rm":
             say(f"vgd: warning: job {job['name']}: {job['problem']}", error=True)
+        if not arguments.json and arguments.verb != "rm":
+            _warn_unapproved(job)
     return 0
+
+
+def _warn_unapproved(job: dict[str, Any]) -> None:
+    if files := ", ".join(job.get("unapproved", ())):
+        say(
+            f"vgd: warning: job {job['name']}: the changes to {files} do not run until they are "
+            f"approved: vgd job approve {job['id']}",
+            error=True,
+        )
 
 
 def _job_row(job: dict[str, Any]) -> dict[str, Any]:

@@ -157,6 +157,10 @@ class BaseJob:
         """The address of its newest report; it opens for those who may see job or report."""
         return self._server().report_url(self.id)
 
+    def approve(self) -> None:
+        """Let it run its files as they are now, with the changes of people who may not schedule."""
+        self._server().approve_job(self.id)
+
     def pause(self) -> None:
         """Run it only on demand from now on."""
         self._server().pause_job(self.id)

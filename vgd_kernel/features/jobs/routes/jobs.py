@@ -77,7 +77,7 @@ class JobHandler(VGDHandler):
         """Change fields of a job; absent ones stay."""
         fields = self.body(JobFields).model_extra or {}
         schedule = (await self.platform())[Schedule]
-        await schedule.change(id, fields)
+        await schedule.change(id, fields, by=self.user)
         self.answer(await _changed(schedule, id))
 
     @allowed("jobs:change")
@@ -91,6 +91,31 @@ class JobHandler(VGDHandler):
 async def _changed(schedule: Schedule, id: str) -> dict[str, Any]:
     """Return a job after a change, with what may be a slip."""
     return {**await schedule.describe(id), **await schedule.remarks(id)}
+
+
+class ApprovalBody(Body):
+    """An approval; ``digest`` is that of the review which it follows."""
+
+    digest: str = ""
+
+
+class ApprovalHandler(VGDHandler):
+    """``/jobs/{id}/approval``."""
+
+    @allowed("jobs:change", share="job")
+    async def get(self, id: str) -> None:
+        """Return what has changed since the job's code was approved."""
+        schedule = (await self.platform())[Schedule]
+        self.answer(await asyncio.to_thread(schedule.approvals.review, await schedule.get(id)))
+
+    @allowed("jobs:change", share="job")
+    async def post(self, id: str) -> None:
+        """Let the job run its files as they are now."""
+        schedule, digest = (await self.platform())[Schedule], self.body(ApprovalBody).digest
+        await asyncio.to_thread(
+            schedule.approvals.approve, await schedule.get(id), self.user, digest
+        )
+        self.answer(await schedule.describe(id))
 
 
 class PauseHandler(VGDHandler):
@@ -148,6 +173,7 @@ ROUTES = [
     ("/jobs/check", CheckHandler),
     ("/jobs/form", FormHandler),
     ("/jobs/{id}", JobHandler),
+    ("/jobs/{id}/approval", ApprovalHandler),
     ("/jobs/{id}/pause", PauseHandler),
     ("/jobs/{id}/resume", ResumeHandler),
 ]

@@ -53,6 +53,7 @@ class JobRunner(Protocol):
         kernel: str = "",
         traceparent: str = "",
         variables: Mapping[str, str] | None = None,
+        source: Path | None = None,
     ) -> Outcome:
         """Run once; cancelled, it is interrupted, and killed after a grace period.
 
@@ -69,6 +70,7 @@ class JobRunner(Protocol):
             kernel: Name of the kernel that runs a notebook; empty: the one that it names.
             traceparent: The trace that the run belongs to; it gets it as ``TRACEPARENT``.
             variables: Further environment variables of the run; see `model.run_variables`.
+            source: A file of the same name that is run in place of the target, in its folder.
 
         Raises:
             VgdError: It cannot run, or failed; the text says where and why.

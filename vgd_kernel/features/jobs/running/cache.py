@@ -100,7 +100,7 @@ def key_of(
     )
     if due_time and reads_due_time(notebook):
         whole.update(due_time.encode())
-    if changes := _canvas_changes(notebook, data):
+    if changes := canvas_changes(notebook, data):
         whole.update(json.dumps(changes, sort_keys=True).encode())
     if code := local_code(notebook, _sources(notebook, data)):
         whole.update(json.dumps(code, sort_keys=True).encode())
@@ -142,11 +142,11 @@ def _all_code(notebook: Path) -> str:
 
 def _sources(notebook: Path, data: Mapping[str, Any]) -> list[str]:
     """Return the cells of a notebook, and its canvas changes, which may hold code too."""
-    changes = json.dumps(_canvas_changes(notebook, data), indent=0, ensure_ascii=False)
+    changes = json.dumps(canvas_changes(notebook, data), indent=0, ensure_ascii=False)
     return [*code_of(data), changes]
 
 
-def _canvas_changes(notebook: Path, data: Mapping[str, Any]) -> list[Any]:
+def canvas_changes(notebook: Path, data: Mapping[str, Any]) -> list[Any]:
     """Return all that may say what was drawn on a notebook's canvases."""
     outputs = [output for cell in data["cells"] for output in cell.get("outputs", ())]
     flows = [output.get("data", {}).get(_FLOW_MIME, {}) for output in outputs]
@@ -204,4 +204,12 @@ def _source_of(file: Path) -> str:
         return ""  # if the notebook does use it, its run says so
 
 
-__all__ = ("Cache", "Found", "dates_files", "key_of", "reads_due_time")
+__all__ = (
+    "Cache",
+    "Found",
+    "canvas_changes",
+    "dates_files",
+    "key_of",
+    "local_code",
+    "reads_due_time",
+)

@@ -52,7 +52,7 @@ def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
     from nbclient.exceptions import DeadKernelError
     from papermill.exceptions import PapermillExecutionError
 
-    notebook, kernel = Path(task["target"]), task.get("kernel", "")
+    notebook, kernel = Path(task.get("source", task["target"])), task.get("kernel", "")
     at = _Cells(reports)
     try:
         executed = _execute_on_free_ports(notebook, task, at)

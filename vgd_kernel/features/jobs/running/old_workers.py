@@ -40,6 +40,8 @@ def refuse_unsupported(order: Order) -> None:
             problem = "does not pass the due time on to notebook nodes"
         if order.text != target.read_bytes() and text_for_worker(target) == order.text:
             problem = "runs built-in node types in place of a package's types of the same name"
+    if order.runs_text:
+        problem = "would run the changed file instead of the approved revision"
     if _is_for_another_day(order) and dates_files(target):
         problem = "puts today's date in file names instead of the due date"
     if problem:

@@ -34,16 +34,16 @@ def deliver_here(order: Order) -> Delivery:
 
 def deliver(order: Order, runner: JobRunner) -> Delivery:
     """Carry an order out in the thread of a Dask task."""
-    if read_record(Path(order.folder)).get("run") == order.run:
-        if missing := missing_package(Path(order.target), order.text):
-            return Delivery(error=missing)
-        here = _run(order, runner, Path(order.target), Path(order.folder), order.resume)
-        results, error = asyncio.run(here)
-        return Delivery(results, error)
     with tempfile.TemporaryDirectory(prefix="vgd-run-") as place:
-        target, folder = Path(place) / Path(order.target).name, Path(place) / "run"
-        target.write_bytes(order.text)
-        results, error = asyncio.run(_run(order, runner, target, folder, None))
+        copy, folder = Path(place) / Path(order.target).name, Path(place) / "run"
+        copy.write_bytes(order.text)
+        if read_record(Path(order.folder)).get("run") == order.run:
+            if missing := missing_package(Path(order.target), order.text):
+                return Delivery(error=missing)
+            source = copy if getattr(order, "runs_text", False) else None
+            here = _run(order, runner, Path(order.target), Path(order.folder), order.resume, source)
+            return Delivery(*asyncio.run(here))
+        results, error = asyncio.run(_run(order, runner, copy, folder, None, None))
         left = {
             path.relative_to(folder).as_posix(): path.read_bytes()
             for path in folder.rglob("*")
@@ -53,7 +53,12 @@ def deliver(order: Order, runner: JobRunner) -> Delivery:
 
 
 async def _run(
-    order: Order, runner: JobRunner, target: Path, folder: Path, resume: str | None
+    order: Order,
+    runner: JobRunner,
+    target: Path,
+    folder: Path,
+    resume: str | None,
+    source: Path | None,
 ) -> tuple[dict[str, Any], str]:
     from distributed import get_worker
 
@@ -73,6 +78,7 @@ async def _run(
             resume=resume,
             kernel=order.kernel,
             traceparent=order.traceparent,
+            source=source,
         )
     )
     while not running.done():

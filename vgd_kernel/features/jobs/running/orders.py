@@ -30,6 +30,7 @@ class Order:
         kernel: Name of the kernel that runs a notebook; empty: the one that it names.
         environment: Variables of the run that a worker cannot know: the server, the due time.
         traceparent: The trace that it belongs to, if any.
+        runs_text: Run ``text`` even where the target can be seen. Older servers leave it out.
     """
 
     run: str
@@ -41,6 +42,7 @@ class Order:
     kernel: str = ""
     environment: dict[str, str] = field(default_factory=dict, repr=False)
     traceparent: str = ""
+    runs_text: bool = False
 
 
 @pickled_as(_ADDRESS)

@@ -90,10 +90,11 @@ class Runner:
         kernel: str = "",
         traceparent: str = "",
         variables: Mapping[str, str] | None = None,
+        source: Path | None = None,
     ) -> Outcome:
         """See `JobRunner.run`."""
         prepared = await asyncio.to_thread(
-            _prepare, target, parameters, run, folder, resume, kernel
+            _prepare, target, parameters, run, folder, resume, kernel, source
         )
         prepared.environment.update(variables or {})
         if traceparent:
@@ -174,6 +175,7 @@ def _prepare(
     folder: Path,
     resume: str | None,
     kernel: str,
+    source: Path | None,
 ) -> _Prepared:
     """Check all that can be checked before a process is started.
 
@@ -182,21 +184,22 @@ def _prepare(
         ParameterError: It does not take these values.
     """
     target, folder = target.absolute(), folder.absolute()
-    values = typed_values(target, parameters)
+    source = source or target
+    values = typed_values(source, parameters)
     output, environment = None, dict[str, str]()
     if kind_of(target) == "notebook":
-        kernel_of(target, kernel)
+        kernel_of(source, kernel)
         output = folder / target.name
-        environment[NOTEBOOK_VARIABLE] = str(target)
+        environment[NOTEBOOK_VARIABLE] = str(source)
     else:
-        refuse_empty(read_flow(target), target.name)
+        refuse_empty(read_flow(source), target.name)
     started = time.time()
     since = _begun_first(folder, resume) if resume else None
     if since is not None:
         environment[RESUMED_SINCE] = str(since)
     folder.mkdir(parents=True, exist_ok=True)
     task = {"target": str(target), "folder": str(folder), "parameters": values,
-            "output": str(output or ""), "kernel": kernel}  # fmt: skip
+            "output": str(output or ""), "kernel": kernel, "source": str(source)}  # fmt: skip
     record = {"run": run, "target": str(target), "parameters": values, "started": started,
               "since": since or started}  # fmt: skip
     write_record(folder, record)
@@ -206,10 +209,11 @@ def _prepare(
 def _order(prepared: _Prepared, resume: str | None, variables: Mapping[str, str]) -> Order:
     """Return what a worker needs to do the same."""
     target, record = Path(prepared.task["target"]), prepared.record
+    source = Path(prepared.task["source"])
     return Order(
-        record["run"], str(target), text_for_worker(target), str(prepared.folder),
+        record["run"], str(target), text_for_worker(source), str(prepared.folder),
         record["parameters"], resume, prepared.task["kernel"], dict(variables),
-        traceparent=prepared.environment.get(TRACE_VARIABLE, ""),
+        traceparent=prepared.environment.get(TRACE_VARIABLE, ""), runs_text=source != target,
     )  # fmt: skip
 
 

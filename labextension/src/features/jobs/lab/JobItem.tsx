@@ -9,6 +9,7 @@ import { Pages } from '../../../lab/sidebar/Pages.js';
 import { Removing } from '../../../lab/sidebar/Removing.js';
 import { Refused } from '../../../lab/sidebar/Refused.js';
 import { useChange, type Change } from '../../../lab/sidebar/useChange.js';
+import { Approval } from './Approval.js';
 import { Backfill } from './Backfill.js';
 import { Bar } from './Bar.js';
 import { Comparison } from './Comparison.js';
@@ -26,7 +27,7 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
   const sharePage = useSharePage(store, 'job', job.id, permissions);
   // a job that starts after another one tells its id
   const said = jobs.reduce((text, other) => text.replace(other.id, other.name), when);
-  const about = [said, paused ? 'paused' : '', owner];
+  const about = [said, paused ? 'paused' : '', job.unapproved ? 'unapproved changes' : '', owner];
   const backfillPage = ['backfill', 'Backfill', () => <Backfill job={job} />] as const;
   return (
     <Item
@@ -45,6 +46,7 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
         {target}
       </p>
       {last_run ? <ReportLink job={job.id} /> : null}
+      {job.unapproved ? <Approval job={job} files={job.unapproved} change={change} /> : null}
       <Actions job={job} change={change} />
       <Refused refused={change.refused} />
       <Pages
