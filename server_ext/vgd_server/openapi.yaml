@@ -2534,8 +2534,8 @@ components:
       additionalProperties: false
       properties:
         state:
-          enum: [starting, running, degraded, waiting, stopped, failed]
-          description: The state; but a running flow is degraded while a node was left out or a source does not work, and starting until every source has connected or failed.
+          enum: [starting, running, busy, degraded, waiting, stopped, failed]
+          description: The state; but a running flow is degraded while a node was left out or a source does not work, starting until every source has connected or failed, and busy while a long call blocks one of its workers.
         reason: {type: string}
         faults:
           type: array
@@ -2711,7 +2711,7 @@ components:
         nodes: {type: integer}
         flow: {$ref: "#/components/schemas/Flow"}
     Remedy:
-      enum: [restart_node, restart_copy, move_copy, scale, raise_limit, pause_source, open_circuit, set_aside, roll_back, add_worker, restart_worker]
+      enum: [restart_node, restart_copy, move_copy, scale, raise_limit, pause_source, open_circuit, set_aside, roll_back, add_worker, restart_worker, reset_node]
     HealingAction:
       type: object
       required: [id, remedy, target, sentence, state, outcome, time, due, by, can_apply, can_undo]
@@ -2722,7 +2722,8 @@ components:
         target: {type: string}
         sentence: {type: string, description: What was done or would be and why.}
         state: {enum: [proposed, rehearsed, planned, cancelled, running, done, failed, undone]}
-        outcome: {enum: ["", helped, no_help, unknown]}
+        losses: {type: array, items: {type: string}, description: The data that it destroys. An action with any is never automatic.}
+        outcome: {enum: ["", helped, no_help, unknown], description: "`helped` needs evidence that the cause did not go away by itself."}
         time: {type: number}
         due: {type: [number, "null"], description: When a planned one is carried out.}
         by: {type: string, description: A user or `healing`.}
@@ -2959,6 +2960,7 @@ components:
         memory_bytes: {type: integer}
         latency_s: {type: number, description: Time from a question to its answer.}
         packages: {type: object, additionalProperties: {type: string}, description: "Versions of its npm packages of community nodes, by name."}
+        busy: {type: string, description: "Why it does not answer although its process runs; empty when it answers."}
         draining: {type: boolean, description: What runs there moves elsewhere.}
         deployments: {type: array, items: {type: string}, description: "Copies that run there: NAME, NAME/PARTITION, NAME#REPLICA."}
     JobFields:
@@ -3131,6 +3133,7 @@ components:
         results: {type: object}
         warnings: *warnings
         error: {type: string}
+        undelivered: {type: object, additionalProperties: {type: string}, description: "Why a notification has not reached everybody, by its `to`; absent when there is no such problem."}
         progress:
           type: [object, "null"]
           required: [done, of, text]

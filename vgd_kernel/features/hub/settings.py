@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import Literal
 from urllib.parse import urlsplit
 
@@ -20,7 +21,7 @@ class HubSettings(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     hub_address: str = "http://127.0.0.1:8000"
-    """Where the hub listens for people's browsers."""
+    """Where the hub listens for people's browsers; a path, such as `/jupyter`, is its base URL."""
     hub_api_port: int = Field(default=8081, ge=1, le=65535)
     """Port of the hub's own API, on the loopback interface."""
     hub_proxy_port: int = Field(default=8001, ge=1, le=65535)
@@ -39,21 +40,39 @@ class HubSettings(BaseModel):
     hub_roles: dict[str, tuple[str, ...]] = Field(default_factory=dict)
     """Our roles and permissions by the name of the hub's role that gives them; JSON in a variable.
     The hub's configuration sets it. Without it a lost role is noticed when the person next asks."""
+    hub_mail_recipients: str = "*"
+    """Addresses to which spaces may send email, with commas: `*@plant.example, ops@example.org`."""
+    hub_mails_per_hour: int = Field(default=1000, ge=1)
+    """Emails that one space may send in an hour; each recipient counts."""
+    hub_relay_url: str = Field(default="", pattern=r"^(https?://[^/@]+/?)?$")
+    """Where spaces reach the service, if not where it listens; the Helm chart sets it."""
     space_variables: dict[str, dict[str, str]] = Field(default_factory=dict)
     """Variables for the processes of spaces, by the name of a space or `*` for all. They go before
-    a space's own `vgd.toml`; `{space}` in a value is the name of the space."""
+    a space's own `vgd.toml`; `{space}` in a value is the name of the space. The mail server,
+    the job broker and the login for Vault stay in the service, which uses them for the space."""
 
     @field_validator("hub_roles", "space_variables", mode="before")
     @classmethod
     def _from_json(cls, value: object) -> object:
         return json.loads(value) if isinstance(value, str) else value
 
+    @field_validator("hub_mail_recipients", mode="before")
+    @classmethod
+    def _join(cls, value: object) -> object:
+        return ", ".join(map(str, value)) if isinstance(value, list) else value
+
     @field_validator("hub_address")
     @classmethod
     def _check_address(cls, value: str) -> str:
         url = urlsplit(value)
-        if url.scheme not in ("http", "https") or not url.port or url.path.strip("/"):
-            raise ValueError("an address with a port and no path, such as http://127.0.0.1:8000")
+        is_plain = re.fullmatch(r"(/[\w~-][\w.~-]*)*/?", url.path) and not (
+            url.query or url.fragment
+        )
+        if url.scheme not in ("http", "https") or not url.port or not is_plain:
+            raise ValueError(
+                "an address with a port, and optionally a path, such as http://127.0.0.1:8000 or "
+                "http://127.0.0.1:8000/jupyter"
+            )
         return value.rstrip("/")
 
     def variables_of(self, space: str) -> dict[str, str]:
