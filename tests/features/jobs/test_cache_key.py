@@ -30,7 +30,9 @@ def test_a_notebook_that_dates_its_files_runs_for_each_due_time(tmp_path, source
 
 def test_an_old_worker_is_refused_a_dated_file_of_another_day(tmp_path):
     target = write_notebook(tmp_path / "n.ipynb", DATED)
-    order = SimpleNamespace(target=target, environment={"VGD_DUE_TIME": "2020-03-28T06:00+01:00"})
+    order = SimpleNamespace(
+        runs_text=False, target=target, environment={"VGD_DUE_TIME": "2020-03-28T06:00+01:00"}
+    )
     with pytest.raises(TargetError, match="today's date in file names"):
         refuse_unsupported(order)
 

@@ -17,7 +17,16 @@ export interface Job extends Rest.Job {
 export type Coming = Rest.Responses['listComingRuns']['coming'][number];
 
 /** Fields of a job that the server sets. */
-const GIVEN = new Set(['id', 'owner', 'created', 'when', 'problem', 'unapproved', 'next_run', 'last_run']);
+const GIVEN = new Set([
+  'id',
+  'owner',
+  'created',
+  'when',
+  'problem',
+  'unapproved',
+  'next_run',
+  'last_run'
+]);
 
 export function parseJobs(data: unknown): Job[] {
   return (data as Rest.Responses['listJobs']).jobs.map(job => ({
