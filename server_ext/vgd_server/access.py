@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import time
 from collections.abc import Callable
 from functools import wraps
 from typing import Any, TypeVar, cast
@@ -12,7 +13,13 @@ from jupyter_server.utils import ensure_async
 from tornado import web
 
 from vgd_kernel.model.rights import PERMISSIONS
-from vgd_server.forwarding import ElsewhereError, Forwarder, enter_named_space, who_asks
+from vgd_server.forwarding import (
+    ELECTION_WAIT_S,
+    ElsewhereError,
+    Forwarder,
+    enter_named_space,
+    who_asks,
+)
 from vgd_server.people import person_of
 from vgd_server.watching import watched
 
@@ -70,16 +77,22 @@ def _guarded(permission: str, share: str, authenticated: Any) -> Callable[[Metho
             person = person_of(self)
             if permission not in person.permissions:
                 raise web.HTTPError(403, refusal(permission, is_guest=person.is_guest))
-            try:
-                if authenticated is web.authenticated:  # a WebSocket does so itself
-                    enter_named_space(self)
-                answer = method(self, *args, **kwargs)
-                return await answer if inspect.isawaitable(answer) else answer
-            except ElsewhereError as elsewhere:
-                place = elsewhere.place
-                self.is_forwarded = True  # the other one writes the audit log
-                forwarder: Forwarder = self.settings["vgd_forwarder"]
-                return await forwarder.forward(self, place, who_asks(self, place))
+            self.election_deadline_s = until_s = time.monotonic() + ELECTION_WAIT_S
+            while True:
+                try:
+                    if authenticated is web.authenticated:  # a WebSocket does so itself
+                        enter_named_space(self)
+                    answer = method(self, *args, **kwargs)
+                    return await answer if inspect.isawaitable(answer) else answer
+                except ElsewhereError as elsewhere:
+                    place = elsewhere.place
+                    self.is_forwarded = True  # the other one writes the audit log
+                    forwarder: Forwarder = self.settings["vgd_forwarder"]
+                    if not elsewhere.is_leader:
+                        return await forwarder.forward(self, place, who_asks(self, place))
+                    if await forwarder.forward_to_leader(self, place, until_s):
+                        return None
+                    self.is_forwarded = False  # this server may be the next leader
 
         guarded = authenticated(authorized(PERMISSIONS[permission].action, RESOURCE)(checked))
         guarded.permission, guarded.share = permission, share

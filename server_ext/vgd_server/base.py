@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
+import os
 from http.client import responses
+from pathlib import Path
 from typing import Any, Protocol, TypeVar, runtime_checkable
+from urllib.parse import unquote_to_bytes
 
 from jupyter_server.base.handlers import APIHandler
 from pydantic import BaseModel, ConfigDict, ValidationError
@@ -24,6 +28,7 @@ from vgd_kernel.model.rights import PERMISSIONS
 from vgd_kernel.model.times import parse_duration
 from vgd_kernel.model.well_formed import well_formed
 from vgd_server.auditing import note
+from vgd_server.forwarding import ROOT_HEADER
 from vgd_server.people import has_token, person_of
 
 MAX_WAIT_S = 30.0
@@ -69,17 +74,36 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
 
     auth_resource = "vgd"
     is_forwarded = False
+    election_deadline_s = 0.0
 
     async def platform(self) -> Platform:
         """Return the running platform of this server."""
         await self.settings["vgd_moves"].settled()
-        platform: Platform = await self.settings["vgd_platform"].get()
+        keeper = self.settings["vgd_platform"]
+        if self._changing_permission:
+            await keeper.await_leader(self.election_deadline_s)
+        platform: Platform = await keeper.get()
         person = person_of(self)
         # a space asks itself under its account's name, which may be that of a person without rights
         is_person = person.space or not has_token(self.identity_provider, self)
         if is_person and not person.is_partial:
             platform.standing.note(person.username, person.permissions)
         return platform
+
+    @property
+    def _changing_permission(self) -> str:
+        """The permission that the request needs, unless it only reads."""
+        method = getattr(self, str(self.request.method).lower(), None)
+        permission = getattr(method, "permission", "")
+        return permission if permission and PERMISSIONS[permission].action != "read" else ""
+
+    def own_path(self, path: str, root: Path) -> str:
+        """Translate a path in the folder of a follower that forwards this request to ``root``."""
+        theirs = self.request.headers.get(ROOT_HEADER)
+        if theirs and has_token(self.identity_provider, self):
+            with contextlib.suppress(ValueError):  # it is relative, or outside that folder
+                return str(root / Path(path).relative_to(os.fsdecode(unquote_to_bytes(theirs))))
+        return path
 
     @property
     def user(self) -> str:
@@ -162,9 +186,7 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
     def on_finish(self) -> None:
         """Note who changed what in the audit log, or tried to."""
         super().on_finish()
-        method = getattr(self, str(self.request.method).lower(), None)
-        permission = getattr(method, "permission", None)
-        if permission and PERMISSIONS[permission].action != "read" and not self.is_forwarded:
+        if (permission := self._changing_permission) and not self.is_forwarded:
             note(self, permission, f"{self.request.method} {self.request.path}", self.get_status())
 
     def log_exception(self, kind: Any, error: Any, trace: Any) -> None:

@@ -6,8 +6,12 @@ A handler asks for the platform before it changes anything. When that is elsewhe
 
 from __future__ import annotations
 
+import asyncio
 import json
+import os
+import time
 from collections.abc import Awaitable, Callable, Mapping
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import parse_qsl, quote, urlencode
 
@@ -34,6 +38,14 @@ PASSED = ("Content-Type", "Content-Disposition", "Location")
 IN_SPACE = "in_space"
 """Name in a query by which a user's server in a hub is asked for another space than their own."""
 
+ROOT_HEADER = "X-VGD-Root"
+"""By this header a follower tells the leader where its own folder is; percent-encoded."""
+
+ELECTION_WAIT_S = 20.0
+"""How long a request waits for a new leader; clients give up after 30 s."""
+
+ELECTION_POLL_S = 0.2
+
 MOST_NOTED = 100
 """Characters of an action that the audit log keeps."""
 
@@ -43,12 +55,14 @@ class ElsewhereError(Exception):
 
     Attributes:
         place: Where. Without a token, the one that the user of a JupyterHub has is sent.
+        is_leader: It leads several servers, so it may be replaced, and has a folder of its own.
     """
 
-    def __init__(self, place: ServerPlace) -> None:
+    def __init__(self, place: ServerPlace, *, is_leader: bool = False) -> None:
         """Keep the place."""
         super().__init__(place.url)
         self.place = place
+        self.is_leader = is_leader
 
 
 class Forwarder:
@@ -106,6 +120,44 @@ class Forwarder:
             if name in answer.headers:
                 handler.set_header(name, answer.headers[name])
         await handler.finish(body or None)
+
+    async def forward_to_leader(self, handler: Any, place: ServerPlace, until_s: float) -> bool:
+        """Let the leader answer a request; return False if it is to be tried again.
+
+        A change is sent only to a leader that has just answered, and never twice.
+
+        Args:
+            handler: The request.
+            place: The tunnel to the leader; it closes when another server is elected.
+            until_s: Monotonic time at which the request stops waiting for a leader.
+
+        Raises:
+            PeerError: No leader answers in time, or it was lost while it made a change.
+        """
+        root = Path(handler.settings["server_root_dir"])
+        real_root = await asyncio.to_thread(lambda: root.expanduser().resolve())
+        headers = {**who_asks(handler, place), ROOT_HEADER: quote(os.fsencode(real_root))}
+        is_sent = False
+        try:
+            if handler.request.method != "GET":
+                async with asyncio.timeout(max(until_s - time.monotonic(), 1.0)):
+                    await self.read(place, URL(f"{place.url}{API}me", encoded=True))
+                is_sent = True
+            await self.forward(handler, place, headers)
+        except (PeerError, TimeoutError):
+            if is_sent:
+                raise PeerError(
+                    "The leading server stopped answering while it handled this request, so the "
+                    "change may or may not have been saved. Check it, and try again."
+                ) from None
+            if time.monotonic() >= until_s:
+                raise PeerError(
+                    "The leading server does not answer, and no other has taken over within "
+                    f"{ELECTION_WAIT_S:g} s. Nothing was changed. `vgd servers` shows why."
+                ) from None
+            await asyncio.sleep(ELECTION_POLL_S)
+            return False
+        return True
 
     async def read(self, place: ServerPlace, url: URL) -> Any:
         """Return the JSON that another server has at an address; None when it refuses.
@@ -289,6 +341,6 @@ def _silent(place: ServerPlace, error: BaseException) -> PeerError:
 
 
 __all__ = (
-    "API", "ElsewhereError", "Forwarder", "changing_action", "enter_named_space", "relay",
-    "send_on", "target", "who_asks",
+    "API", "ELECTION_POLL_S", "ELECTION_WAIT_S", "ROOT_HEADER", "ElsewhereError", "Forwarder",
+    "changing_action", "enter_named_space", "relay", "send_on", "target", "who_asks",
 )  # fmt: skip

@@ -79,6 +79,12 @@ class PlatformKeeper:
         assert self._platform is not None
         return self._platform
 
+    async def await_leader(self, until_s: float) -> None:
+        """While several servers elect a leader, wait for it, at most until a monotonic time."""
+        await self._open()
+        if self._group is not None:
+            await self._group.await_leader(until_s)
+
     async def _open(self) -> None:
         if service := self._settings().rights.hub_service:
             user = quote(self._environment.get("JUPYTERHUB_USER", ""), safe="")

@@ -2,6 +2,7 @@
 
 While another one leads, requests go to it through a tunnel. While nobody does, a platform that is
 never started answers reads from this server's copy, and refuses writes with the reason.
+A write first waits for the end of an election.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ import asyncio
 import contextlib
 import json
 import logging
+import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -17,6 +19,7 @@ from urllib.parse import urlsplit
 
 from vgd_kernel.app import Platform
 from vgd_kernel.feature import parts
+from vgd_kernel.features.deployments.lease import boot_clock
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.servers.campaign import Leader
 from vgd_kernel.features.servers.gate import Tunnel
@@ -33,7 +36,7 @@ from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.security.identity import KEY
 from vgd_kernel.settings import Settings, identity_folder, secrets_folder, security_folder
 from vgd_kernel.system.files import write_private
-from vgd_server.forwarding import ElsewhereError
+from vgd_server.forwarding import ELECTION_POLL_S, ELECTION_WAIT_S, ElsewhereError
 
 logger = logging.getLogger(__name__)
 
@@ -112,12 +115,21 @@ class GroupKeeper:
                     if self.platform is not None and self.is_leading:
                         return self.platform
                     if self._way is not None and self._way[0] == self.member.campaign.leader:
-                        raise ElsewhereError(self._way[2])
+                        raise ElsewhereError(self._way[2], is_leader=True)
                     if self._standby is not None or not self.member.has_majority:
                         break
                     await self._settled.wait()
         async with self._lock:
             return self.platform or self._standby or await self._open_standby()
+
+    async def await_leader(self, until_s: float) -> None:
+        """Wait until a server leads, unless the majority has been gone for a while."""
+        campaign = self.member.campaign
+        while time.monotonic() < until_s and boot_clock() - campaign.answered_s < ELECTION_WAIT_S:
+            leads = self._term is not None and self.is_leading and self._term.is_held
+            if leads or (self._way is not None and self._way[0] == campaign.leader):
+                return
+            await asyncio.sleep(ELECTION_POLL_S)
 
     async def until_leading(self, limit_s: float) -> Term:
         """Wait for a term of this server; TimeoutError when none comes."""

@@ -240,3 +240,15 @@ async def test_a_workflow_of_notebooks_goes_on_where_it_failed(tmp_path: Path) -
     assert outcome.files == [tmp_path / "kept" / "r2" / "fit" / "fit.ipynb"], "load ran before"
     # looked at now and then: a quick cell is not seen, the start of a kernel is
     assert any(each.text.startswith("notebook: ") for each in told)
+
+
+async def test_a_retry_without_its_folder_starts_over_and_a_resume_is_refused(
+    tmp_path: Path,
+) -> None:
+    """The first try took place on another server."""
+    flow = [{"id": "t", "type": "tab"}, {"id": "go", "type": "inject", "z": "t", "wires": [[]]}]
+    path = tmp_path / "book.flow.json"
+    path.write_text(json.dumps(flow))
+    with pytest.raises(TargetError, match="took place on another server"):
+        await run(path, id="r2", resume="r1")
+    assert (await run(path, id="r1", resume="r1")).results == {}

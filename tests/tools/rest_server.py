@@ -111,6 +111,9 @@ class Keeper:
             )
         return self.platform
 
+    async def await_leader(self, until_s):
+        pass
+
     def has_work(self):
         return self.platform is not None and self.platform.has_work()
 

@@ -85,6 +85,9 @@ class DeploymentHandler(VGDHandler):
         refuse(await asyncio.to_thread(check_flow, document, installed()), strict=body.strict)
         platform = await self.platform()
         await guard_stage(self, platform, name)
+        source, folder = (
+            path and self.own_path(path, platform.root) for path in (body.source, body.folder)
+        )
         deployed = await platform[Deployments].put(
             name,
             body.flow,
@@ -94,7 +97,7 @@ class DeploymentHandler(VGDHandler):
             strict=body.strict,
             kind=body.kind,
             rollout=body.rollout,
-            origin=await platform[Deployments].origin_of(body.source, body.folder),
+            origin=await platform[Deployments].origin_of(source, folder),
         )
         self.answer(deployed, 201 if deployed["revision"] == 1 else 200)
 

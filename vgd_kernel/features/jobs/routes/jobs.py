@@ -36,7 +36,7 @@ class JobsHandler(VGDHandler):
     @allowed("jobs:change")
     async def post(self) -> None:
         """Add a job."""
-        fields = self.body(JobFields).model_extra or {}
+        fields = await _fields(self)
         schedule = (await self.platform())[Schedule]
         job = await schedule.create(fields, owner=self.user)
         self.answer(await _changed(schedule, job.id), 201)
@@ -49,7 +49,8 @@ class FormHandler(VGDHandler):
     async def get(self) -> None:
         """Return what a job of a file can be given."""
         target = self.get_query_argument("target", "")
-        self.answer(await (await self.platform())[Schedule].form(target))
+        platform = await self.platform()
+        self.answer(await platform[Schedule].form(self.own_path(target, platform.root)))
 
 
 class CheckHandler(VGDHandler):
@@ -58,7 +59,7 @@ class CheckHandler(VGDHandler):
     @allowed("jobs:read", share="form")
     async def post(self) -> None:
         """Tell what is wrong with a job that is being written, and when it would run."""
-        fields = self.body(JobFields).model_extra or {}
+        fields = await _fields(self)
         told = await (await self.platform())[Schedule].preview(fields)
         problems = [{"field": field, "text": text} for field, text in told.problems]
         self.answer({**asdict(told), "problems": problems, "defaults": defaults()})
@@ -75,7 +76,7 @@ class JobHandler(VGDHandler):
     @allowed("jobs:change", share="job")
     async def patch(self, id: str) -> None:
         """Change fields of a job; absent ones stay."""
-        fields = self.body(JobFields).model_extra or {}
+        fields = await _fields(self)
         schedule = (await self.platform())[Schedule]
         await schedule.change(id, fields)
         self.answer(await _changed(schedule, id))
@@ -86,6 +87,14 @@ class JobHandler(VGDHandler):
         await (await self.platform())[Schedule].remove(id)
         self.set_status(204)
         self.finish()
+
+
+async def _fields(handler: VGDHandler) -> dict[str, Any]:
+    """Return the fields of a job in a request, with a target that is a path of this server."""
+    fields = handler.body(JobFields).model_extra or {}
+    if isinstance(target := fields.get("target"), str):
+        return {**fields, "target": handler.own_path(target, (await handler.platform()).root)}
+    return fields
 
 
 async def _changed(schedule: Schedule, id: str) -> dict[str, Any]:

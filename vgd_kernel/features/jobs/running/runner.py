@@ -192,6 +192,11 @@ def _prepare(
         refuse_empty(read_flow(target), target.name)
     started = time.time()
     since = _begun_first(folder, resume) if resume else None
+    if resume and since is None and resume != run:  # a retry on another server starts over
+        raise TargetError(
+            f"the run {resume!r} cannot be resumed: its folder is not in {folder.parent}. It was "
+            "deleted, or the run took place on another server. Run it from the beginning."
+        )
     if since is not None:
         environment[RESUMED_SINCE] = str(since)
     folder.mkdir(parents=True, exist_ok=True)
@@ -213,16 +218,10 @@ def _order(prepared: _Prepared, resume: str | None, variables: Mapping[str, str]
     )  # fmt: skip
 
 
-def _begun_first(folder: Path, resumed: str) -> float:
-    """Return when the run that is resumed was begun, or the first one that it resumed itself."""
-    for other in folder.parent.iterdir():
-        record = read_record(other)
-        if record.get("run") == resumed:
-            return float(record["since"])
-    raise TargetError(
-        f"the run {resumed!r} cannot be resumed: its folder is gone from {folder.parent}; expected "
-        "one that was kept. Run it from the beginning."
-    )
+def _begun_first(folder: Path, resumed: str) -> float | None:
+    """Return when a run began, or the first one that it resumed; None if its folder is gone."""
+    records = map(read_record, folder.parent.glob("*"))
+    return next((float(each["since"]) for each in records if each.get("run") == resumed), None)
 
 
 # A flow in which nothing can run is not a successful job.
