@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from vgd_kernel.cli.main import main
-from vgd_kernel.features.backup import sealing
+from vgd_kernel.features.backup import restoring, sealing
 from vgd_kernel.features.backup.cli.archives import places_of
 from vgd_kernel.features.backup.contents import is_root, of_folder
 from vgd_kernel.features.backup.manifest import MANIFEST, BackupError
@@ -24,12 +24,14 @@ from vgd_kernel.features.backup.reading import open_archive
 from vgd_kernel.features.backup.restoring import restore
 from vgd_kernel.features.backup.targets import targets_of
 from vgd_kernel.features.backup.writing import write_backup
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.hub.space_lists import KNOWN, write_names
 from vgd_kernel.features.hub.spaces.home import find_account
 from vgd_kernel.features.hub.spaces.hub_note import HubNote, read_note, write_note
 from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
+from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.states.moving import settle
@@ -394,3 +396,37 @@ def test_the_plan_of_a_hub_moves_with_it_and_can_be_ended(hub, vgd, monkeypatch)
 def test_the_manifest_comes_first_so_that_tar_shows_what_it_is(archive):
     with tarfile.open(archive) as tar:
         assert tar.next().name == MANIFEST
+
+
+def deploy(folder, name, *, now):
+    with serve(folder) as store:
+        table = store[DeploymentTable]
+        table.put(name, flow=[], placement=Placement(), environment={}, owner="", now=now)
+
+
+def test_a_restore_first_names_the_deployments_that_it_sets_back_or_removes(
+    work, vgd, machine, capsys, monkeypatch
+):
+    for name in ("changed", "same"):
+        deploy(work, name, now=1.0)
+    archive = vgd("backup", work, "--to", "safe")["archive"]
+    for name in ("changed", "new"):
+        deploy(work, name, now=2.0)
+
+    before = set(tree(work.parent))
+    changed, new, same = vgd("restore", archive, work, "--dry-run")["warnings"]
+    assert '"changed" is set back from revision 2 to the backup\'s 1' in changed
+    assert '"new" is removed' in new
+    assert '"same" keeps revision 1, and its saved state is set back' in same
+    assert set(tree(work.parent)) == before
+
+    printed = []
+    monkeypatch.setattr(restoring, "_put_in_place", lambda *_: printed.append(capsys.readouterr()))
+    assert main(["restore", archive, str(work), "--replace"]) == 0
+    assert new in printed[0].err
+    capsys.readouterr()
+
+    machine("second")
+    (note,) = vgd("restore", archive, "elsewhere", "--dry-run")["warnings"]
+    assert 'runs "changed" (revision 1), "same" (revision 1)' in note
+    assert set(tree(work.parent)) == before

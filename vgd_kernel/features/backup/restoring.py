@@ -9,12 +9,14 @@ from __future__ import annotations
 import contextlib
 import os
 import shutil
+from collections.abc import Callable
 from dataclasses import replace as with_fields
 from datetime import datetime
 from pathlib import Path
 
 from vgd_kernel.features.backup.manifest import BackupError, Summary
 from vgd_kernel.features.backup.reading import Archive
+from vgd_kernel.features.backup.setbacks import setbacks
 from vgd_kernel.features.backup.staging import Stage
 from vgd_kernel.features.backup.targets import Target, refuse_occupied
 from vgd_kernel.features.hub.spaces.home import Account
@@ -26,7 +28,13 @@ from vgd_kernel.services.states import origin
 
 
 def restore(
-    archive: Archive, targets: list[Target], *, replace: bool = False, owner: Account | None = None
+    archive: Archive,
+    targets: list[Target],
+    *,
+    replace: bool = False,
+    owner: Account | None = None,
+    announce: Callable[[str], None] = lambda text: None,
+    dry_run: bool = False,
 ) -> Summary:
     """Put the parts of an archive in their places.
 
@@ -35,16 +43,24 @@ def restore(
         targets: See `targets_of`.
         replace: What is in the way is set aside, into a folder beside its own.
         owner: The account of the space that it is restored as.
+        announce: Gets a sentence for each running deployment that is affected, before any change.
+        dry_run: Stop after that, and leave nothing behind; the targets may be in use.
 
     Raises:
         BackupError: The archive is damaged, a target is in use or not empty, or the disk refuses.
     """
     stage = Stage(targets, owner=owner, by_name=archive.manifest.kind == "hub")
     try:
-        refuse_occupied(targets, replace=replace)
+        if not dry_run:
+            refuse_occupied(targets, replace=replace)
         with stage.opened():
             _check_room(stage.roots, archive.manifest.size_bytes)
             stage.fill(archive)
+            for text in setbacks(targets, stage.path_of):
+                announce(text)
+            if dry_run:
+                stage.discard()
+                return archive.summary(())
             refuse_occupied(targets, replace=replace)  # a server may have started meanwhile
             with contextlib.ExitStack() as undo:
                 if archive.manifest.kind == "hub":  # useradd may leave a home open to all

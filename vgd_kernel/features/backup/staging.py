@@ -57,6 +57,7 @@ class Stage:
         self.made: list[Path] = []
         self.warnings: list[str] = []
         self._targets = targets
+        self._is_discarded = False
         self._owner, self._by_name = owner, by_name
         self._folders: dict[Path, tarfile.TarInfo] = {}
         self._links: dict[Path, tarfile.TarInfo] = {}
@@ -91,7 +92,12 @@ class Stage:
                 shutil.rmtree(self.path_of(root), ignore_errors=True)  # of one that was killed
                 self.path_of(root).mkdir()
             yield
-            self.made.clear()
+            if not self._is_discarded:
+                self.made.clear()
+
+    def discard(self) -> None:
+        """Have all that was made removed when the block of `opened` ends."""
+        self._is_discarded = True
 
     def fill(self, archive: Archive) -> None:
         """Unpack all of an archive, and correct the paths in it.

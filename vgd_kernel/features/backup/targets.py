@@ -126,7 +126,8 @@ def refuse_occupied(targets: list[Target], *, replace: bool) -> None:
             raise BackupError(
                 f"{what}{target.path} is not empty ({_some([each.name for each in occupants])}); "
                 "expected an empty or new folder. Restore to another one, or add --replace, which "
-                "sets aside what is there. Nothing was changed."
+                "sets aside what is there (--dry-run shows which deployments that sets back). "
+                "Nothing was changed."
             )
 
 

@@ -9,6 +9,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.backup.cli import archives
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.settings import Settings, whole_environment
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
     from vgd_kernel.features.backup.manifest import Manifest, Summary
     from vgd_kernel.features.backup.reading import Archive
     from vgd_kernel.features.backup.targets import Target
+    from vgd_kernel.features.hub.spaces.home import Account
 
 NAME = "restore"
 HELP = "restore a backup of a folder, a space or a hub, to any path; --check only verifies it"
@@ -29,6 +31,7 @@ Nothing is put in place until all of the archive has been read and found whole.
   vgd restore ARCHIVE /srv/hub --move /home=/data   a hub whose people have homes of their own
   vgd restore ARCHIVE /srv/hub --space ada          as one space of a hub
   vgd restore ARCHIVE --check                       read it all, write nothing
+  vgd restore ARCHIVE ~/work --dry-run              which deployments would be set back or removed
 """
 
 
@@ -41,6 +44,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "folder", nargs="?", type=Path, metavar="FOLDER", help="new or empty; with --space, the hub"
     )
     parser.add_argument("--check", action="store_true", help="verify the archive, write nothing")
+    parser.add_argument(
+        "--dry-run", action="store_true",
+        help="only list the running deployments that would be set back or removed",
+    )  # fmt: skip
     parser.add_argument("--space", default="", metavar="NAME", help="restore as a space of a hub")
     parser.add_argument(
         "--state", type=Path, metavar="DIR", help="put state and secrets there, for VGD_STATE_DIR"
@@ -66,6 +73,11 @@ def run(arguments: argparse.Namespace) -> int:
     if (arguments.folder is None) != arguments.check:
         raise FlowError("expected either the FOLDER to restore to, or --check. Give one of them.")
 
+    if arguments.check and arguments.dry_run:
+        raise FlowError(
+            "--dry-run compares the archive with a FOLDER. Give one instead of --check."
+        )
+
     def passphrase() -> str:
         file = arguments.passphrase_file
         return read_passphrase(file) if file else archives.typed_passphrase()
@@ -80,6 +92,8 @@ def run(arguments: argparse.Namespace) -> int:
     what = f"the {manifest.kind} {manifest.name} of {moment}"
     place = f"as the space {arguments.space}" if arguments.space else f"to {arguments.folder}"
     text = f"The archive is whole: {what}" if arguments.check else f"Restored {what} {place}"
+    if arguments.dry_run:
+        text = f"Nothing was changed. This would restore {what} {place}"
     archives.print_summary(summary, text, as_json=arguments.json)
     return 0
 
@@ -91,8 +105,28 @@ def _move(text: str) -> tuple[Path, Path]:
     return Path(before), Path(after).expanduser().resolve()
 
 
-def _restore(archive: Archive, arguments: argparse.Namespace) -> Summary:
+def _put_back(
+    archive: Archive,
+    targets: list[Target],
+    arguments: argparse.Namespace,
+    owner: Account | None = None,
+) -> Summary:
+    """Restore, and first print what that does to deployments; JSON has it among the warnings."""
     from vgd_kernel.features.backup.restoring import restore
+
+    notes: list[str] = []
+    summary = restore(
+        archive,
+        targets,
+        replace=arguments.replace,
+        owner=owner,
+        announce=notes.append if arguments.json else lambda text: say(f"vgd: {text}", error=True),
+        dry_run=arguments.dry_run,
+    )
+    return replace(summary, warnings=(*notes, *summary.warnings))
+
+
+def _restore(archive: Archive, arguments: argparse.Namespace) -> Summary:
     from vgd_kernel.features.backup.targets import targets_of
 
     folder, manifest = arguments.folder.resolve(), archive.manifest
@@ -105,7 +139,9 @@ def _restore(archive: Archive, arguments: argparse.Namespace) -> Summary:
             Path(p.path): places.account for p in manifest.parts if p.name == "account"
         } | moves
     targets = targets_of(manifest, places, moves=moves, same_paths=arguments.same_paths)
-    summary = restore(archive, targets, replace=arguments.replace)
+    summary = _put_back(archive, targets, arguments)
+    if arguments.dry_run:
+        return summary
     if manifest.kind == "hub":
         notes += _correct_hub(folder, moves | {Path(t.part.path): t.path for t in targets})
         notes += _misplaced_homes(targets)
@@ -168,7 +204,6 @@ def _correct_hub(folder: Path, moves: dict[Path, Path]) -> list[str]:
 
 def _as_space(archive: Archive, folder: Path, arguments: argparse.Namespace) -> Summary:
     from vgd_kernel.features.backup.contents import Places, places_in_home
-    from vgd_kernel.features.backup.restoring import restore
     from vgd_kernel.features.backup.targets import targets_of
     from vgd_kernel.features.hub.space_lists import KNOWN, RUNNING, read_names, write_names
     from vgd_kernel.features.hub.spaces import home_of
@@ -186,7 +221,9 @@ def _as_space(archive: Archive, folder: Path, arguments: argparse.Namespace) -> 
         places = Places(home.root, Path(home.state), Path(home.state))
     moves = dict(arguments.move)
     targets = targets_of(archive.manifest, places, moves=moves, same_paths=arguments.same_paths)
-    summary = restore(archive, targets, replace=arguments.replace, owner=home.account)
+    summary = _put_back(archive, targets, arguments, home.account)
+    if arguments.dry_run:
+        return summary
     for name in (KNOWN, RUNNING):  # its jobs go on with the hub, although nobody opens it
         write_names(hub.spaces / name, {*read_names(hub.spaces / name), arguments.space})
     return summary
