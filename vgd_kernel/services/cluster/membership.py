@@ -80,13 +80,17 @@ class Membership:
         distributed = await asyncio.to_thread(import_distributed)
         while True:
             security = self._security()
-            is_valid = self._identity is None or not self._identity.problem
+            is_valid = self._identity is None or not self._own_problem()
             if (not is_valid or await self._reachable()) and await self._welcome(security):
                 try:
                     await self._join(distributed, security)
                 except (OSError, ValueError, RuntimeError, TimeoutError) as error:
                     logger.warning("cannot join the scheduler %s: %s", self.scheduler, error)
             await asyncio.sleep(RETRY_S)
+
+    def _own_problem(self) -> str:
+        assert self._identity is not None
+        return self._identity.clock_problem or self._identity.problem
 
     async def _reachable(self) -> bool:
         if not self.scheduler:
@@ -113,7 +117,7 @@ class Membership:
         """Tell whether the scheduler and we believe each other; Dask would not say why not."""
         if self._identity is None:
             return True
-        reason = self._identity.problem or await self._refusal_of(security)
+        reason = self._own_problem() or await self._refusal_of(security)
         if reason not in ("", self._refusal):  # it is tried again and again
             logger.warning("the scheduler %s is not joined: %s", self.scheduler, reason)
         self._refusal = reason

@@ -38,6 +38,7 @@ from tornado.iostream import StreamClosedError
 from vgd_kernel.services.security.contexts import RoleContext, peer_of
 from vgd_kernel.services.security.identity import Identity
 from vgd_kernel.services.security.names import ROLES, Role
+from vgd_kernel.services.security.reasons import HandshakeLog
 
 logger = logging.getLogger(__name__)
 
@@ -184,9 +185,13 @@ class _RoleSecurity(Security):
         return {"ssl_context": self._identity.server_context(*ROLES), "require_encryption": True}
 
 
+_HANDSHAKE_LOG = HandshakeLog()
+
+
 def dask_security(identity: Identity) -> Any:
     """Return a `distributed.Security` for schedulers, workers and clients of this process."""
     registry.backends["tls"] = _RoleBackend()
+    logging.getLogger("tornado.general").addFilter(_HANDSHAKE_LOG)
     return _RoleSecurity(identity)
 
 

@@ -110,8 +110,24 @@ class Identity:
             when = f"{self.certificate.not_valid_after_utc:%Y-%m-%d %H:%M} UTC"
             if self.role == "worker" and self.doors:
                 mend = f"It is renewed as soon as a server answers at {' or '.join(self.doors)}."
-            return f"the certificate of the {self.peer} expired at {when}. {mend}"
+            return (
+                f"the certificate of the {self.peer} expired at {when}, or the clock of this "
+                f"machine is ahead. {mend}"
+            )
         return ""
+
+    @property
+    def clock_problem(self) -> str:
+        """Why this machine's clock must be wrong, so that TLS fails; empty without evidence."""
+        now, begin = at(self._clock()), self.certificate.not_valid_before_utc
+        if now >= max(begin, self.revoked.last_update_utc):
+            return ""
+        issued = max(begin + SKEW, self.revoked.last_update_utc + 2 * SKEW)  # both are dated back
+        return (
+            f"the clock of this machine is wrong: it is behind {issued:%Y-%m-%d %H:%M} UTC, when "
+            "its certificates were issued. Set the clock, for example by NTP; the connection "
+            "follows by itself."
+        )
 
     @property
     def due_s(self) -> float:

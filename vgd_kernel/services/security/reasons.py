@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import logging
 import ssl
+import time
 
 JOIN = (
     "Run `vgd ca token NAME` on the server's machine, and on the other one "
@@ -11,7 +13,7 @@ JOIN = (
 """The two commands that make a machine a member."""
 
 _THEIRS = {
-    "expired": "its certificate has expired",
+    "expired": "its certificate has expired, or the clock of this machine is ahead",
     "not yet valid": "its certificate is not valid yet: compare the clocks of both machines",
     "revoked": "its certificate was revoked",
     "issuer": "its certificate is from another authority",
@@ -20,7 +22,8 @@ _THEIRS = {
 """What OpenSSL's `verify_message` contains, when we refuse the other side."""
 
 _OURS = {
-    "ALERT_CERTIFICATE_EXPIRED": "it says that our certificate has expired",
+    "ALERT_CERTIFICATE_EXPIRED": "it says that our certificate has expired, by its own clock",
+    "ALERT_BAD_CERTIFICATE": "it refuses our certificate; its clock may be behind",
     "ALERT_CERTIFICATE_REVOKED": "it says that our certificate was revoked",
     "ALERT_UNKNOWN_CA": "it has another authority than we",
     "CERTIFICATE_REQUIRED": "it wants a certificate, and we have shown none",
@@ -50,4 +53,39 @@ def tls_reason(error: BaseException) -> str:
     return told[0] if told else f"TLS failed: {found}"
 
 
-__all__ = ("JOIN", "tls_reason")
+REPEAT_AFTER_S = 3600.0
+MOST_PEERS = 1000
+
+
+class HandshakeLog(logging.Filter):
+    """Replaces Tornado's raw line for each failed handshake of Dask, which retries twice a second.
+
+    A failure that a wrong clock explains is logged in words, once an hour for each peer. Other
+    errors pass unchanged.
+    """
+
+    def __init__(self) -> None:
+        """Begin with nothing logged."""
+        super().__init__()
+        self._logged_s: dict[tuple[str, str], float] = {}
+
+    def filter(self, record: logging.LogRecord) -> bool:
+        """Return whether a record is logged."""
+        if not str(record.msg).startswith("SSL Error on") or not isinstance(record.args, tuple):
+            return True
+        *_, peer, error = record.args
+        reason = tls_reason(error) if isinstance(error, ssl.SSLError) else ""
+        if "clock" not in reason:
+            return True
+        key = str(peer[0] if isinstance(peer, tuple) else "another machine"), reason
+        now_s = time.monotonic()
+        if now_s - self._logged_s.get(key, -REPEAT_AFTER_S) < REPEAT_AFTER_S:
+            return False
+        if len(self._logged_s) >= MOST_PEERS:
+            self._logged_s.clear()
+        self._logged_s[key] = now_s
+        record.msg, record.args = "no secure connection with %s: %s", key
+        return True
+
+
+__all__ = ("JOIN", "HandshakeLog", "tls_reason")

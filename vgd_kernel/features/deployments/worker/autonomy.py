@@ -63,7 +63,7 @@ class Autonomy:
         knocks = 0
         while not self.is_revoked:
             await asyncio.sleep(backoff_s(knocks, *KNOCK_S))
-            if not self.is_alone:
+            if not self.is_alone or self._identity.clock_problem:
                 knocks, self._refusal = 0, ""
                 continue
             knocks += 1
@@ -90,7 +90,7 @@ class Autonomy:
 
     def _facts(self, endpoint: Endpoint, home: Home) -> dict[str, Any]:
         identity = self._identity
-        expiry = identity.problem if identity else ""
+        expiry = identity.clock_problem or identity.problem if identity else ""
         problems = [*home.problems(), expiry, self._refusal, *self.table_problems()]
         return {
             "name": endpoint.card.name,
