@@ -95,6 +95,7 @@ def lock(path: Path) -> sqlite3.Connection | None:
     """
     connection = connect(path, autocommit=True, wait_s=0)
     try:
+        connection.execute("PRAGMA journal_mode = MEMORY")  # a full disk has no room for a journal
         connection.execute("BEGIN EXCLUSIVE")
     except sqlite3.OperationalError:
         connection.close()

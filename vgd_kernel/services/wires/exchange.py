@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.limits import QueuePolicy
@@ -19,9 +19,11 @@ from vgd_kernel.model.message import Message
 from vgd_kernel.model.network import HttpRequest, HttpResponse
 from vgd_kernel.model.streamed_body import StreamedBody
 from vgd_kernel.services.tables.arrow import knows_arrow
-from vgd_kernel.services.wires.frames import Answer, Open, read_by_receiver
+from vgd_kernel.services.wires.backlogs import Backlogs
+from vgd_kernel.services.wires.frames import Answer, Open, channel_to, read_by_receiver
 from vgd_kernel.services.wires.lane import Lane
 from vgd_kernel.services.wires.link import Detour, Link, OpenDetour, Peer
+from vgd_kernel.services.wires.message_log import Label, MessageLog
 from vgd_kernel.services.wires.outlet_events import Bounds, Lost
 from vgd_kernel.services.wires.parcels import Packer, Parcel, Unpacker, join
 from vgd_kernel.services.wires.receiver import Receiver, TakeBatch
@@ -32,7 +34,6 @@ from vgd_kernel.services.wires.sockets import (
     keep_freed_memory,
     listen,
 )
-from vgd_kernel.services.wires.spill import Spill
 from vgd_kernel.services.wires.wire import Pack, Wire
 
 if TYPE_CHECKING:
@@ -57,6 +58,7 @@ class Exchange:
     Attributes:
         address: Where others send to.
         public_key: What they must know of us.
+        backlogs: The logs whose wires no longer run in this process.
     """
 
     def __init__(
@@ -75,7 +77,7 @@ class Exchange:
             keys: Our own.
             host: Address or name of the network interface that others reach.
             authorize: Returns the name of who has a public key, None when it is not welcome.
-            folder: For messages that wait on disk; nobody else uses it.
+            folder: For the logs of wires. The workers of one cluster on one machine share it.
             bounds: How much a wire may hold.
             port: The one that others know from before; taken when it is free.
         """
@@ -94,7 +96,9 @@ class Exchange:
         self._socket = self._listen_at(host, port)
         self._life = secrets.token_hex(8)
         self._numbers = itertools.count(1)
-        self._spill = Spill(folder)
+        # A log outlives the process, and an old message must not answer a new request.
+        self._response_names = itertools.count(secrets.randbits(62))
+        self.backlogs = Backlogs(folder, self._bounds, self._new_lane, self._open, self._link)
         self._links: dict[Peer, Link] = {}
         self._open_detour: OpenDetour | None = None
         self._receivers: dict[str, Receiver] = {}
@@ -188,11 +192,14 @@ class Exchange:
         epoch: int = 1,
         key: str = "",
         policy: QueuePolicy = "wait",
+        looped: bool = False,
+        about: Mapping[str, Any] | None = None,
+        backlog_epoch: int = 0,
         pressed: Callable[[bool], None] = lambda full: None,
         lost: Callable[[Lost], None] = lambda lost: None,
         refused: Callable[[str], None] = logger.error,
     ) -> Wire:
-        """Return the sending end of a wire.
+        """Return the sending end of a wire, which continues the logs of an earlier run.
 
         Args:
             channel: Name of the wire, the same at both ends.
@@ -201,23 +208,43 @@ class Exchange:
             epoch: Of that copy; grows when it is started anew.
             key: Property of ``msg`` whose value decides for a copy; empty: in turn.
             policy: What happens when too much waits.
+            looped: Messages may come back over other wires; see `Outlet`.
+            about: Stored with its logs; see `Label`.
+            backlog_epoch: The newest epoch that has left messages behind, here or elsewhere. An
+                older log is not continued, because its messages must arrive before those.
             pressed: Told when the wire cannot take more, and when it can again.
             lost: Told of messages that were given up.
             refused: Told why a receiver takes nothing from here.
         """
+        label = Label(channel, copy, 0, epoch, dict(about or {}))
+        inherited = self.backlogs.claim(label, backlog_epoch)
 
         def add_lane(wire: Wire, index: int) -> Lane:
             def begin(number: int, attempt: int) -> Open:
-                sender = f"{self._life}/{number}"
                 to = channel_to(channel, wire.copy_at(index))
-                return Open(number, to, f"{copy}.{index}", wire.epoch, sender, attempt)
+                return self._open(number, to, f"{copy}.{index}", wire.epoch, attempt)
 
-            number = next(self._numbers)
-            return Lane(number, begin, wire, self._spill, self._bounds, policy, self._plain)
+            lane = inherited.pop(index, None)
+            lane = lane or self.backlogs.create(replace(label, index=index, epoch=wire.epoch))
+            lane.outlet.policy, lane.outlet.is_looped = policy, looped
+            lane.attach(wire, begin)
+            return lane
 
-        wire = Wire(self._pack_for, add_lane, self._link, epoch, key, pressed, lost, refused)
+        wire = Wire(
+            self._pack_for, add_lane, self.backlogs.adopt, self._link, epoch, key, pressed, lost,
+            refused,
+        )  # fmt: skip
+        wire.grow(1 + max(inherited, default=0))
         wire.lead(peers)
+        for lane in wire.lanes:
+            lane.resume()
         return wire
+
+    def _new_lane(self, log: MessageLog) -> Lane:
+        return Lane(next(self._numbers), log, self._bounds, self._plain)
+
+    def _open(self, number: int, channel: str, lane: str, epoch: int, attempt: int) -> Open:
+        return Open(number, channel, lane, epoch, f"{self._life}/{number}", attempt)
 
     def _link(self, peer: Peer) -> Link:
         peer = replace(peer, copy=0)  # all copies on a worker share the connection
@@ -258,7 +285,7 @@ class Exchange:
     # HTTP requests that are answered elsewhere
 
     def _lend(self, response: HttpResponse) -> int:
-        name = next(self._numbers)
+        name = next(self._response_names)
         self._lent[name] = response
         if len(self._lent) > MOST_LENT:
             self._lent.popitem(last=False)
@@ -304,21 +331,16 @@ class Exchange:
                 return
 
     async def close(self) -> None:
-        """Take leave of all and close the port; what others have not acknowledged is forgotten."""
+        """Take leave of all and close the port; unacknowledged messages stay on disk."""
         self._closing = True
         for receiver in tuple(self._receivers.values()):
             receiver.close()
+        await self.backlogs.close()
         for link in tuple(self._links.values()):
             link.close()
         self._door.close()
         self._socket.close(CLOSE_LIMIT_MS)
-        self._spill.close()
         await asyncio.to_thread(self._context.term)
-
-
-def channel_to(channel: str, copy: int) -> str:
-    """Return the name under which one copy of the receiving part takes a wire."""
-    return f"{channel}#{copy}" if copy else channel
 
 
 __all__ = ("Exchange", "channel_to")

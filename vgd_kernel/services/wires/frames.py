@@ -75,9 +75,15 @@ class Welcome(Frame, frozen=True, tag=4):
 
 
 class Ack(Frame, frozen=True, tag=5):
-    """All that came of the messages up to this number is handled."""
+    """The sender may forget the messages up to the number ``upto``.
+
+    The flow has processed those up to ``processed``, so they no longer take room in the sender's
+    window, although their effects may still wait for a snapshot. Release 0.2.0 neither sends nor
+    reads this field.
+    """
 
     upto: int
+    processed: int = 0
 
 
 class Refuse(Frame, frozen=True, tag=6):
@@ -114,6 +120,11 @@ class Answer(Frame, frozen=True, tag=8):
 
 ToReceiver = Open | Data | Heard
 ToSender = Welcome | Ack | Refuse | Leave | Answer
+
+
+def channel_to(channel: str, copy: int) -> str:
+    """Return the name under which one copy of the receiving part takes a wire."""
+    return f"{channel}#{copy}" if copy else channel
 
 
 @cache
@@ -160,6 +171,7 @@ __all__ = (
     "ToReceiver",
     "ToSender",
     "Welcome",
+    "channel_to",
     "read_by_receiver",
     "read_by_sender",
     "write",

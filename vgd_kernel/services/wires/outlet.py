@@ -3,13 +3,18 @@
     away --Connected--> opening --Welcome--> open        any --Disconnected--> away
                         any --Refuse--> refused --Connected--> opening
 
-What it is given is numbered from 1 and kept in order until the receiver has acknowledged it:
+Messages are numbered from 1 and appended to a log, where they stay until the receiver acknowledges
+them. They are sent while they are written. Only the middle of the line is also in memory:
 
-    [ sent, not acknowledged | waiting, in memory | waiting, on disk ]
+    [ settled | processed, not acknowledged | sent | read ahead | only in the log | unwritten ]
 
-* At most `Bounds.window_bytes` are on their way (credit). What waits beyond `Bounds.memory_bytes`
-  presses on the sources of the flow, or is dropped, as the flow's overflow policy says.
-* While the receiver is away, `Bounds.disk_bytes` more may wait, on disk, before the policy counts.
+* A message is *safe*, and its source may be acknowledged, when it is in the log or settled.
+* At most `Bounds.window_bytes` are sent and not processed, however long acknowledgements take.
+* When the log has reached `Bounds.disk_bytes`, the flow's overflow policy applies. With ``wait``,
+  and when the disk is full, new messages stay unwritten and the flow's sources wait. If sources
+  that cannot wait bring more than `Bounds.overflow_bytes`, the newest messages are lost.
+* In a circle of workers each would wait for room in the next one's log. So the log of a looped
+  wire keeps taking messages while the sources wait, up to twice its limit.
 * A new connection begins with Open and Welcome: the same receiver says what it has taken, and gets
   the rest; another life of it gets everything that was not acknowledged.
 * A receiver that comes back with another life, without having taken its leave, has died with what
@@ -25,7 +30,7 @@ from __future__ import annotations
 
 import math
 from collections import deque
-from collections.abc import Iterator
+from dataclasses import dataclass
 from itertools import pairwise
 from typing import Literal, assert_never
 
@@ -35,27 +40,77 @@ from vgd_kernel.services.wires.outlet_events import (
     Batch,
     Begin,
     Bounds,
-    Closed,
     Connected,
-    Discard,
     Disconnected,
     Effect,
     Event,
-    Fetch,
-    Fetched,
     Given,
     Leave,
     Lost,
     Press,
     Refuse,
     Refused,
+    Retry,
+    Secured,
     Send,
     Settled,
-    Store,
-    Stored,
+    Sync,
+    Synced,
     Welcome,
 )
-from vgd_kernel.services.wires.parcels import Parcel, size
+from vgd_kernel.services.wires.parcels import Parcel
+
+READ_AHEAD = 4
+"""So many times `Bounds.group_bytes` wait in memory to be sent."""
+
+_EMPTY = Synced(0, 0, 0)
+
+
+@dataclass(frozen=True, slots=True)
+class _Suspects:
+    """Messages that the receiver had when it died; a ``group`` of 0 marks the culprit."""
+
+    first: int
+    last: int
+    deaths: int
+    group: int
+
+
+class _Line:
+    """Batches in order, with their size."""
+
+    __slots__ = ("batches", "bytes")
+
+    def __init__(self) -> None:
+        self.batches: deque[Batch] = deque()
+        self.bytes = 0
+
+    def append(self, batch: Batch) -> None:
+        self.batches.append(batch)
+        self.bytes += batch.bytes
+
+    def drop(self, upto: int) -> None:
+        """Forget the messages up to a number."""
+        batches = self.batches
+        while batches and batches[0].first <= upto:
+            batch = batches.popleft()
+            self.bytes -= batch.bytes
+            if batch.last > upto:
+                batches.appendleft(batch.part(upto + 1, batch.last))
+                self.bytes += batches[0].bytes
+
+    def head(self, last: int, size_bytes: int) -> Batch:
+        """Return the oldest messages as one batch, up to a number and about a size."""
+        batches = iter(self.batches)
+        head = next(batches).part(0, last)
+        parcels, total = list(head.parcels), head.bytes
+        for batch in batches:
+            if batch.first > last or not batch.parcels or total + batch.bytes > size_bytes:
+                break
+            part = batch.part(0, last)
+            parcels += part.parcels
+            total += part.bytes
+        return Batch(head.first, head.first + len(parcels) - 1, total, parcels)
 
 
 class Outlet:
@@ -64,262 +119,319 @@ class Outlet:
     Attributes:
         last: Number of the last message that it was given.
         settled: Nothing up to this number is left.
-        policy: What happens when too much waits.
+        safe: Everything up to this number is in the log or settled.
+        policy: What happens when the log is at its limit.
+        is_looped: The wire is part of a circle of workers.
         full: The sources of the flow must wait.
+        error: Why the log has failed; empty when it works.
     """
 
-    def __init__(self, bounds: Bounds, policy: QueuePolicy) -> None:
-        """Begin without a connection."""
-        self.last = self.settled = 0
+    def __init__(self, bounds: Bounds, policy: QueuePolicy, log: Synced = _EMPTY) -> None:
+        """Begin without a connection, with the messages of a log."""
+        self.last = self.safe = log.stored
+        self.settled = log.released
         self.policy = policy
-        self.full = False
+        self.is_looped = self.full = False
+        self.error = ""
         self._bounds = bounds
         self._state: Literal["away", "opening", "open", "refused"] = "away"
         self._attempt = 0
         self._life = ""
         self._left = False
-        self._sent: deque[Batch] = deque()
-        self._waiting: deque[Batch] = deque()
-        self._storing: dict[int, Batch] = {}
-        self._fetching = self._disk_is_full = False
-        self._sent_bytes = 0
-        self._waiting_bytes = 0  # those on disk included
-        self._stored_bytes = 0  # of those that wait
+        self._log = log
+        self._sync: Sync | None = None  # under way
+        self._may_write = self._may_read = True  # False from a failure until `Retry`
+        self._processed = self._loaded = self.settled
+        self._sent, self._waiting, self._unwritten = _Line(), _Line(), _Line()
+        self._suspects: list[_Suspects] = []  # the narrowest last
+
+    @property
+    def count(self) -> int:
+        """How many messages are not acknowledged."""
+        return self.last - self.settled
+
+    @property
+    def is_open(self) -> bool:
+        """Whether a receiver takes messages."""
+        return self._state == "open"
+
+    @property
+    def is_at_limit(self) -> bool:
+        """Whether the log has reached its size limit."""
+        return self._log.size_bytes >= self._bounds.disk_bytes
+
+    @property
+    def obstacle(self) -> str:
+        """Why the log takes no messages; empty when it does."""
+        if self.error and self.count:
+            return f"the log cannot be used ({self.error}). Make room on the worker's disk."
+        if self.is_at_limit:
+            return (
+                f"the log has reached its limit of {self._bounds.disk_bytes:,} bytes. Bring the "
+                "receiving worker back, or make it faster."
+            )
+        return ""
 
     def handle(self, event: Event) -> list[Effect]:
         """Take an event; return what is to be done, in order."""
         effects: list[Effect] = []
+        settled = self.settled
         match event:
             case Given():
                 self._take(event.parcels, effects)
             case Ack():
-                while self._sent and self._sent[0].last <= event.upto:
-                    batch = self._sent.popleft()
-                    self._sent_bytes -= batch.bytes
-                    self._forget(batch, effects)
+                if self._sent.batches:
+                    self._note_processed(min(event.processed, self._sent.batches[-1].last))
+                self._settle(min(event.upto, self.last))
+            case Synced():
+                self._note_synced(event, effects)
+            case Retry():
+                self._may_write = self._may_read = True
             case Connected():
                 self._state = "opening"
                 self._attempt += 1
                 effects.append(Begin(self._attempt))
             case Disconnected():
                 self._state = "away"
-                self._disk_is_full = False  # each absence asks the disk anew
             case Welcome():
                 if event.attempt == self._attempt:
-                    self._go_on(event, effects)
+                    self._go_on(event)
             case Refuse():
                 self._state = "refused"
-                self._take_back()
+                self._rewind(self.settled)
                 effects.append(Refused(event.reason))
-            case Closed():
-                return [Discard(b.first) for b in (*self._sent, *self._waiting) if b.stored]
             case Leave():
                 if event.life == self._life:
                     self._left = True
                     self._state = "opening"
-            case Stored():
-                self._note_stored(event)
-            case Fetched():
-                self._note_fetched(event, effects)
             case _:
                 assert_never(event)
         self._pump(effects)
-        self._tell(effects)
+        self._use_log(effects)
+        self._tell(settled, effects)
         return effects
+
+    def peek(self, count: int) -> Batch | None:
+        """Return some of the oldest messages, for a reader that takes the receiver's place.
+
+        An `Ack` removes them. The result is None while they are not in memory; `Retry` reads them.
+        """
+        self._rewind(self.settled)
+        if not self._waiting.batches or not self._waiting.batches[0].parcels:
+            return None
+        return self._waiting.head(self.settled + count, self._bounds.group_bytes)
+
+    def last_sync(self) -> Sync:
+        """Return what remains to be written when the process ends."""
+        return Sync(self.settled, tuple(self._unwritten.batches))
 
     def check(self) -> None:
         """Hold the sums against what is there."""
-        kept = [*self._sent, *self._waiting]
-        assert all(a.last < b.first for a, b in pairwise(kept)), "numbers grow"
-        assert self._sent_bytes == sum(batch.bytes for batch in self._sent)
-        assert self._waiting_bytes == sum(batch.bytes for batch in self._waiting)
-        assert self._stored_bytes == sum(batch.bytes for batch in self._waiting if batch.stored)
-        assert all(batch.parcels is not None for batch in self._sent), "what is sent is in memory"
+        in_memory = [*self._sent.batches, *self._waiting.batches]
+        assert all(a.last + 1 == b.first for a, b in pairwise(in_memory)), "no gaps"
+        assert self._loaded == (in_memory[-1].last if in_memory else self._processed)
+        assert self.settled <= self._processed <= self._loaded <= self.last
+        for line in (self._sent, self._waiting, self._unwritten):
+            assert line.bytes == sum(batch.bytes for batch in line.batches)
 
     # what waits
 
-    @property
-    def _room_bytes(self) -> int:
-        """How much may wait before the policy counts."""
-        on_disk = (self._state == "away" or self._stored_bytes) and not self._disk_is_full
-        return self._bounds.memory_bytes + (self._bounds.disk_bytes if on_disk else 0)
-
     def _take(self, parcels: list[Parcel], effects: list[Effect]) -> None:
         """Put messages behind those that wait."""
-        over = self._waiting_bytes > self._room_bytes
-        if over and self.policy == "drop-newest":
-            effects.append(Lost((), len(parcels), wanted=True))
+        if self._is_overflowing():
+            wanted = self.policy in ("drop-newest", "drop-oldest")
+            effects.append(Lost((), len(parcels), self.obstacle, wanted=wanted))
             return
-        total = size(parcels)
-        if total > 2 * self._bounds.group_bytes and len(parcels) > 1:
+        batch = Batch.of(self.last + 1, parcels)
+        if batch.bytes > 2 * self._bounds.group_bytes and len(parcels) > 1:
             middle = len(parcels) // 2
             self._take(parcels[:middle], effects)
             self._take(parcels[middle:], effects)
             return
-        tail = self._waiting[-1] if self._waiting else None
-        if tail is None or not tail.grows or tail.bytes + total > self._bounds.group_bytes:
-            self._waiting.append(Batch(self.last + 1, len(parcels), total, parcels))
-        else:
-            assert tail.parcels is not None, "only what is in memory grows"
-            tail.parcels += parcels
-            tail.count += len(parcels)
-            tail.bytes += total
-        self.last += len(parcels)
-        self._waiting_bytes += total
-        while over and self.policy == "drop-oldest" and len(self._waiting) > 1:
-            oldest = self._pop()
-            effects.append(Lost(oldest.parcels or (), oldest.count, wanted=True))
-            self._forget(oldest, effects)
-            over = self._waiting_bytes > self._room_bytes
-        if over and self.policy == "fail":
-            text = (
-                f"more than {self._room_bytes:,} bytes wait for another worker; expected one that "
-                "takes them. The policy under vgd.queue of the tab gives them up."
-            )
-            self._give_up(text, effects)
-        self._store(effects)
+        if self._loaded == self.last and self._wants_more():
+            self._load(batch)
+        self._unwritten.append(batch)
+        self.last = batch.last
+        if self.policy == "fail" and self.is_at_limit:
+            text = f"{self.obstacle} The policy under vgd.queue of the tab gives them up."
+            effects.append(Lost((), self.count, text))
+            self._settle(self.last)
+            self._log = Synced(self._log.stored, self._log.released, 0)
 
-    def _store(self, effects: list[Effect]) -> None:
-        """Write what is above the limit of the memory to disk, the newest first."""
-        if (self._state != "away" and not self._stored_bytes) or self._disk_is_full:
+    def _is_overflowing(self) -> bool:
+        """Tell whether new messages have no room."""
+        bounds, unwritten = self._bounds, self._unwritten.bytes
+        if self.error:
+            return unwritten > bounds.overflow_bytes
+        if self.policy == "drop-newest":
+            return self.is_at_limit
+        if self.policy != "wait":
+            return False
+        if self.is_looped:
+            return self._log.size_bytes >= 2 * bounds.disk_bytes
+        return self.is_at_limit and unwritten > bounds.overflow_bytes
+
+    def _wants_more(self) -> bool:
+        return self._waiting.bytes < READ_AHEAD * self._bounds.group_bytes
+
+    def _load(self, batch: Batch) -> None:
+        """Queue those messages of a batch that are next to be sent."""
+        if batch.first <= self._loaded + 1 <= batch.last:
+            self._waiting.append(batch.part(self._loaded + 1, batch.last))
+            self._loaded = batch.last
+
+    def _note_processed(self, upto: int) -> None:
+        if upto > self._processed:
+            self._processed, self._loaded = upto, max(upto, self._loaded)
+            self._sent.drop(upto)
+            self._waiting.drop(upto)
+            if self._suspects:
+                self._suspects = [each for each in self._suspects if each.last > upto]
+
+    def _settle(self, upto: int) -> None:
+        if upto > self.settled:
+            self.settled = upto
+            self._note_processed(upto)
+            self._unwritten.drop(upto)
+
+    # the log
+
+    def _use_log(self, effects: list[Effect]) -> None:
+        """Write what is new, forget what is settled, and read what is to be sent next."""
+        if self._sync is not None:
             return
-        above = self._waiting_bytes - self._stored_bytes - self._bounds.memory_bytes
-        for batch in reversed(self._waiting):
-            if above <= 0 or batch.stored:
-                return
-            if batch is self._waiting[-1] and batch.bytes < self._bounds.group_bytes:
-                continue  # it still grows
-            batch.stored = True
-            above -= batch.bytes
-            self._stored_bytes += batch.bytes
-            self._storing[batch.first] = batch
-            effects.append(Store(batch))
+        bounds, log = self._bounds, self._log
+        batches: list[Batch] = []
+        is_trimming = self.policy == "drop-oldest" and self.is_at_limit
+        if self._may_write:
+            is_limited = self.policy == "wait" and not self.is_looped
+            room = bounds.disk_bytes - log.size_bytes if is_limited else math.inf
+            room = min(room, bounds.memory_bytes)
+            for batch in self._unwritten.batches:
+                if room <= 0:
+                    break
+                batches.append(batch)
+                room -= batch.bytes
+        is_needed = self._loaded < log.stored and self._wants_more()
+        fetch_after = self._loaded if is_needed and self._may_read else None
+        if batches or is_trimming or fetch_after is not None or self.settled > log.released:
+            trim_bytes = bounds.disk_bytes * 9 // 10 if is_trimming else None
+            self._sync = Sync(self.settled, batches, fetch_after, trim_bytes)
+            effects.append(self._sync)
 
-    def _note_stored(self, event: Stored) -> None:
-        batch = self._storing.pop(event.first, None)
-        if batch is None or not self._waits(batch):
-            return
-        if event.failed:
-            self._disk_is_full = True
-            batch.stored = False
-            self._stored_bytes -= batch.bytes
-        else:
-            batch.parcels = None
-
-    def _note_fetched(self, event: Fetched, effects: list[Effect]) -> None:
-        self._fetching = False
-        batch = self._waiting[0] if self._waiting else None
-        if batch is None or batch.first != event.first:
-            return  # it was dropped meanwhile
-        batch.parcels = event.parcels
-        if event.parcels is None:
-            self._pop()
-            text = "the file that held them cannot be read; expected the folder as it was left."
-            effects.append(Lost((), batch.count, text))
-            self._forget(batch, effects)
-
-    def _waits(self, batch: Batch) -> bool:
-        return bool(self._waiting) and batch.first >= self._waiting[0].first
-
-    def _pop(self) -> Batch:
-        """Take the oldest of those that wait."""
-        batch = self._waiting.popleft()
-        self._waiting_bytes -= batch.bytes
-        self._stored_bytes -= batch.bytes if batch.stored else 0
-        return batch
-
-    def _forget(self, batch: Batch, effects: list[Effect]) -> None:
-        if batch.stored:
-            self._disk_is_full = False
-            effects.append(Discard(batch.first))
-
-    def _give_up(self, reason: str, effects: list[Effect]) -> None:
-        """Lose all that waits."""
-        while self._waiting:
-            batch = self._pop()
-            effects.append(Lost(batch.parcels or (), batch.count, reason))
-            self._forget(batch, effects)
+    def _note_synced(self, synced: Synced, effects: list[Effect]) -> None:
+        sync, self._sync = self._sync, None
+        assert sync is not None, "the log only answers"
+        self._log = Synced(synced.stored, synced.released, synced.size_bytes)
+        if synced.error:
+            self._may_write = False
+            self._may_read = sync.fetch_after is None or bool(synced.fetched)
+        if synced.error or sync.batches or (synced.fetched and not self._unwritten.batches):
+            self.error = synced.error
+        self._unwritten.drop(synced.stored)
+        if synced.released > self.settled:
+            effects.append(Lost((), synced.released - self.settled, _DROPPED_OLDEST, wanted=True))
+            self._settle(synced.released)
+        for batch in synced.fetched:
+            self._load(batch)
 
     # the receiver
 
-    def _go_on(self, welcome: Welcome, effects: list[Effect]) -> None:
+    def _go_on(self, welcome: Welcome) -> None:
         """Send again what the receiver has not taken."""
         self._state = "open"
         taken = welcome.taken if welcome.life == self._life else 0
-        if self._life not in ("", welcome.life) and self._sent and not self._left:
-            self._suspect(effects)
+        if self._life not in ("", welcome.life) and self._sent.batches and not self._left:
+            self._suspect(self._sent.batches[0].first, self._sent.batches[-1].last)
         self._life, self._left = welcome.life, False
-        self._take_back(taken)
+        self._rewind(max(taken, self.settled))
 
-    def _take_back(self, taken: int = 0) -> None:
-        """Let what was sent wait again, but for what was taken."""
-        while self._sent and self._sent[-1].first > taken:
-            batch = self._sent.pop()
-            self._sent_bytes -= batch.bytes
-            self._waiting.appendleft(batch)
-            self._waiting_bytes += batch.bytes
-            self._stored_bytes += batch.bytes if batch.stored else 0
+    def _rewind(self, taken: int) -> None:
+        """Let the messages after a number wait again."""
+        if taken < self._processed:
+            self._sent, self._waiting = _Line(), _Line()
+            self._processed = self._loaded = taken
+        while self._sent.batches and self._sent.batches[-1].last > taken:
+            batch = self._sent.batches.pop()
+            self._sent.bytes -= batch.bytes
+            self._waiting.batches.appendleft(batch)
+            self._waiting.bytes += batch.bytes
 
-    def _suspect(self, effects: list[Effect]) -> None:
-        """Take note that the receiver died with what was sent in its hands."""
-        tries = self._bounds.tries
-        count = sum(batch.count for batch in self._sent)
-        deaths = 1 + max(batch.deaths for batch in self._sent)
-        suspects, self._sent = self._sent, deque()
-        self._sent_bytes = 0
-        if count == 1 and deaths >= tries:
-            culprit = suspects[0]
-            text = (
-                f"the worker that took it ended {deaths} times with it in its hands; it is set "
-                "aside. Look into the worker's log, and for what is odd about this message."
-            )
-            effects.append(Lost(culprit.parcels or (), 1, text, is_poison=True))
-            self._forget(culprit, effects)
-            return
+    def _suspect(self, first: int, last: int) -> None:
+        """Take note that the receiver died with some messages in its hands."""
+        tries, count = self._bounds.tries, last - first + 1
+        before = (each.deaths for each in self._suspects if each.first <= first)
+        deaths = 1 + max(before, default=0)
         group = math.ceil(count ** (max(0, tries - 1 - deaths) / (tries - 1)))
-        for batch in suspects:
-            for smaller in _split(batch, group):
-                smaller.deaths = deaths
-                self._sent.append(smaller)
-                self._sent_bytes += smaller.bytes
-            self._forget(batch, effects)
+        is_culprit = count == 1 and deaths >= tries
+        self._suspects.append(_Suspects(first, last, deaths, 0 if is_culprit else group))
 
     def _pump(self, effects: list[Effect]) -> None:
         """Send what may be sent."""
-        while self._waiting and self._state == "open":
-            batch = self._waiting[0]
-            careful = batch.deaths or (self._sent and self._sent[-1].deaths)
-            if self._sent and (careful or self._sent_bytes >= self._bounds.window_bytes):
+        while self._waiting.batches or self._load_unwritten():
+            head, last = self._waiting.batches[0], self.last
+            suspects = self._suspects[-1] if self._suspects else None
+            is_suspect = suspects is not None and suspects.first <= head.first
+            if not head.parcels or (suspects and is_suspect and not suspects.group):
+                if self._sent.batches or self.settled + 1 < head.first:
+                    return  # what is settled has no gaps
+                self._give_up(head, suspects, effects)
+                continue
+            if not self.is_open or self._sent.bytes > self._bounds.window_bytes:
                 return
-            if batch.parcels is None:
-                if not self._fetching:
-                    self._fetching = True
-                    effects.append(Fetch(batch.first))
-                return
-            self._sent.append(self._pop())
-            self._sent_bytes += batch.bytes
+            if suspects and is_suspect:
+                if self._sent.batches:
+                    return
+                last = min(suspects.last, head.first + suspects.group - 1)
+            elif suspects:
+                last = suspects.first - 1
+            batch = self._waiting.head(last, self._bounds.group_bytes)
+            self._waiting.drop(batch.last)
+            self._sent.append(batch)
             effects.append(Send(batch))
 
-    def _tell(self, effects: list[Effect]) -> None:
+    def _load_unwritten(self) -> bool:
+        """Queue messages that the log does not have yet, if it is their turn."""
+        batches = self._unwritten.batches
+        if self._loaded < self.last and batches and batches[0].first <= self._loaded + 1:
+            for batch in batches:
+                self._load(batch)
+                if not self._wants_more():
+                    break
+        return bool(self._waiting.batches)
+
+    def _give_up(self, head: Batch, suspects: _Suspects | None, effects: list[Effect]) -> None:
+        """Settle the next message, which ends its receiver, or those that the log has lost."""
+        if head.parcels and suspects:
+            text = (
+                f"the worker that took it ended {suspects.deaths} times with it in its hands; it "
+                "is set aside. Look into the worker's log, and for what is odd about this message."
+            )
+            effects.append(Lost(head.parcels[:1], 1, text, is_poison=True))
+            self._settle(head.first)
+        else:
+            effects.append(Lost((), head.count, _DAMAGED))
+            self._settle(head.last)
+
+    def _tell(self, settled_before: int, effects: list[Effect]) -> None:
         """Say what has changed for the flow."""
-        oldest = self._sent[0] if self._sent else self._waiting[0] if self._waiting else None
-        settled = self.last if oldest is None else oldest.first - 1
-        if settled > self.settled:
-            self.settled = settled
-            effects.append(Settled(settled))
-        room = self._room_bytes // 2 if self.full else self._room_bytes
-        full = self.policy == "wait" and self._waiting_bytes > room
+        if self.settled > settled_before:
+            effects.append(Settled(self.settled))
+        safe = max(self.settled, self._log.stored)
+        if safe > self.safe:
+            self.safe = safe
+            effects.append(Secured(safe))
+        bounds = self._bounds
+        memory = bounds.memory_bytes // 2 if self.full else bounds.memory_bytes
+        disk = bounds.disk_bytes * 9 // 10 if self.full else bounds.disk_bytes
+        is_over = self._unwritten.bytes > memory or self._log.size_bytes >= disk
+        full = self.policy == "wait" and is_over
         if full != self.full:
             self.full = full
             effects.append(Press(full))
 
 
-def _split(batch: Batch, group: int) -> Iterator[Batch]:
-    """Yield the messages of a batch in groups."""
-    assert batch.parcels is not None, "what was sent is in memory"
-    for index in range(0, batch.count, group):
-        parcels = batch.parcels[index : index + group]
-        yield Batch(batch.first + index, len(parcels), size(parcels), parcels)
+_DAMAGED = "the log is damaged where they were stored. Check the worker's disk."
+_DROPPED_OLDEST = "the log has reached its size limit, and the tab's policy drops the oldest."
 
-
-__all__ = ("Outlet",)
+__all__ = ("READ_AHEAD", "Outlet")

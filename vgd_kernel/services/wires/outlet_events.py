@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from vgd_kernel.services.wires.frames import Ack, Leave, Refuse, Welcome
-from vgd_kernel.services.wires.parcels import Parcel
+from vgd_kernel.services.wires.parcels import Parcel, size
 
 
 @dataclass(frozen=True, slots=True)
@@ -14,17 +14,19 @@ class Bounds:
     """How much a wire may hold.
 
     Attributes:
-        window_bytes: Sent and not acknowledged.
-        memory_bytes: Waiting in memory.
-        disk_bytes: Waiting on disk while the receiver is away.
-        group_bytes: Messages that wait are sent together up to this size.
+        window_bytes: Sent and not yet processed by the receiver.
+        memory_bytes: Not yet on disk; with more, the flow's sources wait.
+        disk_bytes: The size limit of the log of one lane.
+        overflow_bytes: Held in memory while the log takes nothing; further messages are lost.
+        group_bytes: Messages are sent and written together up to this size.
         message_bytes: One message.
         tries: Deaths of the receiver after which a message is set aside; 2 at least.
     """
 
     window_bytes: int = 8_000_000
-    memory_bytes: int = 16_000_000
+    memory_bytes: int = 4_000_000
     disk_bytes: int = 1_000_000_000
+    overflow_bytes: int = 64_000_000
     group_bytes: int = 256_000
     message_bytes: int = 64_000_000
     tries: int = 3
@@ -32,33 +34,30 @@ class Bounds:
 
 @dataclass(eq=False, slots=True)
 class Batch:
-    """Messages that are sent together.
-
-    Attributes:
-        first: Number of the first.
-        count: How many.
-        bytes: Their size.
-        parcels: None while they are on disk alone.
-        stored: They are on disk, or on their way there.
-        deaths: How often the receiver died with them in its hands.
-    """
+    """The messages ``first`` to ``last``; without parcels if the log has lost them."""
 
     first: int
-    count: int
+    last: int
     bytes: int
-    parcels: list[Parcel] | None
-    stored: bool = False
-    deaths: int = 0
+    parcels: list[Parcel]
+
+    @classmethod
+    def of(cls, first: int, parcels: list[Parcel]) -> Batch:
+        """Return the batch of some parcels."""
+        return cls(first, first + len(parcels) - 1, size(parcels), parcels)
 
     @property
-    def grows(self) -> bool:
-        """Messages may be added while it waits."""
-        return self.parcels is not None and not self.stored and not self.deaths
+    def count(self) -> int:
+        """The number of messages."""
+        return self.last - self.first + 1
 
-    @property
-    def last(self) -> int:
-        """Number of the last."""
-        return self.first + self.count - 1
+    def part(self, first: int, last: int) -> Batch:
+        """Return those of its messages that are in a range."""
+        first, last = max(first, self.first), min(last, self.last)
+        if (first, last) == (self.first, self.last):
+            return self
+        parcels = self.parcels[first - self.first : last - self.first + 1]
+        return Batch(first, last, size(parcels), parcels)
 
 
 # events, besides the frames Welcome, Ack, Refuse and Leave
@@ -82,27 +81,30 @@ class Disconnected:
 
 
 @dataclass(frozen=True, slots=True)
-class Stored:
-    """A batch is on disk; or it could not be written."""
+class Synced:
+    """A `Sync` is done.
 
-    first: int
-    failed: bool = False
+    Attributes:
+        stored: The log has all messages up to this number, or has released them.
+        released: The log has forgotten all up to this number.
+        size_bytes: The size of the log.
+        fetched: The batches that were read.
+        error: Why the log could not be written or read.
+    """
+
+    stored: int
+    released: int
+    size_bytes: int
+    fetched: Sequence[Batch] = ()
+    error: str = ""
 
 
 @dataclass(frozen=True, slots=True)
-class Fetched:
-    """A batch was read from disk; ``parcels`` is None when that failed."""
-
-    first: int
-    parcels: list[Parcel] | None
+class Retry:
+    """Enough time has passed since the log failed."""
 
 
-@dataclass(frozen=True, slots=True)
-class Closed:
-    """The wire is gone, with all that is on it; nothing is sent or settled any more."""
-
-
-Own = Given | Connected | Disconnected | Stored | Fetched | Closed
+Own = Given | Connected | Disconnected | Synced | Retry
 Event = Own | Welcome | Ack | Refuse | Leave
 
 
@@ -126,6 +128,13 @@ class Send:
 @dataclass(frozen=True, slots=True)
 class Settled:
     """Nothing up to this number is left: handled, dropped or set aside."""
+
+    upto: int
+
+
+@dataclass(frozen=True, slots=True)
+class Secured:
+    """Everything up to this number is on the disk or settled."""
 
     upto: int
 
@@ -164,30 +173,26 @@ class Refused:
 
 
 @dataclass(frozen=True, slots=True)
-class Store:
-    """Write a batch to disk."""
+class Sync:
+    """Work on the log, and answer with `Synced`. The next one comes only after that.
 
-    batch: Batch
+    Attributes:
+        release: Forget the messages up to this number.
+        batches: Append these in one commit.
+        fetch_after: Read some of the messages after this number.
+        trim_bytes: Forget the oldest messages until the log has this size.
+    """
 
-
-@dataclass(frozen=True, slots=True)
-class Fetch:
-    """Read a batch from disk."""
-
-    first: int
-
-
-@dataclass(frozen=True, slots=True)
-class Discard:
-    """Delete a batch from disk."""
-
-    first: int
+    release: int
+    batches: Sequence[Batch] = ()
+    fetch_after: int | None = None
+    trim_bytes: int | None = None
 
 
-Effect = Begin | Send | Settled | Press | Lost | Refused | Store | Fetch | Discard
+Effect = Begin | Send | Settled | Secured | Press | Lost | Refused | Sync
 
 __all__ = (
-    "Ack", "Batch", "Begin", "Bounds", "Closed", "Connected", "Discard", "Disconnected", "Effect",
-    "Event", "Fetch", "Fetched", "Given", "Leave", "Lost", "Press", "Refuse", "Refused",
-    "Send", "Settled", "Store", "Stored", "Welcome",
+    "Ack", "Batch", "Begin", "Bounds", "Connected", "Disconnected", "Effect", "Event", "Given",
+    "Leave", "Lost", "Press", "Refuse", "Refused", "Retry", "Secured", "Send", "Settled", "Sync",
+    "Synced", "Welcome",
 )  # fmt: skip

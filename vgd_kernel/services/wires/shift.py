@@ -164,15 +164,15 @@ class Shift:
             self._ease = None
         waiters, self._waiters = self._waiters, []
         for call in waiters:
-            if not self.when_settled(call):
+            if not self.when_safe(call):
                 call()
 
-    def when_settled(self, call: Call) -> bool:
-        """Call when all that it was given until now is handled; False when that is so already."""
+    def when_safe(self, call: Call) -> bool:
+        """Call when all it was given is handled or in the wire's log; False if it is already."""
         if self._held:
             self._waiters.append(call)
             return True
-        return when_all((self._home.when_settled, self._wire.when_settled), call)
+        return when_all((self._home.when_settled, self._wire.when_safe), call)
 
     def flush(self) -> None:
         """Hand on all that waits here, each to the side that had its slot; the node stops."""

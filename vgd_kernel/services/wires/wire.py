@@ -33,6 +33,7 @@ class Wire:
         self,
         packer: Callable[[bool], Pack],
         add_lane: Callable[[Wire, int], Lane],
+        drop_lane: Callable[[Lane], None],
         find_link: Callable[[Peer], Link],
         epoch: int,
         key: str,
@@ -45,6 +46,7 @@ class Wire:
         Args:
             packer: Returns what makes parcels, for receivers that know Arrow or for any.
             add_lane: Makes the lane with an index.
+            drop_lane: Takes over a lane, with the messages in it, when the wire is closed.
             find_link: Returns the connection to a worker.
             epoch: Of the sending copy; receivers refuse one that is older than they know.
             key: Property of ``msg`` whose value decides for the copy; empty: in turn; or `TO_ALL`.
@@ -55,6 +57,7 @@ class Wire:
         self._packer = packer
         self._pack = packer(False)
         self._add_lane = add_lane
+        self._drop_lane = drop_lane
         self._find_link = find_link
         self.epoch = epoch
         self._pressed = pressed
@@ -77,7 +80,7 @@ class Wire:
     def taken(self) -> int:
         """How many messages it was given, but for those of this turn of the loop."""
         lanes = self.lanes[:1] if self._to_all else self.lanes
-        return sum(lane.outlet.last for lane in lanes)
+        return sum(lane.taken for lane in lanes)
 
     def send(self, msg: Message) -> None:
         """Take a message.
@@ -122,8 +125,7 @@ class Wire:
         before = [self.copy_at(index) for index in range(len(self.lanes))]
         links = [None if peer is None else self._find_link(peer) for peer in peers] or [None]
         self._copies = [0 if peer is None else peer.copy for peer in peers] or [0]
-        while len(self.lanes) < len(links):
-            self.lanes.append(self._add_lane(self, len(self.lanes)))
+        self.grow(len(links))
         self._only = self.lanes[0] if len(links) == 1 else None
         self._turn = itertools.cycle(self.lanes[: len(links)])
         self.greeted()
@@ -131,6 +133,11 @@ class Wire:
             lane.lead(links[index % len(links)])
             if index < len(before) and before[index] != self.copy_at(index):
                 lane.renew()  # another copy, perhaps on the same worker
+
+    def grow(self, count: int) -> None:
+        """Have at least so many lanes."""
+        while len(self.lanes) < count:
+            self.lanes.append(self._add_lane(self, len(self.lanes)))
 
     def greeted(self) -> None:
         """Pack for what all receivers read."""
@@ -140,6 +147,10 @@ class Wire:
         """Call when nothing is left of what was sent until now; False when that is so already."""
         return when_all((lane.when_settled for lane in self.lanes), call)
 
+    def when_safe(self, call: Callable[[], None]) -> bool:
+        """Call when all that was sent until now is on disk or settled; False if it is already."""
+        return when_all((lane.when_safe for lane in self.lanes), call)
+
     def press(self, lane: Lane, *, full: bool) -> None:
         """Take note that a lane cannot take more, or can again."""
         before = self.full
@@ -148,9 +159,11 @@ class Wire:
             self._pressed(self.full)
 
     def close(self) -> None:
-        """End: what waits is forgotten."""
+        """End; the messages that wait stay in their logs, as backlogs."""
         for lane in self.lanes:
-            lane.close()
+            if lane.owner is self:
+                lane.flush()
+                self._drop_lane(lane)
             self.press(lane, full=False)
 
 

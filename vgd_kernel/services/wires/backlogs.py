@@ -1,0 +1,243 @@
+"""Backlogs: logs that still hold messages although their wire no longer runs in this process.
+
+The workers of one cluster on one machine keep their logs in one folder. A replica that starts again
+on any of them continues its logs (`Backlogs.claim`), which keeps the order. A log that no replica
+claims is adopted by whichever worker finds it, and a server says where its messages go: to the
+wire's receiver, or to the dead-letter queue.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import secrets
+import time
+from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import cached_property
+from pathlib import Path
+from typing import Any
+
+from vgd_kernel.services.wires.frames import Ack, Open, channel_to
+from vgd_kernel.services.wires.lane import Lane
+from vgd_kernel.services.wires.link import Link, Peer
+from vgd_kernel.services.wires.message_log import Label, MessageLog, read_label
+from vgd_kernel.services.wires.outlet_events import Batch, Bounds, Lost, Retry
+from vgd_kernel.system.durable_log import LogInUseError, is_in_use
+
+UNCLAIMED_S = 1.5
+"""A log that nobody has open for so long is adopted; a replica of a killed worker is back sooner."""
+
+logger = logging.getLogger(__name__)
+
+
+class Backlog:
+    """The owner of a lane that has no wire.
+
+    Attributes:
+        lane: Holds the messages.
+        channel: Where they are sent.
+        losses: What was given up and no server has heard of yet.
+    """
+
+    def __init__(self, lane: Lane, make_open: Callable[[int, str, str, int, int], Open]) -> None:
+        """Take a lane; it keeps sending to the receiver that it has."""
+        label = lane.log.label
+        self.lane = lane
+        self.channel = lane.channel or label.channel
+        self.losses: list[Lost] = []
+
+        def begin(number: int, attempt: int) -> Open:
+            # under a name of its own, or a newer epoch of its replica would fence it off
+            name = f"{label.copy}.{label.index}/{lane.log.name}"
+            return make_open(number, self.channel, name, label.epoch, attempt)
+
+        lane.outlet.policy = "wait"
+        lane.attach(self, begin)
+
+    def peek(self, count: int) -> Batch | None:
+        """Stop sending, and return some of the oldest messages; None while they are being read."""
+        self.lane.lead(None)
+        batch = self.lane.outlet.peek(count)
+        self.lane.tell(Retry())
+        return batch
+
+    def remove(self, upto: int) -> None:
+        """Forget the messages up to a number."""
+        self.lane.tell(Ack(self.lane.number, upto))
+
+    def press(self, lane: Lane, *, full: bool) -> None:
+        """Do nothing: it has no sources."""
+
+    def lose(self, lost: Lost) -> None:
+        """Keep a loss for the server."""
+        logger.error("%d messages of %s went no further: %s", lost.count, self.channel, lost.reason)
+        self.losses.append(lost)
+
+    def refused(self, reason: str) -> None:
+        """Do nothing: the server tells the receiver that this worker may send."""
+
+    def greeted(self) -> None:
+        """Do nothing: its messages are packed already."""
+
+
+class Backlogs:
+    """The logs of one process. All calls on its loop.
+
+    Attributes:
+        adopted: The backlogs, by the names of their logs.
+    """
+
+    def __init__(
+        self,
+        folder: Path,
+        bounds: Bounds,
+        new_lane: Callable[[MessageLog], Lane],
+        make_open: Callable[[int, str, str, int, int], Open],
+        find_link: Callable[[Peer], Link],
+    ) -> None:
+        """Use a folder, which is created with the first log."""
+        self.adopted: dict[str, Backlog] = {}
+        self._folder = folder
+        self._bounds = bounds
+        self._new_lane = new_lane
+        self._make_open = make_open
+        self._find_link = find_link
+        self._lanes: dict[str, Lane] = {}  # of wires and backlogs
+        self._closing: dict[str, asyncio.Future[None]] = {}
+        self._unused_since: dict[str, float] = {}
+        self._unreadable: set[str] = set()
+        self._is_closed = False
+
+    @cached_property
+    def _threads(self) -> ThreadPoolExecutor:
+        return ThreadPoolExecutor(4, "wire-logs")
+
+    def create(self, label: Label) -> Lane:
+        """Return a lane with a new log."""
+        return self._add(MessageLog.new(self._folder, label, self._bounds, self._threads))
+
+    def _add(self, log: MessageLog) -> Lane:
+        lane = self._lanes[log.name] = self._new_lane(log)
+        return lane
+
+    def claim(self, label: Label, backlog_epoch: int) -> dict[int, Lane]:
+        """Return the newest lanes that a replica has left in this folder, by index.
+
+        Older ones, and those from before ``backlog_epoch``, remain backlogs.
+        """
+        for name in self._foreign(label.prefix):
+            if not self._open(name):
+                time.sleep(0.02)  # another worker may only be checking whether it is in use
+                self._open(name)
+        newest = {}
+        for backlog in sorted(self.adopted.values(), key=lambda it: it.lane.log.label.epoch):
+            own = backlog.lane.log.label
+            if own.is_continued_by(label) and own.epoch >= backlog_epoch and not backlog.losses:
+                newest[own.index] = backlog.lane
+        for lane in newest.values():
+            del self.adopted[lane.log.name]
+        return newest
+
+    def _foreign(self, prefix: str = "") -> list[str]:
+        """Return the names of the logs that this process does not have open."""
+        own = {*self._lanes, *self._closing, *self._unreadable}
+        try:
+            names = [path.parent.name for path in self._folder.glob(f"{prefix}*/label")]
+        except OSError:
+            return []
+        return [name for name in names if name not in own]
+
+    def _open(self, name: str) -> bool:
+        """Adopt a log; False if another process has it."""
+        try:
+            log = MessageLog.open(self._folder / name, self._bounds, self._threads)
+        except LogInUseError:
+            return False
+        except OSError as error:
+            if (self._folder / name / "label").exists():  # else its owner has just deleted it
+                logger.error("The messages in %s cannot be read: %s", self._folder / name, error)
+                self._unreadable.add(name)
+        else:
+            self.adopt(self._add(log))
+        return True
+
+    def adopt(self, lane: Lane) -> None:
+        """Keep a lane until its messages are settled."""
+        if self._is_closed:
+            return
+        backlog = self.adopted[lane.log.name] = Backlog(lane, self._make_open)
+        if lane.when_settled(lambda: self._end(backlog)):
+            lane.resume()
+        else:
+            self._end(backlog)
+
+    def _end(self, backlog: Backlog) -> None:
+        name = backlog.lane.log.name
+        if not backlog.losses:
+            self.adopted.pop(name, None)
+        if self._lanes.pop(name, None) is not None:
+            closing = self._closing[name] = backlog.lane.close()
+            closing.add_done_callback(lambda _: self._closing.pop(name))
+
+    def search(self) -> None:
+        """Adopt the logs that nobody has had open for `UNCLAIMED_S`; call it now and then."""
+        now_s = time.monotonic()
+        unused = (name for name in self._foreign() if not is_in_use(self._folder / name))
+        self._unused_since = {name: self._unused_since.get(name, now_s) for name in unused}
+        for name, since_s in self._unused_since.items():
+            if now_s - since_s >= UNCLAIMED_S and not self._is_closed:
+                self._open(name)
+
+    def lead(self, name: str, channel: str, peers: Sequence[Peer | None]) -> None:
+        """Send a backlog to the replicas that receive a wire; it waits while there are none."""
+        backlog = self.adopted.get(name)
+        if backlog is None or name not in self._lanes:
+            return
+        lane = backlog.lane
+        peer = peers[lane.log.label.index % len(peers)] if peers else None
+        before, backlog.channel = backlog.channel, channel_to(channel, peer.copy if peer else 0)
+        lane.lead(peer and self._find_link(peer))
+        if before != backlog.channel:
+            lane.renew()
+
+    def take_losses(self, name: str) -> list[Lost]:
+        """Return what a backlog has given up since the last call."""
+        backlog = self.adopted[name]
+        losses, backlog.losses = backlog.losses, []
+        if name not in self._lanes:
+            del self.adopted[name]
+        return losses
+
+    def report(self) -> list[dict[str, Any]]:
+        """Return each log that holds messages, as JSON."""
+        lanes = self._lanes | {name: backlog.lane for name, backlog in self.adopted.items()}
+        return [
+            {
+                **lane.log.label.about,
+                "log": name,
+                "replica": lane.log.label.copy,
+                "epoch": lane.log.label.epoch,
+                "count": lane.outlet.count,
+                "is_backlog": name in self.adopted,
+                "is_connected": lane.outlet.is_open,
+            }
+            for name, lane in lanes.items()
+            if lane.outlet.count or name in self.adopted
+        ]
+
+    def names(self) -> list[str]:
+        """Return the names of the logs in the folder that are not this process's."""
+        return self._foreign()
+
+    async def close(self) -> None:
+        """Write what is unwritten, and let other workers have the logs."""
+        self._is_closed = True
+        lanes, self._lanes, self.adopted = self._lanes, {}, {}
+        await asyncio.gather(*self._closing.values(), *(lane.close() for lane in lanes.values()))
+        if "_threads" in vars(self):
+            self._threads.shutdown(wait=False)
+
+
+__all__ = ("UNCLAIMED_S", "Backlog", "Backlogs")

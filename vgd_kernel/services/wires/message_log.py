@@ -1,0 +1,181 @@
+"""The messages of one lane in a `DurableLog`, written and read in a thread."""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import json
+import logging
+import secrets
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import Executor, Future
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import Any, Self
+
+import msgspec
+
+from vgd_kernel.services.wires.outlet import READ_AHEAD
+from vgd_kernel.services.wires.outlet_events import Batch, Bounds, Sync, Synced
+from vgd_kernel.services.wires.parcels import Parcel
+from vgd_kernel.system.durable_log import SEGMENT_BYTES, DurableLog, Record
+
+logger = logging.getLogger(__name__)
+
+_decode = msgspec.msgpack.Decoder(list[tuple[bytes, ...]]).decode
+
+
+@dataclass(frozen=True, slots=True)
+class Label:
+    """Whose messages a log holds.
+
+    Attributes:
+        channel: The name of the wire.
+        copy: The sending replica.
+        index: The lane of the wire.
+        epoch: Of the replica when it started the log; a replica's logs are delivered in this order.
+        about: What a server needs to find the receiver. Its ``created`` distinguishes deployments
+            that have had the same name; servers of release 0.2.0 leave it out.
+    """
+
+    channel: str
+    copy: str
+    index: int
+    epoch: int
+    about: Mapping[str, Any]
+
+    @property
+    def prefix(self) -> str:
+        """What the names of all logs of this wire and replica start with."""
+        return hashlib.sha256(ascii((self.channel, self.copy)).encode()).hexdigest()[:16]
+
+    def is_continued_by(self, other: Label) -> bool:
+        """Tell whether another label is of the same wire, replica and deployment."""
+        created = {self.about.get("created"), other.about.get("created")} - {None}
+        return self.prefix == other.prefix and len(created) < 2
+
+
+class MessageLog:
+    """One log. All calls on the loop; those that do not block return at once.
+
+    Attributes:
+        name: Of its folder; unique in the cluster.
+        label: Whose messages it holds.
+    """
+
+    def __init__(self, log: DurableLog, label: Label, bounds: Bounds, threads: Executor) -> None:
+        """Take an open log; see `new` and `open`."""
+        self.name = log.folder.name
+        self.label = label
+        self._log = log
+        self._bounds = bounds
+        self._threads = threads
+        self._loop = asyncio.get_running_loop()
+        self._work: Future[None] | None = None
+
+    @classmethod
+    def new(cls, root: Path, label: Label, bounds: Bounds, threads: Executor) -> Self:
+        """Return a log whose folder is created with its first message."""
+        folder = root / f"{label.prefix}-{secrets.token_hex(6)}"
+        data = json.dumps(asdict(label)).encode()
+        return cls(DurableLog(folder, data, segment_bytes=_segment(bounds)), label, bounds, threads)
+
+    @classmethod
+    def open(cls, folder: Path, bounds: Bounds, threads: Executor) -> Self:
+        """Open a log that is there, which reads one segment.
+
+        Raises:
+            OSError: It is in use or cannot be read.
+        """
+        label = read_label(folder)
+        return cls(DurableLog(folder, segment_bytes=_segment(bounds)), label, bounds, threads)
+
+    def state(self) -> Synced:
+        """Return what it holds; not while a `sync` is under way."""
+        return Synced(self._log.last, self._log.released, self._log.size_bytes)
+
+    def sync(self, sync: Sync, tell: Callable[[Synced], None]) -> None:
+        """Do some work in a thread; ``tell`` gets the result on the loop."""
+
+        def work() -> None:
+            self._loop.call_soon_threadsafe(tell, self._carry_out(sync))
+
+        self._work = self._threads.submit(work)
+
+    def _carry_out(self, sync: Sync) -> Synced:
+        log, error = self._log, ""
+        fetched: list[Batch] = []
+        try:
+            log.release(sync.release)
+            if sync.trim_bytes is not None:
+                log.trim(sync.trim_bytes)
+            if batches := [batch for batch in sync.batches if batch.last > log.last]:
+                log.append(list(_records(batches, self._bounds.group_bytes)))
+        except OSError as failure:
+            error = failure.strerror or str(failure)
+        try:
+            if sync.fetch_after is not None:
+                fetched = list(self._read(max(sync.fetch_after, log.released)))
+        except OSError as failure:
+            error = failure.strerror or str(failure)
+        return Synced(log.last, log.released, log.size_bytes, fetched, error)
+
+    def _read(self, after: int) -> Iterator[Batch]:
+        """Yield the next batches, and one without parcels for each gap."""
+        records = self._log.read(after, READ_AHEAD * self._bounds.group_bytes)
+        for record in records:
+            if record.first > after + 1:
+                yield Batch(after + 1, record.first - 1, 0, [])
+            yield Batch.of(record.first, _decode(record.data))
+            after = record.last
+        if not records and after < self._log.last:
+            yield Batch(after + 1, self._log.last, 0, [])
+
+    def close(self, sync: Sync) -> asyncio.Future[None]:
+        """Do the last work, and close the log; an empty one is deleted."""
+        before = self._work
+
+        def work() -> None:
+            if before is not None:
+                before.exception()  # waits for it
+            synced = self._carry_out(sync)
+            if sync.batches and sync.batches[-1].last > synced.stored:
+                logger.error(
+                    "%d messages of %s could not be written (%s). They are lost unless their "
+                    "source sends unacknowledged messages again.",
+                    sync.batches[-1].last - synced.stored, self.label.channel, synced.error,
+                )  # fmt: skip
+            self._log.close(delete=synced.released == synced.stored)
+
+        return asyncio.wrap_future(self._threads.submit(work))
+
+
+def read_label(folder: Path) -> Label:
+    """Return the label of a log without opening it.
+
+    Raises:
+        OSError: It has none that can be read.
+    """
+    try:
+        return msgspec.json.decode((folder / "label").read_bytes(), type=Label)
+    except msgspec.DecodeError as error:
+        raise OSError(f"the label of {folder} is damaged: {error}") from None
+
+
+def _segment(bounds: Bounds) -> int:
+    return min(SEGMENT_BYTES, bounds.disk_bytes // 8)
+
+
+def _records(batches: Sequence[Batch], size_bytes: int) -> Iterator[Record]:
+    """Yield consecutive batches as records of about a size."""
+    parcels: list[Parcel] = []
+    total = 0
+    for batch in batches:
+        parcels += batch.parcels
+        total += batch.bytes
+        if total >= size_bytes or batch is batches[-1]:
+            yield Record(batch.last - len(parcels) + 1, batch.last, msgspec.msgpack.encode(parcels))
+            parcels, total = [], 0
+
+
+__all__ = ("Label", "MessageLog", "read_label")
