@@ -39,6 +39,7 @@ class Meter:
         self._marks: dict[RunningNode, _Mark] = {}
         self._started_s = self._marked_s = world.clock.now()
         self._marked_busy_s = 0.0
+        self._marked_dropped = 0
 
     def mark(self) -> None:
         """Note the counts of now: another document runs from here on."""
@@ -51,6 +52,10 @@ class Meter:
                 counts = counters.received, sum(counters.sent), counters.errors
                 self._marks[nodes[id]] = (*counts, samples.times.copy(), dict(samples.totals))
         self._marked_s, self._marked_busy_s = self._world.clock.now(), self._scheduler.busy_s
+        self._marked_dropped = self._dropped()
+
+    def _dropped(self) -> int:
+        return sum(load.dropped for load in self._world.limits.loads().values())
 
     def read(self, bounds_s: Sequence[float], *, since_deploy: bool = False) -> dict[str, Any]:
         """Return the counters as a JSON object.
@@ -60,10 +65,11 @@ class Meter:
             since_deploy: Count from the last deployment in place, not from the start of the run.
 
         Returns:
-            ``counted_s``, ``busy_s``, ``inputs``, ``queued`` and ``queue_limit`` (of the fullest
-            tab), and under ``nodes`` by id: ``name``, ``type``, ``received``, ``sent``, ``errors``,
-            ``queued``, ``totals``, ``sum_s`` and ``buckets`` (cumulative, one more than bounds;
-            empty for a node that was never timed).
+            ``counted_s``, ``busy_s``, ``inputs``, ``dropped`` (at the limits of queues and wires),
+            ``queued`` and ``queue_limit`` (of the fullest tab), and under ``nodes`` by id:
+            ``name``, ``type``, ``received``, ``sent``, ``errors``, ``queued``, ``totals``,
+            ``sum_s`` and ``buckets`` (cumulative, one more than bounds; empty for a node that was
+            never timed).
         """
         nodes, marks = self._world.nodes, self._marks if since_deploy else {}
         queued = self._queued()
@@ -84,6 +90,7 @@ class Meter:
             "counted_s": self._world.clock.now() - since_s,
             "busy_s": self._scheduler.busy_s - (self._marked_busy_s if since_deploy else 0.0),
             "inputs": sum(max(row["received"], row["sent"]) for row in entrances),
+            "dropped": max(0, self._dropped() - (self._marked_dropped if since_deploy else 0)),
             "queued": waiting,
             "queue_limit": limit,
             "nodes": rows,

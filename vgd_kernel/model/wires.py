@@ -20,6 +20,10 @@ class PoisonError(MessageError):
     """A message that was given up because it ended the worker that took it, again and again."""
 
 
+class UnsendableError(MessageError):
+    """A message that cannot be encoded for a wire; unless caught, it is a dead letter."""
+
+
 class WireOut(Protocol):
     """The near end of a wire to another process."""
 
@@ -30,7 +34,7 @@ class WireOut(Protocol):
     def send(self, msg: Message) -> None:
         """Take a message, which is the wire's own from now on.
 
-        It is delivered at least once, in order, and kept until the other side has handled it.
+        It is delivered at least once, in order, and stays on disk until the other side has it.
 
         Raises:
             MessageError: It cannot travel, or is too large.
@@ -69,4 +73,4 @@ class Wires(Protocol):
         """Return a shift; ``keep`` sends a message to the nodes here, the rest is as in `wire`."""
 
 
-__all__ = ("OnError", "PoisonError", "ShiftOut", "WireOut", "Wires")
+__all__ = ("OnError", "PoisonError", "ShiftOut", "UnsendableError", "WireOut", "Wires")

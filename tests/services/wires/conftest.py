@@ -18,10 +18,11 @@ class Exchanges:
         self._folder = folder
         self._stack = stack
 
-    def __call__(self, name="", *, known=True, bounds=None):
+    def __call__(self, name="", *, known=True, bounds=None, machine=""):
         name = name or f"worker-{len(self.names) + 1}"
         keys = CurveKeys(*zmq.curve_keypair())
-        exchange = Exchange(keys, "127.0.0.1", self.names.get, self._folder / name, bounds=bounds)
+        folder = self._folder / (machine or name)
+        exchange = Exchange(keys, "127.0.0.1", self.names.get, folder, bounds=bounds)
         if known:
             self.names[keys.public] = name
         self._stack.push_async_callback(exchange.close)

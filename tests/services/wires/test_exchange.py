@@ -14,7 +14,7 @@ from waiting import until
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.network import HttpRequest, HttpResponse
 from vgd_kernel.model.streamed_body import StreamedBody
-from vgd_kernel.services.wires import TO_ALL, Bounds, Peer, link, parcels, receiver, sockets
+from vgd_kernel.services.wires import TO_ALL, Peer, link, parcels, receiver, sockets
 from vgd_kernel.services.wires.exchange import channel_to
 from vgd_kernel.services.wires.parcels import size
 
@@ -85,10 +85,10 @@ async def test_a_wire_that_is_cut_while_its_receiver_dies_leaves_the_others_alon
     a, b, taken = exchanges(), exchanges(), sink()
     b.receive("w", taken)
     wire = a.connect("w", [exchanges.peer(b)])
-    for _ in range(40):
+    for number in range(40):
         doomed, last = exchanges(), sink()
-        doomed.receive("w", last)
-        cut = a.connect("w", [exchanges.peer(doomed)])
+        doomed.receive(f"w{number}", last)
+        cut = a.connect(f"w{number}", [exchanges.peer(doomed)])
         cut.send({"payload": 0})
         await until(lambda last=last: last.got == [0])
         end = asyncio.ensure_future(doomed.close())
@@ -240,25 +240,6 @@ async def test_a_streamed_answer_comes_back_part_by_part(exchanges):
     body.write(b"two", is_last=True)
     await until(lambda: here.stream.has_ended)
     assert here.stream.take() == b"two"
-
-
-async def test_what_waits_for_an_absent_worker_goes_to_disk_and_comes_back(
-    exchanges, sink, tmp_path
-):
-    bounds = Bounds(memory_bytes=10_000, disk_bytes=10_000_000, group_bytes=5_000)
-    a, b = exchanges("a", bounds=bounds), exchanges()
-    wire = a.connect("w")
-    for number in range(2000):
-        wire.send({"payload": number, "text": "x" * 100})
-        if number % 50 == 0:
-            await asyncio.sleep(0)
-    await until(lambda: len(list((tmp_path / "a").glob("*"))) > 30)
-    taken = sink()
-    b.receive("w", taken)
-    wire.lead([exchanges.peer(b)])
-    await until(lambda: len(taken.got) == 2000)
-    assert taken.got == list(range(2000))
-    await until(lambda: not list((tmp_path / "a").glob("*")))
 
 
 class Cable:

@@ -11,24 +11,24 @@ from vgd_kernel.services.wires.frames import Data, Open
 from vgd_kernel.services.wires.inlet import Ended, Handled, Inlet, Reply, Said, Take
 from vgd_kernel.services.wires.outlet import Outlet
 from vgd_kernel.services.wires.outlet_events import (
+    Ack,
+    Batch,
     Begin,
     Bounds,
-    Closed,
     Connected,
-    Discard,
     Disconnected,
-    Fetch,
-    Fetched,
     Given,
     Lost,
     Press,
+    Retry,
+    Secured,
     Send,
     Settled,
-    Store,
-    Stored,
+    Sync,
+    Synced,
 )
 
-SMALL = Bounds(window_bytes=40, memory_bytes=60, disk_bytes=200, group_bytes=16, tries=3)
+SMALL = Bounds(window_bytes=40, memory_bytes=60, disk_bytes=200, group_bytes=8, tries=3)
 
 
 def parcel(number):
@@ -48,12 +48,15 @@ class World:
     """A sender, the lives of its receiver, a network and a disk."""
 
     def __init__(self, bounds=SMALL, policy="wait", poison=()):
+        self.bounds = bounds
         self.outlet = Outlet(bounds, policy)
+        self.sender = 1
         self.lives = [Receiver(Inlet("life 1"))]
         self.poison = set(poison)
         self.there, self.back = deque(), deque()  # what is on its way
         self.connection = 0
         self.disk = {}
+        self.stored = self.released = 0
         self.disk_work = deque()
         self.handled = set()
         self.lost = []
@@ -72,19 +75,22 @@ class World:
     def carry_out(self, effect):
         match effect:
             case Begin(attempt):
-                self.there.append((Open(1, "wire", "0", 1, "sender", attempt), []))
+                self.there.append((Open(1, "wire", "0", 1, str(self.sender), attempt), []))
             case Send(batch):
                 self.there.append((Data(1, batch.first, batch.count), list(batch.parcels)))
-            case Store() | Fetch() | Discard():
+            case Sync():
+                assert not self.disk_work
                 self.disk_work.append(effect)
             case Lost():
                 self.lost.append(effect)
             case Press(full):
                 assert full != self.pressed
                 self.pressed = full
-            case Settled(upto):
+            case Settled(upto) | Secured(upto) if self.outlet.policy == "wait":
                 gone = {int(data) for lost in self.lost for (data,) in lost.parcels}
-                assert set(range(1, upto + 1)) <= self.handled | gone, "acknowledged, not handled"
+                if isinstance(effect, Secured):
+                    gone |= self.disk.keys()
+                assert set(range(1, upto + 1)) <= self.handled | gone, "acknowledged too early"
 
     # what can happen
 
@@ -145,24 +151,48 @@ class World:
         self.disconnect()
         self.connect()
 
+    def process(self, _=0):
+        """Report progress without an acknowledgement, as a receiver does before a snapshot."""
+        if self.receiver.open:
+            self.back.append(Ack(1, 0, self.receiver.open[-1][0].last))
+
+    def restart(self, _=0):
+        """Kill the sender; its source brings again what was not safe."""
+        self.sender += 1
+        self.disk_work.clear()
+        self.outlet, self.pressed = Outlet(self.bounds, "wait", self.log()), False
+        missing, self.given = self.given - self.stored, self.stored
+        self.disconnect()
+        if missing:
+            self.give(missing)
+
+    def log(self, fetched=(), error=""):
+        return Synced(self.stored, self.released, 4 * len(self.disk), fetched, error)
+
     def write(self, which):
-        if self.disk_work:
-            match self.disk_work.popleft():
-                case Store(batch):
-                    if which % 5 == 4:
-                        self.tell(Stored(batch.first, failed=True))
-                    else:
-                        self.disk[batch.first] = list(batch.parcels)
-                        self.tell(Stored(batch.first))
-                case Fetch(first):
-                    self.tell(Fetched(first, self.disk[first]))
-                case Discard(first):
-                    self.disk.pop(first, None)
+        if not self.disk_work:
+            self.tell(Retry())
+            return
+        sync, is_full = self.disk_work.popleft(), which % 5 == 4
+        self.released = max(self.released, sync.release)
+        self.stored = max(self.stored, self.released)
+        if sync.trim_bytes is not None:
+            self.released = max(self.released, self.stored - sync.trim_bytes // 4)
+        for batch in () if is_full else sync.batches:
+            self.disk.update(enumerate(batch.parcels, batch.first))
+            self.stored = batch.last
+        self.disk = {number: data for number, data in self.disk.items() if number > self.released}
+        fetched = []
+        if sync.fetch_after is not None:
+            numbers = [number for number in self.disk if number > sync.fetch_after][:5]
+            fetched = [Batch.of(numbers[0], [self.disk[n] for n in numbers])] if numbers else []
+        self.tell(self.log(fetched, "full" if is_full and sync.batches else ""))
 
     def settle(self):
         """Let everything work until nothing is left to do."""
         self.connect()
         for _ in range(10_000):
+            self.tell(Retry())
             if not (self.there or self.back or self.receiver.open or self.disk_work):
                 return
             self.deliver()
@@ -173,6 +203,7 @@ class World:
 
 
 STEPS = ("connect", "disconnect", "deliver", "reply", "handle", "die", "leave", "write", "give")
+STEPS += ("process", "restart", "write")
 WEIGHTS = ("give", "give", "deliver", "deliver", "deliver", "reply", "reply", "handle", "handle")
 steps = st.lists(
     st.tuples(st.sampled_from(STEPS + WEIGHTS), st.integers(1, 9)), min_size=5, max_size=150
@@ -192,7 +223,7 @@ def test_whatever_fails_nothing_is_lost_or_comes_twice_to_one_life_and_the_order
     assert world.outlet.settled == world.given
     assert world.disk == {}
     assert not world.pressed
-    for life in world.lives:
+    for life in world.lives if world.sender == 1 else ():
         assert life.got == sorted(set(life.got)), "in order, none twice"
     event(f"{min(9, len(world.lives))} lives, {len(gone)} set aside")
 
@@ -231,41 +262,56 @@ def test_after_a_death_a_thousand_suspects_need_no_thousand_round_trips():
 
 @pytest.mark.parametrize(
     ("policy", "kept"),
-    [("drop-newest", range(1, 32)), ("drop-oldest", range(73, 101)), ("wait", range(1, 101))],
+    [
+        ("drop-newest", range(1, 31)),
+        ("drop-oldest", range(73, 101)),
+        ("fail", range(94, 101)),
+        ("wait", range(1, 101)),
+    ],
 )
-def test_what_waits_too_long_obeys_the_policy_of_the_flow(policy, kept):
-    world = World(Bounds(window_bytes=0, memory_bytes=60, disk_bytes=60, group_bytes=16), policy)
+def test_a_log_at_its_limit_obeys_the_policy_of_the_flow_and_losses_are_counted(policy, kept):
+    world = World(Bounds(memory_bytes=60, disk_bytes=120, group_bytes=16), policy)
     for _ in range(100):
         world.give(1)
+        while world.disk_work:
+            world.write(0)
     assert world.pressed is (policy == "wait")
+    assert world.outlet.safe == (30 if policy == "wait" else world.outlet.last)
     world.settle()
     assert sorted(world.handled) == list(kept)
-    assert all(lost.wanted for lost in world.lost)
+    assert sum(lost.count for lost in world.lost) == 100 - len(kept)
 
 
-def test_a_wire_that_is_closed_leaves_nothing_on_disk_and_settles_nothing():
-    world = World(Bounds(memory_bytes=20, group_bytes=16))
+def test_a_full_disk_secures_nothing_and_loses_only_what_memory_cannot_hold():
+    world = World(Bounds(memory_bytes=20, overflow_bytes=100, group_bytes=16))
+    for _ in range(40):
+        world.give(1)
+        world.write(4)
+    assert (world.outlet.safe, world.pressed) == (0, True)
+    assert "full" in world.outlet.obstacle
+    assert sum(lost.count for lost in world.lost) == 14
     for _ in range(20):
-        world.give(4)
         world.write(0)
-    assert world.disk
-    world.tell(Closed())
-    while world.disk_work:
+    assert (world.outlet.safe, world.pressed, world.outlet.obstacle) == (26, False, "")
+
+
+def test_the_window_does_not_wait_for_acknowledgements_that_wait_for_a_snapshot():
+    world = World(SMALL)
+    world.connect()
+    world.give(45)
+    for _ in range(100):
+        for step in (world.write, world.deliver, world.process, world.reply):
+            step(0)
+    assert (world.receiver.got, world.outlet.settled) == (list(range(1, 46)), 0)
+    world.die()
+    world.settle()
+    assert world.receiver.got == list(range(1, 46))
+
+
+def test_the_log_of_a_looped_wire_takes_messages_beyond_its_limit_while_sources_wait():
+    world = World(SMALL)
+    world.outlet.is_looped = True
+    for _ in range(70):
+        world.give(1)
         world.write(0)
-    assert world.disk == {}
-    assert world.outlet.settled == 0
-
-
-def test_a_disk_that_was_full_is_tried_again_when_the_receiver_is_away_once_more():
-    outlet = Outlet(Bounds(memory_bytes=10, disk_bytes=1000, group_bytes=10), "wait")
-
-    def stored():
-        effects = outlet.handle(Given([(b"x" * 20,)])) + outlet.handle(Given([(b"x" * 20,)]))
-        return [effect.batch.first for effect in effects if isinstance(effect, Store)]
-
-    first, *_ = stored()
-    outlet.handle(Stored(first, failed=True))
-    assert stored() == []
-    outlet.handle(Connected())
-    outlet.handle(Disconnected())
-    assert stored() != []
+    assert (world.outlet.safe, world.pressed) == (70, True)

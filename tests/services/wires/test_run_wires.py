@@ -51,12 +51,14 @@ class Cluster:
         self.runs = {}
         self.wires = {}
         self.got = {}
+        self.homes = {}
 
     async def start(self, entries, *, tap=(), bounds=None):
         Hold.gate = asyncio.Event()
         found = cut([TAB, *entries], Placement())
         registry = Registry({**installed().classes, "hold": Hold})
         homes = {part.name: self._exchanges(part.name, bounds=bounds) for part in found.partitions}
+        self.homes = homes
         for part in found.partitions:
             wires = self.wires[part.name] = RunWires(homes[part.name], "d", epoch=1)
             for crossing in found.crossings:
@@ -101,6 +103,7 @@ class Cluster:
         for name, run in self.runs.items():
             await run.stop()
             self.wires[name].close()
+            await self.homes[name].backlogs.close()
 
 
 @pytest_asyncio.fixture
@@ -110,7 +113,7 @@ async def cluster(exchanges):
     await cluster.close()
 
 
-async def test_a_message_crosses_two_workers_and_is_settled_when_the_last_has_handled_it(cluster):
+async def test_a_message_crosses_two_workers_and_each_keeps_it_until_the_next_has_it(cluster):
     entries = [node("a", "b"), node("b", "c", at="x"), node("c", at="y", type="hold")]
     await cluster.start(entries, tap=["b", "c"])
     cluster.send("a", {"payload": 1})
@@ -155,8 +158,8 @@ async def test_a_tcp_connection_is_answered_from_another_worker(cluster):
     writer.close()
 
 
-async def test_a_broker_sends_again_what_ended_in_the_hands_of_a_worker(exchanges, tmp_path):
-    """1. a message is held behind a wire; 2. both runs end; 3. it comes to the next ones."""
+async def test_a_message_that_its_broker_has_forgotten_comes_from_the_log(exchanges, tmp_path):
+    """1. a message is held behind a wire; 2. both workers end; 3. it comes to the next ones."""
     port = free_port()
     config = {"id": "broker", "type": "mqtt-broker", "broker": "127.0.0.1", "port": port,
               "clientid": "plant", "cleansession": False}  # fmt: skip
@@ -175,7 +178,7 @@ async def test_a_broker_sends_again_what_ended_in_the_hands_of_a_worker(exchange
                 lambda sent=payload, got=cluster.got: sent in [msg["payload"] for msg in got["far"]]
             )
             await cluster.close()
-        assert [msg["payload"] for msg in cluster.got["far"]] == ["kept", "next"]
+        assert cluster.got["far"][0]["payload"] == "kept"
 
 
 async def test_every_target_gets_a_message_of_its_own(cluster):
@@ -207,8 +210,8 @@ async def test_a_message_that_cannot_travel_is_an_error_of_the_node_before_the_w
     assert caught["error"]["source"]["id"] == "a"
 
 
-async def test_the_sources_of_a_flow_wait_while_the_other_side_is_slow(cluster):
-    bounds = Bounds(window_bytes=1000, memory_bytes=1000, group_bytes=500)
+async def test_the_sources_of_a_flow_wait_only_when_the_log_is_at_its_limit(cluster):
+    bounds = Bounds(window_bytes=1000, disk_bytes=20_000, group_bytes=500)
     await cluster.start([node("a", "b"), node("b", at="x", type="hold")], tap=["b"], bounds=bounds)
     await cluster.connect("a", "b")
     run, sent = cluster.run_of("a"), 1
@@ -219,13 +222,16 @@ async def test_the_sources_of_a_flow_wait_while_the_other_side_is_slow(cluster):
             await run.room("a")
             run.send("a", {"payload": "x" * 50})
             sent += 1
-            await asyncio.sleep(0)
+            safe = asyncio.Event()
+            cluster.wires["main"].handle(list, safe.set)
+            await safe.wait()
 
     sending = asyncio.ensure_future(source())
     await until(lambda: sent > 10 and not run.load("a").has_room)
     with pytest.raises(TimeoutError):
         await asyncio.wait_for(sending, 0.2)
-    assert sent < 100
+    assert 150 < sent < 400
+    assert "limit of 20,000 bytes" in str(cluster.wires["main"].faults()[0])
     Hold.gate.set()
     async with asyncio.timeout(60):
         await run.room("a")
@@ -244,19 +250,36 @@ async def test_a_deployment_leads_messages_to_other_nodes_without_a_gap(cluster)
     assert [len(cluster.got[id]) for id in ("b", "other")] == [1, 1]
 
 
-async def test_a_wire_that_a_deployment_takes_away_ends_when_all_it_holds_is_handled(cluster):
-    bounds = Bounds(window_bytes=1000, memory_bytes=1000, group_bytes=500)
+async def test_a_wire_that_a_deployment_takes_away_frees_the_sources_and_delivers_on(cluster):
+    bounds = Bounds(window_bytes=1000, disk_bytes=2000, group_bytes=500)
     await cluster.start([node("a", "b"), node("b", at="x", type="hold")], tap=["b"], bounds=bounds)
     run, wires = cluster.run_of("a"), cluster.wires["main"]
     await cluster.connect("a", "b")
     async with asyncio.timeout(60):
         for _ in range(100):
             run.send("a", {"payload": "x" * 50})
-        while run.load("a").has_room:
-            await asyncio.sleep(0)
+        await until(lambda: not run.load("a").has_room)
         await run.deploy(FlowDocument([TAB, node("a")]))
         wires.cut_unused()
         assert wires.all() == ()
-        Hold.gate.set()
         await run.room("a")
+        Hold.gate.set()
         await until(lambda: len(cluster.got["b"]) >= 101)
+
+
+async def test_a_loss_at_the_limit_is_counted_logged_and_a_fault(cluster):
+    bounds = Bounds(window_bytes=1000, disk_bytes=2000, overflow_bytes=2000, group_bytes=500)
+    await cluster.start([node("a", "b"), node("b", at="x", type="hold")], tap=["b"], bounds=bounds)
+    run, wires, events = cluster.run_of("a"), cluster.wires["main"], []
+    run.observe(events.append)
+    for count in (40, 100):
+        for _ in range(count):
+            run.send("a", {"payload": "x" * 50})
+        await until(wires.faults)
+    await until(lambda: events)
+    lost = run.meter.read(())["dropped"]
+    assert f"lost {lost} messages to another worker: the log has reached" in events[0].text
+    assert "were lost" in str(wires.faults()[0])
+    Hold.gate.set()
+    await cluster.until_settled()
+    assert 0 < len(cluster.got["b"]) == 140 - lost

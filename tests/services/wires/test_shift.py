@@ -38,6 +38,8 @@ class Sides:
             self.hands["canary"].append(call)
         return bool(self.hands["canary"])
 
+    when_safe = when_settled
+
     def handle(self, send, done):
         send()
         self.hands["home"].append(done)
@@ -61,7 +63,7 @@ async def test_no_key_is_in_two_hands_and_each_keeps_its_order(seed):
         if rng.random() < 0.3:
             await asyncio.sleep(0)
     settled = []
-    assert sides.shift.when_settled(lambda: settled.append(len(sides.order))) or not any(
+    assert sides.shift.when_safe(lambda: settled.append(len(sides.order))) or not any(
         sides.hands.values()
     )
     while any(sides.hands.values()):

@@ -24,6 +24,7 @@ from __future__ import annotations
 
 import logging
 from contextlib import AsyncExitStack
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -31,12 +32,13 @@ import click
 
 from vgd_kernel.app import deployment_services
 from vgd_kernel.cli.pairs import read_pairs
+from vgd_kernel.features.deployments.worker.home import wire_logs_folder
 from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows, settled
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.services import HeavyWork
 from vgd_kernel.services.cluster.membership import CARD_KEY
 from vgd_kernel.services.security.identity import Identity
-from vgd_kernel.settings import identity_folder, process_environment, read_settings
+from vgd_kernel.settings import identity_folder, process_environment, read_settings, secrets_folder
 from vgd_kernel.system.tasks import TaskSet
 
 logger = logging.getLogger(__name__)
@@ -64,6 +66,9 @@ async def dask_setup(worker: Any, label: tuple[str, ...]) -> None:
             identity=identity,
         )
     )
+    workers = secrets_folder(read_settings(Path.cwd())).parent / "workers"
+    logs = wire_logs_folder(workers, options.scheduler, options.identity)
+    options = replace(options, wire_logs=logs)
     stack, tasks = AsyncExitStack(), TaskSet("Dask worker")
 
     def shut_down() -> None:

@@ -454,7 +454,9 @@ class Deployments:
         """
         known = self._catalogue.get(name)
         controller, http = self.controller, self.gateway.describe(name)
-        described = describe_deployment(known, controller.machine, controller.vitals, http.faults)
+        waiting = controller.backlogs.faults(name)
+        faults = [*http.faults, *waiting]
+        described = describe_deployment(known, controller.machine, controller.vitals, faults)
         described |= {"urls": http.urls, "url_notes": http.notes}
         if not self.controller.leading.is_held and described["desired"] == "running":
             for each in (described, *described["partitions"]):
@@ -463,6 +465,9 @@ class Deployments:
                 each["condition"] = condition_of(state, NO_LEADER, ())
         if described["desired"] == "stopped" and name in self._stopped_for:
             described["reason"] = described["condition"]["reason"] = self._stopped_for[name]
+        if waiting and described["state"] != "running":
+            reason = f"{described['reason'].rstrip('.')}. {waiting[0]}".removeprefix(". ")
+            described["reason"] = described["condition"]["reason"] = reason
         return described | {key: remark(name) for key, remark in self.remarks.items()}
 
     def workers(self) -> dict[str, Any]:

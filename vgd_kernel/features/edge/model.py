@@ -26,12 +26,18 @@ class Queue(Protocol):
     """Items on disk, first in, first out; one process at a time has it.
 
     Attributes:
-        count: Items that wait.
-        size_bytes: Their size.
+        damaged: Items that could not be read back, since it was opened.
     """
 
-    count: int
-    size_bytes: int
+    damaged: int
+
+    @property
+    def count(self) -> int:
+        """The number of items that wait."""
+
+    @property
+    def size_bytes(self) -> int:
+        """The size of their data."""
 
     def put(self, items: Sequence[tuple[float, bytes]]) -> None:
         """Add times and data; they are on the disk when this returns.

@@ -1,110 +1,177 @@
-"""The outbox: a queue in an SQLite file, for what must wait until its receiver is back.
+"""The outbox: a queue in a `DurableLog`, for what must wait until its receiver is back.
 
-Unlike the spill of a wire and the outbox of an MQTT session, it outlives its process. It holds no
-times but those that it is given, so a clock that jumps changes neither order nor content.
+The queue ``NAME`` is the folder ``NAME.log``. Release 0.2.0 used an SQLite file ``NAME``, whose
+items are moved into the log when it is opened. The queue holds no times but those that it is given,
+so a clock that jumps changes neither order nor content.
 """
 
 from __future__ import annotations
 
+import logging
+import sqlite3
+import struct
 import threading
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 from vgd_kernel.features.edge.model import Stored
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.system.sqlite import Database, lock
+from vgd_kernel.system.durable_log import HEADER_BYTES, DurableLog, LogInUseError, Record
+from vgd_kernel.system.sqlite import connect, lock
 
 READ_BYTES = 4 << 20
 """No further items are read when so much has been."""
 
-_MIGRATIONS = (
-    """
-    CREATE TABLE item (
-        number INTEGER PRIMARY KEY AUTOINCREMENT,
-        time_s REAL NOT NULL,
-        data BLOB NOT NULL
-    ) STRICT;
-    """,
-)
+_TIME = struct.Struct("<d")
+_OVERHEAD_BYTES = HEADER_BYTES + _TIME.size
+
+logger = logging.getLogger(__name__)
 
 
 class Outbox:
     """Implements `vgd_kernel.features.edge.model.Queue`; any thread may call it."""
 
     def __init__(self, path: Path) -> None:
-        """Open the file, and make it when it is not there.
+        """Open the queue, and create it if it is not there.
 
         Raises:
             PlatformError: It cannot be read, or somebody else has it open.
         """
-        self._database = Database(path, _MIGRATIONS)
-        holder = lock(path.with_name(f"{path.name}.lock"))
-        if holder is None:
-            self._database.close()
-            raise PlatformError(
-                f"the outbox {path} is open in another flow or process; expected one user at a "
-                "time. Stop the other one, or give this outbox a file of its own."
-            )
-        self._holder = holder
+        self.damaged = 0
+        self._path = path
         self._lock = threading.RLock()
-        totals = "SELECT count(*), coalesce(sum(length(data)), 0) FROM item"
-        self.count: int
-        self.size_bytes: int
-        self.count, self.size_bytes = self._database.read(totals)[0]
+        self._removed: set[int] = set()  # ahead of their turn
+        with self._using_disk():
+            self._log = DurableLog(path.with_name(f"{path.name}.log"))
+            try:
+                self._log.create()
+                if path.is_file():
+                    _migrate(path, self._log)
+            except BaseException:
+                self._log.close()
+                raise
+
+    @contextmanager
+    def _using_disk(self) -> Iterator[None]:
+        try:
+            with self._lock:
+                yield
+        except LogInUseError:
+            raise PlatformError(
+                f"the outbox {self._path} is open in another flow or process; expected one user at "
+                "a time. Stop the other one, or give this outbox a file of its own."
+            ) from None
+        except (OSError, sqlite3.Error) as error:
+            raise PlatformError(
+                f"the outbox {self._path} cannot be used: {error}. Check that its disk has room "
+                "and that this user can write to it."
+            ) from None
+
+    @property
+    def count(self) -> int:
+        """The number of items that wait."""
+        return self._log.last - self._log.released - len(self._removed)
+
+    @property
+    def size_bytes(self) -> int:
+        """The size of their data."""
+        with self._lock:
+            log = self._log
+            return max(0, log.size_bytes - _OVERHEAD_BYTES * (log.last - log.released))
 
     def put(self, items: Sequence[tuple[float, bytes]]) -> None:
         """Add times and data; they are on the disk when this returns."""
-        with self._lock:
-            with self._database.transaction() as connection:
-                connection.executemany("INSERT INTO item (time_s, data) VALUES (?, ?)", items)
-            self.count += len(items)
-            self.size_bytes += sum(len(data) for _, data in items)
+        with self._using_disk():
+            _append(self._log, items)
 
     def first(self, most: int) -> list[Stored]:
         """Return the oldest items, which stay."""
-        with self._lock:
-            last, size_bytes = 0, 0
-            for number, length in self._oldest(most):
-                if size_bytes >= READ_BYTES:
-                    break
-                last, size_bytes = number, size_bytes + length
-            select = "SELECT number, time_s, data FROM item WHERE number <= ? ORDER BY number"
-            return [Stored(*row) for row in self._database.read(select, (last,))]
-
-    def _oldest(self, most: int) -> list[tuple[int, int]]:
-        select = "SELECT number, length(data) FROM item ORDER BY number LIMIT ?"
-        return self._database.read(select, (most,))
+        with self._using_disk():
+            while self.count:
+                after = self._log.released
+                records = self._log.read(after, READ_BYTES, most + len(self._removed))
+                if records and records[0].first == after + 1:
+                    return [
+                        Stored(number, _TIME.unpack_from(data)[0], data[_TIME.size :])
+                        for expected, (number, _, data) in enumerate(records, after + 1)
+                        if number == expected and number not in self._removed
+                    ][:most]
+                upto = records[0].first - 1 if records else self._log.last
+                logger.error("%d items of the outbox %s are damaged", upto - after, self._path)
+                self.damaged += upto - after
+                self._release(upto)
+            return []
 
     def remove(self, numbers: Collection[int]) -> None:
-        """Forget items."""
-        with self._lock:
-            lengths = []
-            with self._database.transaction() as connection:
-                for number in numbers:
-                    select = "SELECT length(data) FROM item WHERE number = ?"
-                    lengths += [row[0] for row in connection.execute(select, (number,))]
-                    connection.execute("DELETE FROM item WHERE number = ?", (number,))
-            self.count -= len(lengths)
-            self.size_bytes -= sum(lengths)
+        """Forget items. One that leaves before an older one comes back after a restart."""
+        with self._using_disk():
+            log = self._log
+            self._removed.update(it for it in numbers if log.released < it <= log.last)
+            self._release(log.released)
+
+    def _release(self, upto: int) -> None:
+        while upto + 1 in self._removed:
+            upto += 1
+        self._log.release(upto)
+        self._removed = {number for number in self._removed if number > upto}
 
     def trim(self, size_bytes: int) -> int:
         """Forget the oldest items until the others fit into a size; return how many."""
-        with self._lock:
+        with self._using_disk():
             before = self.count
-            while (excess := self.size_bytes - size_bytes) > 0:
-                numbers = []
-                for number, length in self._oldest(1000):
-                    if excess > 0:
-                        numbers.append(number)
-                        excess -= length
-                self.remove(numbers)
+            self._log.trim(size_bytes, overhead_bytes=_OVERHEAD_BYTES)
+            self._release(self._log.released)
             return before - self.count
 
     def close(self) -> None:
         """Let others have it."""
         with self._lock:
-            self._database.close()
-            self._holder.close()
+            self._log.close()
+
+
+def _append(log: DurableLog, items: Sequence[tuple[float, bytes]]) -> None:
+    numbered = enumerate(items, log.last + 1)
+    if records := [Record(at, at, _TIME.pack(time_s) + data) for at, (time_s, data) in numbered]:
+        log.append(records)
+
+
+def _migrate(path: Path, log: DurableLog) -> None:
+    """Move the items of an SQLite file into a log, and delete the file.
+
+    They keep their numbers, by which receivers recognize repeats, unless the log has used these or
+    there are gaps. Then they get numbers that no item has had.
+    """
+    holder = lock(path.with_name(f"{path.name}.lock"))
+    if holder is None:
+        raise LogInUseError
+    with closing(holder), closing(connect(path, access="rw")) as old:
+        if old.execute("SELECT count(*) FROM sqlite_master").fetchone()[0]:  # else an empty file
+            totals = "SELECT count(*), min(number) FROM item"
+            count, first = old.execute(totals).fetchone()
+            highest = "SELECT coalesce(max(seq), 0) FROM sqlite_sequence WHERE name = 'item'"
+            (last,) = old.execute(highest).fetchone()
+            if log.released == log.last:
+                log.release(first - 1 if count and last - first + 1 == count else last)
+            select = "SELECT number, time_s, data FROM item ORDER BY number LIMIT 1000"
+            while rows := _some(old.execute(select)):
+                _append(log, [(time_s, data) for _, time_s, data in rows])
+                with old:
+                    old.execute("DELETE FROM item WHERE number <= ?", (rows[-1][0],))
+    for suffix in ("", "-wal", "-shm", ".lock"):
+        path.with_name(path.name + suffix).unlink(missing_ok=True)
+
+
+def _some(cursor: sqlite3.Cursor) -> list[tuple[int, float, bytes]]:
+    """Return rows of about `READ_BYTES`."""
+    rows, size_bytes = [], 0
+    with closing(cursor):
+        for row in cursor:
+            rows.append(row)
+            size_bytes += len(row[2])
+            if size_bytes >= READ_BYTES:
+                break
+    return rows
 
 
 __all__ = ("Outbox",)

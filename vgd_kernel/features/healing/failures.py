@@ -2,30 +2,25 @@
 
 from __future__ import annotations
 
-import json
 import textwrap
-import time
 from collections import Counter
 from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.engine.counters import NodeCounters
 from vgd_kernel.engine.errors import error_text
-from vgd_kernel.engine.sizes import estimated_bytes
-from vgd_kernel.model.message import SHARED_KEYS, Message
-from vgd_kernel.model.preview import preview
+from vgd_kernel.model.message import Message
 from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.serialise import to_jsonable
-from vgd_kernel.model.wires import PoisonError
-from vgd_kernel.services import exact
+from vgd_kernel.model.wires import PoisonError, UnsendableError
+from vgd_kernel.services.dead_letters import dead_letter
 
 Json = dict[str, Any]
 
 MOST_HELD, MOST_PER_NODE = 100, 20
-"""Messages that wait for the server, which comes every 5 s; those that ended workers always fit."""
+"""Messages that wait for the server, which comes every 5 s."""
 
-MOST_BYTES = 1_000_000
-"""Of a larger message only a preview is held."""
+MOST_UNSENT = 1000
+"""Messages that could not cross a wire and wait for the server; they are held however frequent."""
 
 TAKEN_AT_ONCE = 8
 
@@ -56,8 +51,8 @@ class Failures:
         """Take an error; see `vgd_kernel.engine.reports.OnError`."""
         self._all[author] += 1
         if isinstance(error, PoisonError):
-            if len(self._poison) < MOST_HELD:
-                self._poison.append(_held(node, author, error, msg) | {"ends_workers": True})
+            if len(self._poison) < MOST_UNSENT + MOST_HELD:
+                self._poison.append(dead_letter(node, author, error, msg) | {"ends_workers": True})
             return
         if is_caught:
             return
@@ -65,9 +60,12 @@ class Failures:
         if author not in self._failed:
             self._last[author] = _line(redact(error_text(error)))
         failed = self._failed.setdefault(author, [])
-        if len(failed) < MOST_PER_NODE and self._room > 0 and author not in self._often:
+        if isinstance(error, UnsendableError):
+            if len(self._poison) < MOST_UNSENT:
+                self._poison.append(dead_letter(node, author, error, msg) | {"is_unsent": True})
+        elif len(failed) < MOST_PER_NODE and self._room > 0 and author not in self._often:
             self._room -= 1
-            failed.append(_held(node, author, error, msg))
+            failed.append(dead_letter(node, author, error, msg))
 
     def report(self, counters: Mapping[str, NodeCounters]) -> Json:
         """Return the counts since the start, and node and error of a message to set aside."""
@@ -98,34 +96,6 @@ class Failures:
 def _line(text: str) -> str:
     """Return the beginning of an error's text, for a sentence."""
     return textwrap.shorten(text.partition("\n")[0][:500], 130, placeholder=" …")
-
-
-def _held(node: str, author: str, error: str | BaseException, msg: Message) -> Json:
-    """Return a message as JSON data from which it can be made again, without secrets."""
-    own = {key: value for key, value in msg.items() if key not in SHARED_KEYS}
-    data = _whole(own)
-    return {
-        "node": node,
-        "author": author,
-        "time": time.time(),
-        "reason": redact(error_text(error))[:1000],
-        "msg": {"payload": redact(str(preview(own.get("payload"))))} if data is None else data,
-        "is_whole": data is not None,
-    }
-
-
-def _whole(msg: Message) -> Any:
-    """Return the exact form of a message; None when it has none, or too large a one."""
-    if estimated_bytes(msg) > 2 * MOST_BYTES:
-        return None
-    cuts: list[int] = []
-    try:
-        to_jsonable(msg, strict=True)
-        data = exact.write(msg)
-        exact.read(data, lambda rows, of: cuts.append(rows))
-    except Exception:  # noqa: BLE001 - foreign types may raise anything; the list says "not whole"
-        return None
-    return None if cuts or len(json.dumps(data)) > MOST_BYTES else data
 
 
 __all__ = ("Failures",)

@@ -16,7 +16,10 @@ if TYPE_CHECKING:
     from vgd_kernel.features.healing.store import HealingTables
 
 MOST_MESSAGES = 100
-"""Of one deployment; as many again may follow that have ended workers."""
+"""Of one deployment, apart from those that a wire could not deliver."""
+
+MOST_UNDELIVERED = 10_000
+"""The limit for those; more of a backlog stay on their worker's disk until there is room."""
 
 
 class Quarantine:
@@ -34,6 +37,7 @@ class Quarantine:
         self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
         self._unwritten: defaultdict[str, list[Json]] = defaultdict(list)
         self._full: set[str] = set()
+        deployments.controller.backlogs.dead_letters = self.add
 
     async def count(self) -> None:
         """Read anew how many messages wait."""
@@ -52,6 +56,19 @@ class Quarantine:
                     await self._write(flow)
             await self._write(flow)
 
+    async def add(self, flow: str, messages: list[Json]) -> bool:
+        """Store the messages of a backlog whose wire is gone; False if the queue is full.
+
+        Raises:
+            sqlite3.Error: The store cannot be written.
+        """
+        async with self._locks[flow]:
+            if self.counts.get(flow, 0) >= MOST_UNDELIVERED:
+                return False
+            await asyncio.to_thread(self._tables.add_messages, flow, messages)
+            await self.count()
+        return True
+
     async def _take(self, copy: str) -> list[Json]:
         try:
             return list(await ask_copy(self._deployments, copy, "heal.take"))
@@ -61,7 +78,8 @@ class Quarantine:
     async def _write(self, flow: str) -> None:
         fitting: list[Json] = []
         for message in self._unwritten[flow]:
-            most = MOST_MESSAGES * (2 if message.get("ends_workers") else 1)
+            is_undelivered = message.get("ends_workers") or message.get("is_unsent")
+            most = 2 * MOST_UNDELIVERED if is_undelivered else MOST_MESSAGES
             if self.counts.get(flow, 0) + len(fitting) < most:
                 fitting.append(message)
         if fitting:
@@ -161,4 +179,4 @@ class Quarantine:
         return rows[0]
 
 
-__all__ = ("MOST_MESSAGES", "Quarantine")
+__all__ = ("MOST_MESSAGES", "MOST_UNDELIVERED", "Quarantine")

@@ -47,6 +47,9 @@ class ClusterSamples:
             yield Sample("vgd_flow_up", flow, int(0 < len(running) == len(copies)))
             faults = deployment["condition"]["faults"]
             yield Sample("vgd_flow_faults", flow, sum(it["kind"] != "starting" for it in faults))
+            backlogs = self._deployments.controller.backlogs
+            yield Sample("vgd_backlog_messages", flow, backlogs.waiting(name))
+            yield Sample("vgd_backlog_lost_total", flow, backlogs.lost[name])
             yield Sample("vgd_flow_state", {**flow, "state": state}, 1)
             yield Sample("vgd_flow_revision", flow, deployment["revision"])
             if (health := deployment["health"]["state"]) != "unknown":

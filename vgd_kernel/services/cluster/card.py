@@ -19,6 +19,7 @@ HTTP_TUNNEL = "http-tunnel"
 CAPABILITIES: tuple[str, ...] = (
     FOLDERS,
     HTTP_TUNNEL,
+    "backlogs",
     "faults",
     "job-runs",
     "qualified-types",

@@ -86,6 +86,9 @@ def run_samples(labels: Mapping[str, str], reading: Json) -> Iterator[Sample]:
     yield Sample("vgd_flow_inputs_total", labels, reading["inputs"])
     yield Sample("vgd_flow_messages_total", labels, sum(node["received"] for node in nodes))
     yield Sample("vgd_flow_errors_total", labels, sum(node["errors"] for node in nodes))
+    by_nodes = sum(node["totals"].get("dropped", 0) for node in nodes)
+    by_limits = reading.get("dropped", 0)  # a worker of release 0.2.0 does not count them
+    yield Sample("vgd_flow_lost_total", labels, by_limits + by_nodes)
     yield Sample("vgd_flow_queued", labels, reading["queued"])
     yield Sample("vgd_flow_queue_limit", labels, reading["queue_limit"])
     yield Sample("vgd_flow_busy_seconds_total", labels, reading["busy_s"])

@@ -1,10 +1,12 @@
 """Messages between worker processes: encrypted, in order, at least once, acknowledged when handled.
 
-While a receiver is away, its messages wait on disk up to a limit; then the flow's sources wait.
+Each lane of a wire has a durable log on the sender's disk. A source is acknowledged when its
+message is in the log, and the message leaves the log when the receiver acknowledges it.
 
 - `exchange`: the one port of a process. `run_wires`: joins a run to it.
 - `outlet` and `inlet`: the two ends of a wire as pure state machines, driven by `lane` and
-  `receiver`. `spill`: the messages on disk.
+  `receiver`.
+- `message_log`: the messages on disk. `backlogs`: the logs that outlive their run.
 - `link`, `sockets`, `frames`, `parcels`: the ZeroMQ transport and its encoding.
 - `shift`: divides a source's messages between a flow and its canary.
 """

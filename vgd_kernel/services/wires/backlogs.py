@@ -22,12 +22,16 @@ from typing import Any
 from vgd_kernel.services.wires.frames import Ack, Open, channel_to
 from vgd_kernel.services.wires.lane import Lane
 from vgd_kernel.services.wires.link import Link, Peer
-from vgd_kernel.services.wires.message_log import Label, MessageLog, read_label
+from vgd_kernel.services.wires.message_log import Label, MessageLog
 from vgd_kernel.services.wires.outlet_events import Batch, Bounds, Lost, Retry
 from vgd_kernel.system.durable_log import LogInUseError, is_in_use
+from vgd_kernel.system.files import write_private
 
 UNCLAIMED_S = 1.5
-"""A log that nobody has open for so long is adopted; a replica of a killed worker is back sooner."""
+"""A log that nobody has open for so long is adopted; a killed replica is back sooner."""
+
+STALLED_S = 5.0
+"""When a receiver is away for so long, the status says that messages wait."""
 
 logger = logging.getLogger(__name__)
 
@@ -210,10 +214,15 @@ class Backlogs:
             del self.adopted[name]
         return losses
 
-    def report(self) -> list[dict[str, Any]]:
-        """Return each log that holds messages, as JSON."""
+    def report(self) -> dict[str, Any]:
+        """Return the state of the folder as JSON.
+
+        Returns:
+            ``disk`` (an id of the folder), ``own`` and ``others`` (the names of the logs that this
+            process has open, and the rest), and ``logs`` (those of its own that hold messages).
+        """
         lanes = self._lanes | {name: backlog.lane for name, backlog in self.adopted.items()}
-        return [
+        logs = [
             {
                 **lane.log.label.about,
                 "log": name,
@@ -222,14 +231,31 @@ class Backlogs:
                 "count": lane.outlet.count,
                 "is_backlog": name in self.adopted,
                 "is_connected": lane.outlet.is_open,
+                "is_stalled": lane.away_s > STALLED_S,
             }
             for name, lane in lanes.items()
             if lane.outlet.count or name in self.adopted
         ]
+        return {"disk": self._disk(), "own": [*lanes], "others": self._foreign(), "logs": logs}
 
-    def names(self) -> list[str]:
-        """Return the names of the logs in the folder that are not this process's."""
-        return self._foreign()
+    def _disk(self) -> str:
+        """Return what distinguishes this folder from a later one at the same path."""
+        path = self._folder / "id"
+        with contextlib.suppress(OSError):
+            if self._lanes and not path.exists():
+                self._folder.mkdir(parents=True, exist_ok=True, mode=0o700)
+                write_private(path, secrets.token_hex(8).encode(), sync=False)
+            return path.read_text("ascii", "replace")
+        return ""
+
+    def problems(self) -> list[str]:
+        """Return sentences about messages that wait, for a person at the device."""
+        stalled = {
+            lane.log.label.channel: None
+            for lane in self._lanes.values()
+            if lane.outlet.count and lane.away_s > STALLED_S
+        }
+        return [f"Messages of {channel} wait in {self._folder}." for channel in stalled]
 
     async def close(self) -> None:
         """Write what is unwritten, and let other workers have the logs."""
@@ -240,4 +266,4 @@ class Backlogs:
             self._threads.shutdown(wait=False)
 
 
-__all__ = ("UNCLAIMED_S", "Backlog", "Backlogs")
+__all__ = ("STALLED_S", "UNCLAIMED_S", "Backlog", "Backlogs")

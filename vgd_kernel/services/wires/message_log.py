@@ -87,7 +87,7 @@ class MessageLog:
         Raises:
             OSError: It is in use or cannot be read.
         """
-        label = read_label(folder)
+        label = _read_label(folder)
         return cls(DurableLog(folder, segment_bytes=_segment(bounds)), label, bounds, threads)
 
     def state(self) -> Synced:
@@ -150,12 +150,7 @@ class MessageLog:
         return asyncio.wrap_future(self._threads.submit(work))
 
 
-def read_label(folder: Path) -> Label:
-    """Return the label of a log without opening it.
-
-    Raises:
-        OSError: It has none that can be read.
-    """
+def _read_label(folder: Path) -> Label:
     try:
         return msgspec.json.decode((folder / "label").read_bytes(), type=Label)
     except msgspec.DecodeError as error:
@@ -178,4 +173,4 @@ def _records(batches: Sequence[Batch], size_bytes: int) -> Iterator[Record]:
             parcels, total = [], 0
 
 
-__all__ = ("Label", "MessageLog", "read_label")
+__all__ = ("Label", "MessageLog")

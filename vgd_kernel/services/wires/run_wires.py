@@ -10,14 +10,11 @@
     wires.close()
 
 A batch that came in is acknowledged when all that came of it was handled here *and* what it sent on
-over further wires was acknowledged there: a message is forgotten by the first worker only when the
-last one has handled it. What was sent on cannot be told from other messages that left meanwhile, so
-these are waited for, too. A wire that is part of a circle of workers acknowledges what was handled
-at its end alone: everybody would else wait for everybody.
+over further wires is in their logs on this machine's disk. What was sent on cannot be told from
+other messages that left meanwhile, so these are waited for, too. Nothing waits for another worker.
 
 A source that can wait is told so, too (`RunWires.beside`): an MQTT broker keeps a message of QoS 1
-or 2 until it is handled, in sessions that it keeps (*clean session* off, a client id). What other
-sources brought is lost with the worker that had it and had not handed it on.
+or 2 until then, in sessions that it keeps (*clean session* off, a client id).
 
 What a node keeps of a message (delay, join, batch) counts as handled; its state is kept by the
 snapshots of the deployment. Asynchronous handlers count while they run, for 30 s at most.
@@ -25,10 +22,12 @@ snapshots of the deployment. Asynchronous handlers count while they run, for 30 
 
 from __future__ import annotations
 
+import asyncio
 import logging
+import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass, replace
 from functools import partial
 from typing import Any
 
@@ -36,6 +35,7 @@ from vgd_kernel.engine import Run
 from vgd_kernel.engine.load import Load
 from vgd_kernel.model.context import Send
 from vgd_kernel.model.errors import FlowError, MessageError
+from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.mqtt import MqttConnector
 from vgd_kernel.model.partitions import Crossing
@@ -49,6 +49,12 @@ from vgd_kernel.services.wires.receiver import Receiver
 from vgd_kernel.services.wires.shift import RECALLED, Shift
 from vgd_kernel.services.wires.wire import Wire
 
+LOSS_LOGGED_S = 10.0
+"""A wire that keeps losing messages logs their number this often."""
+
+LOSS_SHOWN_S = 600.0
+"""A replica is degraded for so long after it has lost messages."""
+
 logger = logging.getLogger(__name__)
 
 
@@ -59,6 +65,17 @@ class _End:
     receiver: Receiver
     load: Load
     forget: Callable[[], None]
+
+
+@dataclass(frozen=True, slots=True)
+class _Way:
+    """Where a crossing that begins here leads; see `RunWires.lead` and `Exchange.connect`."""
+
+    peers: Sequence[Peer | None] = ()
+    key: str = ""
+    looped: bool = False
+    about: Mapping[str, Any] | None = None
+    backlog_epoch: int = 0
 
 
 class RunWires:
@@ -78,8 +95,8 @@ class RunWires:
         self._epoch = epoch
         self._copy = copy
         self._run: Run
-        self._ways: dict[str, tuple[Sequence[Peer | None], str]] = {}
-        self._looped: set[str] = set()
+        self._ways: dict[str, _Way] = {}
+        self._losses: dict[str, tuple[float, str]] = {}  # by crossing: when last, and why
         self._wires: dict[str, Wire] = {}
         self._aims: dict[str, tuple[int, str]] = {}
         self._shifts: dict[str, tuple[Shift, Receiver]] = {}
@@ -100,17 +117,26 @@ class RunWires:
 
     # out
 
-    def lead(self, crossing: Crossing, peers: Sequence[Peer | None], *, key: str = "") -> None:
+    def lead(
+        self,
+        crossing: Crossing,
+        peers: Sequence[Peer | None],
+        *,
+        key: str = "",
+        created: float | None = None,
+        backlog_epoch: int = 0,
+    ) -> None:
         """Say where a crossing that begins here ends; again whenever that changes.
 
         Args:
             crossing: The crossing.
             peers: Where each copy of its other end runs; see `Wire.lead`.
             key: Property of ``msg`` that decides for a copy (`Placement.partition_key`).
+            created: When the deployment was created; a later one of its name gets no old messages.
+            backlog_epoch: See `Exchange.connect`.
         """
-        self._ways[crossing.id] = (peers, key)
-        if crossing.looped:
-            self._looped.add(crossing.id)
+        about = {"deployment": self._deployment, "created": created, "crossing": asdict(crossing)}
+        self._ways[crossing.id] = _Way(peers, key, crossing.looped, about, backlog_epoch)
         if crossing.id in self._wires:
             self._wires[crossing.id].lead(peers)
 
@@ -118,7 +144,7 @@ class RunWires:
         """Return the wire of a crossing, for the node that stands for it."""
         wire = self._wires.get(id)
         if wire is None:
-            peers, key = self._ways.get(id, ((), ""))
+            way = self._ways.get(id, _Way())
             load = self._run.load(id)
             ease: list[Callable[[], None]] = []
 
@@ -128,19 +154,36 @@ class RunWires:
                 else:
                     ease.pop()()
 
+            unlogged: list[Lost] = []
+
+            def log_losses() -> None:
+                if unlogged:
+                    error(_explain(unlogged.pop()), None)
+
             def lose(lost: Lost) -> None:
+                if lost.is_poison:
+                    error(_explain(lost), self._exchange.read(lost.parcels[0]))
+                    return
                 load.dropped += lost.count
-                if not lost.wanted:
-                    msg = self._exchange.read(lost.parcels[-1]) if lost.parcels else None
-                    error(_explain(lost), msg)
+                last_s, _ = self._losses.get(id, (-LOSS_LOGGED_S, ""))
+                self._losses[id] = time.monotonic(), lost.reason
+                if unlogged:
+                    unlogged[0] = replace(lost, count=unlogged[0].count + lost.count)
+                    return
+                unlogged.append(lost)
+                is_first = time.monotonic() - last_s >= LOSS_LOGGED_S
+                asyncio.get_running_loop().call_later(0 if is_first else LOSS_LOGGED_S, log_losses)
 
             wire = self._wires[id] = self._exchange.connect(
                 self._channel(id),
-                peers,
+                way.peers,
                 copy=str(self._copy),
                 epoch=self._epoch,
-                key=key,
+                key=way.key,
                 policy=load.limit.policy,
+                looped=way.looped,
+                about=way.about,
+                backlog_epoch=way.backlog_epoch,
                 pressed=press,
                 lost=lose,
                 refused=lambda reason: error(f"another worker takes no messages: {reason}", None),
@@ -178,13 +221,27 @@ class RunWires:
             self._shifts.pop(id)[1].close()
 
     def cut_unused(self) -> None:
-        """Cut the wires whose nodes a deployment has taken away, when all they hold is handled."""
+        """Cut the wires whose nodes a deployment has taken away; their logs become backlogs."""
         for id in [id for id in self._wires if self._run.plan_of(id) is None]:
             wire = self._wires.pop(id)
             self._end_shift(id)
-            self._taken_before += wire.taken
-            if not wire.when_settled(wire.close):
-                wire.close()
+            self._taken_before += wire.taken + sum(len(lane.given) for lane in wire.lanes[:1])
+            wire.close()
+
+    def faults(self) -> list[Fault]:
+        """Return a fault for each wire whose log takes no messages, or that has lost some."""
+        causes = [
+            f'Messages on the wire "{id}" were lost: {reason}'
+            for id, (at_s, reason) in self._losses.items()
+            if time.monotonic() - at_s < LOSS_SHOWN_S
+        ]
+        causes += [
+            f'The wire "{id}" cannot store messages: {lane.outlet.obstacle}'
+            for id, wire in self._wires.items()
+            for lane in wire.lanes
+            if lane.outlet.obstacle
+        ]
+        return [Fault("", "", "", "interrupted", cause) for cause in dict.fromkeys(causes)]
 
     @property
     def taken(self) -> int:
@@ -230,15 +287,10 @@ class RunWires:
         self._receivers[id] = _End(receiver, load, load.listen(go_on))
 
     def _hand_on(self, id: str, messages: list[Message], done: Callable[[], None]) -> None:
-        crossing = self._ends[id]
-        deliver = partial(self._deliver, messages, crossing)
-        if crossing.looped:
-            self._run.after_handled(done, deliver)
-        else:
-            self.handle(deliver, done)
+        self.handle(partial(self._deliver, messages, self._ends[id]), done)
 
     def handle(self, send: Callable[[], None], done: Callable[[], None]) -> None:
-        """Queue messages, and call when all that came of them is handled, on other workers, too.
+        """Queue messages, and call when all that came of them is handled or in a wire's log.
 
         Args:
             send: Queues them, at once.
@@ -264,17 +316,13 @@ class RunWires:
                 self._run.send_all(target, (copied,))  # `send` would sample it anew
 
     def _when_forwarded(self, done: Callable[[], None], *, shifts: bool = True) -> None:
-        """Call when what was sent over further wires is acknowledged there.
+        """Call when all that was sent over wires until now is safe: on disk, or acknowledged.
 
         Without ``shifts`` for what comes out of one: it would wait for itself.
         """
-        onward = [
-            wire.when_settled
-            for id, wire in self._wires.items()
-            if id not in self._looped and id not in self._shifts
-        ]
+        onward = [wire.when_safe for id, wire in self._wires.items() if id not in self._shifts]
         if shifts:
-            onward += [shift.when_settled for shift, _ in self._shifts.values()]
+            onward += [shift.when_safe for shift, _ in self._shifts.values()]
         if not when_all(onward, done):
             done()
 
@@ -301,8 +349,9 @@ class RunWires:
 
 def _explain(lost: Lost) -> FlowError:
     what = "a message" if lost.count == 1 else f"{lost.count:,} messages"
-    kind = PoisonError if lost.is_poison else MessageError
-    return kind(f"{what} to another worker went no further: {lost.reason}")
+    if lost.is_poison:
+        return PoisonError(f"{what} to another worker went no further: {lost.reason}")
+    return MessageError(f"lost {what} to another worker: {lost.reason}")
 
 
-__all__ = ("RunWires",)
+__all__ = ("LOSS_SHOWN_S", "RunWires")

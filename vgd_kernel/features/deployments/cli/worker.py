@@ -152,6 +152,7 @@ def _work(
         embedded=arguments.embedded,
         telemetry=None if arguments.embedded else telemetry,  # its server has the port
         home=_open_home(arguments, scheduler, identity),
+        wire_logs=_wire_logs(arguments, scheduler, identity),
         mesh=settings.mesh,
         tables=TableFile(tables_file(settings)),
     )
@@ -170,6 +171,17 @@ def _secrets_folder() -> Path:
     from vgd_kernel.settings import read_settings, secrets_folder
 
     return secrets_folder(read_settings(Path.cwd()))
+
+
+def _wire_logs(arguments: argparse.Namespace, scheduler: str, identity: Identity | None) -> Path:
+    """Return a folder that the next worker finds again, whatever its name is."""
+    from vgd_kernel.features.deployments.worker.home import wire_logs_folder
+    from vgd_kernel.features.deployments.worker.worker_options import used_identity
+
+    if arguments.scratch and (arguments.embedded or arguments.ephemeral):
+        return Path(arguments.scratch).absolute() / "wires"
+    workers = _secrets_folder().parent / "workers"
+    return wire_logs_folder(workers, scheduler, used_identity(scheduler, identity))
 
 
 def _open_home(

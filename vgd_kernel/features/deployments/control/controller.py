@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.deployments.control.backlogs import BacklogBook
 from vgd_kernel.features.deployments.control.catalogue import Catalogue, Known
 from vgd_kernel.features.deployments.control.ending import has_ended
 from vgd_kernel.features.deployments.control.journals import JournalBook
@@ -70,6 +71,7 @@ class Controller:
     Attributes:
         machine: The machine; read only for others.
         links: Open links by the worker's address.
+        backlogs: The messages that wait on the workers' disks.
         give: Puts secrets into entries that go to a worker.
         models: The trained models that workers are sent with their flows.
         trust: Who this server is; without it only workers of this machine are used.
@@ -109,7 +111,8 @@ class Controller:
         """
         self.machine = PlacementMachine(own_workers=own_workers)
         self.links: dict[str, Link] = {}
-        self._wirer = Wirer(catalogue, self.machine, self.links)
+        self.backlogs = BacklogBook(catalogue, self.machine, journals, on_show)
+        self._wirer = Wirer(catalogue, self.machine, self.links, self.backlogs)
         self._store = store
         self._journals = journals
         self._silent_after_s = silent_after_s
@@ -243,6 +246,8 @@ class Controller:
             keep_beating, link, partial(self._free_on, address), partial(self._hear, address)
         )
         tasks = [asyncio.ensure_future(self.leading.accompany(link, beat))]
+        if link.card.can("backlogs"):
+            tasks.append(asyncio.ensure_future(self.backlogs.watch(link, self.leading.held)))
         if not link.card.can("faults"):
             tasks.append(asyncio.ensure_future(watch_legacy(link, self, self._store)))
         try:
@@ -309,6 +314,7 @@ class Controller:
     def forget(self, name: str) -> None:
         """Stop a deployment that was removed."""
         self._wirer.forget(name)
+        self.backlogs.forget(name)
         self.post(Forget(name))
 
     async def _drive(self) -> None:

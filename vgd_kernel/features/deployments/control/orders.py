@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, Protocol
 
 from vgd_kernel.features.deployments.condition import faults_of
+from vgd_kernel.features.deployments.control.backlogs import BacklogBook
 from vgd_kernel.features.deployments.control.journals import JournalBook
 from vgd_kernel.features.deployments.control.legacy_faults import with_faults
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
@@ -51,6 +52,7 @@ class Commander(Protocol):
 
     machine: PlacementMachine
     links: dict[str, Link]
+    backlogs: BacklogBook
     give: Callable[[Iterable[Entry]], list[Entry]]
     models: Registry | None
 
@@ -162,6 +164,8 @@ class Orders:
                 state_interval_s=self._contexts.state_interval_s,
                 stores=self._contexts.kept_stores(replicated=is_declared(revision.flow)),
             )
+            if crossings:  # it may have continued a backlog, which it must not wait for
+                await self._controller.backlogs.look(link)
         except WorkerLostError as error:
             if order.address in self._controller.links:
                 self._controller.post(Refused(order.name, order.epoch, str(error)))
@@ -217,6 +221,7 @@ class Orders:
         link = self._controller.links.get(order.address)
         if link is not None:
             await self._ask(link, "stop", name=order.name, epoch=order.epoch)
+            await self._controller.backlogs.look(link)  # what it left goes before its successor's
 
     async def _ask(self, link: Link, op: str, **fields: Any) -> None:
         try:

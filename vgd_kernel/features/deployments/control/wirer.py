@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from vgd_kernel.features.deployments.control.backlogs import BacklogBook
 from vgd_kernel.features.deployments.control.catalogue import Catalogue
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
 from vgd_kernel.features.deployments.control.wiring import unled, wiring_of
@@ -17,6 +18,7 @@ from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.partitions import Crossing
+from vgd_kernel.model.shifting import Split
 from vgd_kernel.system.tasks import TaskSet
 
 logger = logging.getLogger(__name__)
@@ -26,7 +28,11 @@ class Wirer:
     """Tells workers of wires, over the links of a controller."""
 
     def __init__(
-        self, catalogue: Catalogue, machine: PlacementMachine, links: Mapping[str, Link]
+        self,
+        catalogue: Catalogue,
+        machine: PlacementMachine,
+        links: Mapping[str, Link],
+        backlogs: BacklogBook,
     ) -> None:
         """Tell nobody yet."""
         self._catalogue = catalogue
@@ -36,7 +42,8 @@ class Wirer:
         self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
         self._waiting: set[str] = set()
         self._tasks = TaskSet("wirer")
-        catalogue.on_split = self.changed
+        self._backlogs = backlogs
+        catalogue.on_split = backlogs.on_rewire = self.changed
 
     def partition(self, revision: Revision, name: str) -> tuple[list[Entry], tuple[Crossing, ...]]:
         """Return the flow of a partition and all crossings; see `Catalogue.partition`."""
@@ -45,8 +52,14 @@ class Wirer:
     def at_start(self, copy: str, crossings: Iterable[Crossing]) -> dict[str, Any]:
         """Return what a copy that starts is told; its messages wait until `changed`."""
         name = deployment_of(copy)
-        item, split = self._machine.items[name], self._catalogue.splits.get(name)
-        return unled(wiring_of(copy, item, crossings, self._machine.workers, split))
+        return unled(self._wiring(copy, crossings, self._catalogue.splits.get(name)))
+
+    def _wiring(
+        self, copy: str, crossings: Iterable[Crossing], split: Split | None
+    ) -> dict[str, Any]:
+        item = self._machine.items[deployment_of(copy)]
+        wiring = wiring_of(copy, item, crossings, self._machine.workers, split)
+        return self._backlogs.amend(copy, wiring)
 
     def changed(self, name: str) -> None:
         """Tell the copies of a deployment again, soon, where that is needed."""
@@ -65,9 +78,9 @@ class Wirer:
             copies = list(item.wanted())
             if any(copy.phase == "settling" for copy in copies):
                 return  # what runs goes on with the wires that it has until all are found
-            known, workers = self._catalogue.get(name), self._machine.workers
+            known = self._catalogue.get(name)
             wirings = {
-                copy.id: (copy, wiring_of(copy.id, item, known.crossings, workers, known.split))
+                copy.id: (copy, self._wiring(copy.id, known.crossings, known.split))
                 for copy in copies
                 if copy.phase == "running"
                 and item.revision == known.row.revision

@@ -2,7 +2,7 @@
 
 ``{"out": [{"crossing", "peers", "key"}], "in": [CROSSING], "senders": {KEY: WORKER}}`` is what a
 copy needs to know; it comes with its start, and again whenever another copy has moved. A crossing
-to a canary also has ``slots``.
+to a canary also has ``slots``. `backlogs` adds ``created`` and ``backlog_epoch`` to each way out.
 """
 
 from __future__ import annotations
@@ -61,6 +61,18 @@ def wiring_of(
     return found
 
 
+def receivers_of(
+    copy: str,
+    item: Item,
+    crossing: Crossing,
+    workers: Mapping[str, WorkerCard],
+    split: Split | None,
+) -> list[Any]:
+    """Return the ``peers`` of one crossing for a copy, which need not exist any more."""
+    split = split if copy in item.copies else None
+    return list(wiring_of(copy, item, [crossing], workers, split)["out"][0]["peers"])
+
+
 def _shifted(
     copy: Copy, item: Item, crossing: Crossing, workers: Mapping[str, WorkerCard], split: Split
 ) -> Json:
@@ -84,4 +96,4 @@ def unled(wiring: Json) -> Json:
     return {**wiring, "out": [{**out, "peers": []} for out in wiring["out"]]}
 
 
-__all__ = ("unled", "wiring_of")
+__all__ = ("receivers_of", "unled", "wiring_of")

@@ -92,6 +92,8 @@ class Autonomy:
         identity = self._identity
         expiry = identity.problem if identity else ""
         problems = [*home.problems(), expiry, self._refusal, *self.table_problems()]
+        if self._host.exchange is not None:
+            problems += self._host.exchange.backlogs.problems()
         return {
             "name": endpoint.card.name,
             "address": endpoint.card.address,

@@ -23,6 +23,7 @@ from vgd_kernel.features.deployments.packages import Stock
 from vgd_kernel.features.deployments.states import from_rows
 from vgd_kernel.features.deployments.store.state import StateKey
 from vgd_kernel.features.deployments.vitals import OwnVitals
+from vgd_kernel.features.deployments.worker.backlogs import tend_backlogs
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.hosted import Order
 from vgd_kernel.features.deployments.worker.hosted_wires import UNWIRED
@@ -244,6 +245,8 @@ class Endpoint:
                 return None
             case "wire":
                 return self._host.wire(name, request["wiring"])
+            case "backlogs":
+                return await tend_backlogs(self._host.exchange, request)
             case "send":
                 return self._host.send(name, request["node"], request["msg"])
             case "ask":

@@ -7,6 +7,8 @@
         DIGEST.order     an order with its secrets and environment, encrypted
         DIGEST.sqlite    the node states and contexts of that flow
         DIGEST.behind    empty; there while a server has newer state, because this disk was full
+    workers/CLUSTER/.wires/
+        the logs of wires, shared by the cluster's workers on this machine
 
 The key lies with the user's other secrets, outside the home. A disk that is full or damaged never
 stops a flow: the worker says what it could not keep or read, and goes on.
@@ -22,12 +24,15 @@ import json
 import re
 import secrets
 from pathlib import Path
-from typing import IO, Self
+from typing import IO, TYPE_CHECKING, Self
 
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.deployments.worker.saved_flow import ORDER_SUFFIX, SavedFlow
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.files import lock_file, locked, write_private
+
+if TYPE_CHECKING:
+    from vgd_kernel.services.security.identity import Identity
 
 
 class Home:
@@ -125,6 +130,12 @@ def home_folder(workers: Path, cluster: str, name: str) -> Path:
     return workers / digest(cluster) / (name if plain == name else f"{plain}-{digest(name)}")
 
 
+def wire_logs_folder(workers: Path, scheduler: str, identity: Identity | None) -> Path:
+    """Return where the workers of a cluster keep the logs of wires; no home has this name."""
+    cluster = scheduler if identity is None else str(identity.authority.serial_number)
+    return workers / digest(cluster) / ".wires"
+
+
 def digest(text: str) -> str:
     """Return a short name for a text that may not be the name of a file."""
     return hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:16]
@@ -147,4 +158,4 @@ def _take(path: Path) -> IO[bytes] | None:
     return None
 
 
-__all__ = ("Home", "digest", "home_folder")
+__all__ = ("Home", "digest", "home_folder", "wire_logs_folder")

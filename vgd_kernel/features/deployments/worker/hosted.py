@@ -191,7 +191,8 @@ class HostedFlow:
 
     def faults(self) -> list[dict[str, Any]]:
         """Return the nodes that do not work as JSON, those that have failed first."""
-        faults = sorted(self.run.faults(), key=lambda fault: fault.kind == "starting")
+        faults = [*self.run.faults(), *(self.wires.wires.faults() if self.wires else ())]
+        faults.sort(key=lambda fault: fault.kind == "starting")
         return [fault.to_json() for fault in faults[:MOST_FAULTS]]
 
     def hold(self, *, on: bool) -> None:
@@ -218,7 +219,10 @@ class HostedFlow:
         """Return what a person at the device wants to know of it."""
         return {
             **self.to_json(),
-            "problems": [str(problem) for problem in self.run.problems],
+            "problems": [
+                *(str(problem) for problem in self.run.problems),
+                *(str(fault) for fault in (self.wires.wires.faults() if self.wires else ())),
+            ],
             "when_alone": self.order.when_alone,
             "since": self.since_s,
             "is_resumed": self.is_resumed,
@@ -278,8 +282,9 @@ class HostedFlow:
             await self.run.stop()
             if self.wires is not None:
                 await self.wires.settle()
-                self.wires.wires.close()
         finally:
+            if self.wires is not None:
+                self.wires.wires.close()
             self.recording.flush()
             self._push_frame()
             for key in tuple(self._watchers):

@@ -50,8 +50,13 @@ class HostedWires:
         """Lay the wires that begin here; before the nodes start that use them."""
         self.senders = wiring["senders"]
         for out in wiring["out"]:
-            peers = [peer and Peer(peer[0], peer[1].encode(), peer[2]) for peer in out["peers"]]
-            self.wires.lead(_crossing(out["crossing"]), peers, key=out["key"])
+            self.wires.lead(
+                crossing_of(out["crossing"]),
+                peers_of(out["peers"]),
+                key=out["key"],
+                created=out.get("created"),
+                backlog_epoch=out.get("backlog_epoch", 0),
+            )
             if "slots" in out:
                 self.wires.aim(out["crossing"]["id"], out["slots"], out["key"])
 
@@ -60,7 +65,7 @@ class HostedWires:
         self.wires.cut_unused()
         wanted = {}
         for data in wiring["in"]:
-            crossing = _crossing(data)
+            crossing = crossing_of(data)
             there = tuple(id for id in crossing.targets if run.plan_of(id) is not None)
             if there:
                 wanted[crossing.id] = replace(crossing, targets=there)
@@ -74,17 +79,24 @@ class HostedWires:
         self._taken = wanted
 
     async def settle(self) -> None:
-        """Wait until the others have handled what was sent; for a while."""
+        """Wait a while for the acknowledgements of connected receivers, to avoid repeats."""
         settled = asyncio.Event()
-        waits = when_all((wire.when_settled for wire in self.wires.all()), settled.set)
+        lanes = [lane for wire in self.wires.all() for lane in wire.lanes]
+        waits = when_all((it.when_settled for it in lanes if it.outlet.is_open), settled.set)
         if waits:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(SETTLE_LIMIT_S):
                     await settled.wait()
 
 
-def _crossing(data: Json) -> Crossing:
+def peers_of(rows: list[Any]) -> list[Peer | None]:
+    """Return the ``peers`` of a wiring."""
+    return [row and Peer(row[0], row[1].encode(), row[2]) for row in rows]
+
+
+def crossing_of(data: Json) -> Crossing:
+    """Return a crossing of a wiring."""
     return Crossing(**{**data, "targets": tuple(data["targets"])})
 
 
-__all__ = ("SETTLE_LIMIT_S", "UNWIRED", "HostedWires")
+__all__ = ("SETTLE_LIMIT_S", "UNWIRED", "HostedWires", "crossing_of", "peers_of")

@@ -12,9 +12,11 @@ import contextlib
 import logging
 import os
 import secrets
+import shutil
 import signal
 import tempfile
 import time
+import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from dataclasses import replace
 from functools import partial
@@ -49,7 +51,6 @@ from vgd_kernel.services.security.reasons import JOIN
 from vgd_kernel.services.telemetry.metrics_port import metrics_port
 from vgd_kernel.services.wires import Exchange
 from vgd_kernel.services.wires.sockets import Authorize
-from vgd_kernel.services.wires.spill import own_folder
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.tasks import TaskSet
 
@@ -281,8 +282,12 @@ def _open_exchange(options: WorkerOptions, authorize: Authorize) -> Exchange:
     else:
         secret = to_z85(home.secret("wires") if home else secrets.token_bytes(32))
         keys = CurveKeys(zmq.curve_public(secret), secret)
-    folder = own_folder(options.scratch or Path(tempfile.gettempdir()))
-    return Exchange(keys, options.host, authorize, folder, port=home.address[1] if home else 0)
+    folder = options.wire_logs or Path(tempfile.mkdtemp(prefix="vgd-wires-"))
+    port = home.address[1] if home else 0
+    exchange = Exchange(keys, options.host, authorize, folder, port=port)
+    if options.wire_logs is None:
+        weakref.finalize(exchange, shutil.rmtree, folder, ignore_errors=True)
+    return exchange
 
 
 def _stop_on_signals() -> asyncio.Event:

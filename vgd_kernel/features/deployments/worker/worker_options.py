@@ -39,6 +39,7 @@ class WorkerOptions:
         identity: Who it is; needed for every scheduler and address that is not on this machine.
         telemetry: Where it answers ``/metrics``; nowhere when absent.
         home: Where it keeps its flows for a reboot; None: nowhere.
+        wire_logs: Folder for the logs of wires; None: a temporary one, for this process alone.
         mesh: Whether and how it joins the mesh; it does not when None.
         tables: Those of table nodes, which it keeps equal with other workers' over the mesh.
     """
@@ -56,6 +57,7 @@ class WorkerOptions:
     home: Home | None = None
     mesh: MeshSettings | None = None
     tables: TableFile | None = None
+    wire_logs: Path | None = None
 
 
 def settled(options: WorkerOptions) -> WorkerOptions:

@@ -101,7 +101,9 @@ class Outbox(Node):
         title="Wait for an answer (s)",
         description="Doubles with each attempt that gets none.",
     )
-    file: Text = text_field("", title="File", description="Empty: one in the state folder.")
+    file: Text = text_field(
+        "", title="File", description="Stored as the folder FILE.log. Empty: in the state folder."
+    )
 
     def start(self, ctx: Context) -> Receive:
         """Open the file, and send what waits in it."""
@@ -121,7 +123,7 @@ class Outbox(Node):
         return receive
 
 
-# The way into an outbox: what arrives while the disk is busy is written in one transaction.
+# The way into an outbox: what arrives while the disk is busy is written in one commit.
 
 
 class Storing:
@@ -283,7 +285,7 @@ class Forwarding:
         self._under_way: dict[str, _Delivery] = {}
         self._finished: list[int] = []
         self._route = Route({}, frozenset())
-        self._resets = 0
+        self._resets = self._damaged = self._counted = 0
         self._problem = ""
         self._shown: tuple[object, ...] = ()
         self._busy_since_s = math.inf
@@ -337,6 +339,10 @@ class Forwarding:
                 self._show(str(error))
                 await self._wait(5.0)
                 continue
+            if damaged := self._damaged - self._counted:
+                self._counted += damaged
+                self._ctx.count({"dropped": damaged})
+                self._ctx.error(f"{damaged:,} messages in the outbox are damaged. Check the disk.")
             if not items:
                 storing.dropped = 0
             self._show("")
@@ -349,8 +355,9 @@ class Forwarding:
                     break
 
     def _read(self, queue: Queue) -> list[Stored]:
-        self._storing.count = queue.count
-        return queue.first(max(BATCH, self._at_once))
+        items = queue.first(max(BATCH, self._at_once))
+        self._storing.count, self._damaged = queue.count, queue.damaged
+        return items
 
     async def _forget(self) -> None:
         numbers, self._finished = self._finished, []

@@ -61,6 +61,29 @@ groups:
             dropped. Find the node with the longest queue on the canvas. Run it in a thread or a
             process, or give its part more replicas. A higher limit only helps with bursts.
 
+      # The second term is for a loss before the first sample, which `increase` does not see.
+      - alert: VgdFlowLostMessages
+        expr: >-
+          sum by (flow) (increase(vgd_flow_lost_total[10m])) > 0
+          or sum by (flow) (vgd_flow_lost_total and vgd_copy_counted_seconds < 600) > 0
+          or sum by (flow) (increase(vgd_backlog_lost_total[10m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.flow }} has lost messages."
+          runbook: >-
+            `vgd logs {{ $labels.flow }}` says how many, and at which limit. Bring the receiver
+            back, make room on the worker's disk, or raise the limit of the queue or the outbox.
+
+      - alert: VgdFlowBacklog
+        expr: vgd_backlog_messages > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} messages of {{ $labels.flow }} wait on a worker's disk."
+          runbook: >-
+            `vgd ps` names the worker and what they wait for. They are safe as long as that disk
+            is. When the log of a wire is full, the flow's sources have to wait.
+
       - alert: VgdFlowSlow
         expr: >-
           histogram_quantile(0.99, sum by (flow, le) (rate(vgd_flow_latency_seconds_bucket[2m])))

@@ -1,0 +1,161 @@
+"""What becomes of messages on a sender's disk; a real server, and workers in this process."""
+
+import asyncio
+from contextlib import AsyncExitStack
+
+import pytest
+import pytest_asyncio
+from servers import settings_of
+from waiting import until
+
+from vgd_kernel.app import Platform, runtime_services
+from vgd_kernel.features.deployments.control import backlogs as book
+from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
+from vgd_kernel.model import installed
+from vgd_kernel.services.wires import backlogs
+
+pytestmark = pytest.mark.asyncio
+
+
+class Plant:
+    """The deployment "line": ``in`` at the edge is wired to the file ``out`` in the center."""
+
+    scheduler = dashboard = problem = ""
+
+    def __init__(self, folder):
+        self.folder, self.workers, self.sent = folder, {}, 0
+        self.platform = Platform(settings_of(folder), folder, cluster=self)
+        self.see = asyncio.get_running_loop().create_future()
+
+    async def run(self, on_cards):
+        self.see.set_result(on_cards)
+        await asyncio.Event().wait()
+
+    def lost(self, card):
+        pass
+
+    async def close(self):
+        for name in tuple(self.workers):
+            await self.end(name)
+
+    async def join(self, name, site, machine=""):
+        stack = self.workers[name] = AsyncExitStack()
+        logs = self.folder / (machine or name)
+        options = WorkerOptions("", name, {"site": site}, host="127.0.0.1", wire_logs=logs)
+        hosting = host_flows(
+            options, installed(), runtime_services(), {}, on_shutdown=print, on_scheduler=print
+        )
+        self.service.ensure_cluster()
+        (await self.see)([(await stack.enter_async_context(hosting)).card])
+
+    async def end(self, name):
+        await self.workers.pop(name).aclose()
+
+    @property
+    def service(self):
+        return self.platform.deployments
+
+    @property
+    def status(self):
+        return self.service.describe("line")
+
+    async def deploy(self, *, source_site="edge", wires=("out",)):
+        def at(site):
+            return {"z": "t", "vgd": {"placement": {"labels": {"site": site}}}}
+
+        file = {"type": "file", "filename": str(self.folder / "out.txt"), "wires": []}
+        await self.service.put("line", [
+            {"id": "t", "type": "tab"},
+            {"id": "in", "type": "change", "rules": [], "wires": [[*wires]], **at(source_site)},
+            {"id": "out", **file, **at("center")},
+        ])  # fmt: skip
+
+    async def send(self, count, *, worker):
+        def is_running():
+            parts = self.status["partitions"]
+            return ("running", worker) in [(part["state"], part["worker"]) for part in parts]
+
+        await until(is_running)
+        for _ in range(count):
+            await self.service.send("line", "in", {"payload": self.sent})
+            self.sent += 1
+
+    async def shows(self, text):
+        await until(lambda: text in self.status["condition"]["reason"])
+
+    async def arrived(self):
+        file = self.folder / "out.txt"
+        await until(lambda: file.exists() and len(set(file.read_text().split())) >= self.sent)
+        await until(lambda: self.status["condition"]["state"] == "running")
+        return list(map(int, file.read_text().split()))
+
+    def logs(self):
+        return list(self.folder.glob("*/*/*.segment"))
+
+
+@pytest_asyncio.fixture
+async def plant(tmp_path, monkeypatch):
+    """Five messages wait on the worker "a"; the center is away."""
+    for module, name in ((backlogs, "UNCLAIMED_S"), (backlogs, "STALLED_S"), (book, "STALLED_S")):
+        monkeypatch.setattr(module, name, 0)
+    monkeypatch.setattr(book, "LOOK_S", 0.05)
+    plant = Plant(tmp_path)
+    await plant.platform.start()
+    try:
+        await plant.join("a", "edge")
+        await plant.deploy()
+        await plant.send(5, worker="a")
+        await plant.shows("5 messages wait on the worker a for their receiver")
+        yield plant
+    finally:
+        await plant.platform.close()
+
+
+async def test_a_replica_that_moves_to_another_machine_waits_for_what_it_left_behind(plant):
+    await plant.join("b", "other")
+    await plant.deploy(source_site="other")
+    await plant.send(5, worker="b")
+    await plant.join("c", "center")
+    assert await plant.arrived() == list(range(10))
+
+
+async def test_a_disk_that_is_away_is_named_and_delivered_by_whoever_has_it_later(plant):
+    await plant.end("a")
+    await plant.service.stop("line")  # the worker's process has not ended, so its lease runs on
+    await plant.service.start("line")
+    await plant.join("b", "edge")
+    await plant.join("c", "center")
+    await plant.send(5, worker="b")
+    await until(lambda: (plant.folder / "out.txt").exists())
+    await plant.join("helper", "nowhere", machine="a")
+    assert sorted(await plant.arrived()) == list(range(10))
+
+
+async def test_the_status_names_a_worker_that_is_gone_with_messages(plant):
+    await plant.end("a")
+    await plant.shows("5 messages wait on the disk of the worker a")
+    assert plant.service.controller.backlogs.waiting("line") == 5
+
+
+async def test_the_messages_of_a_removed_wire_go_to_the_dead_letter_queue(plant):
+    await plant.deploy(wires=())
+    await until(lambda: not plant.logs())
+    quarantine = plant.platform.healing.quarantine
+    dead = await quarantine.messages("line")
+    assert [each["msg"]["payload"] for each in dead] == list(range(5))
+    assert 'the wire from "in" to another worker was removed' in dead[0]["reason"]
+    await plant.join("c", "center")
+    await until(lambda: plant.status["state"] == "running")
+    for each in dead:
+        await quarantine.send("line", each["id"])
+    assert await plant.arrived() == list(range(5))
+
+
+async def test_a_stopped_deployment_keeps_its_messages_and_a_removed_one_does_not(plant):
+    await plant.service.stop("line")
+    await plant.shows("5 messages wait")
+    await plant.service.start("line")
+    await plant.send(1, worker="a")
+    await plant.shows("6 messages wait")
+    await plant.service.remove("line")
+    await until(lambda: not plant.logs())

@@ -1,0 +1,358 @@
+"""The messages that wait on the workers' disks, and where those go whose replica has left.
+
+A *backlog* is the log of a wire that no replica on its worker continues (`services.wires`). That
+worker sends it to the wire's present receiver. The replica's new wire waits meanwhile, which keeps
+the order, but only for a disk that can be reached. If the newest revision has no such wire, the
+messages move to the dead-letter queue. Those of a removed deployment are discarded; those of one
+that this server has never known are left alone, because its store may yet be restored.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import sqlite3
+import time
+from collections import Counter, defaultdict
+from collections.abc import Awaitable, Callable, Iterator
+from dataclasses import dataclass
+from typing import Any
+
+from vgd_kernel.features.deployments.control.catalogue import Catalogue
+from vgd_kernel.features.deployments.control.journals import JournalBook
+from vgd_kernel.features.deployments.control.machine import PlacementMachine
+from vgd_kernel.features.deployments.control.wiring import receivers_of
+from vgd_kernel.features.deployments.copies import copy_id, deployment_of, replica_of
+from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.faults import Fault
+from vgd_kernel.model.partitions import Crossing
+from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.wires.backlogs import STALLED_S
+from vgd_kernel.services.wires.run_wires import LOSS_SHOWN_S
+
+Json = dict[str, Any]
+
+LOOK_S = 1.0
+"""How often a worker is asked."""
+
+BUSY_LOOK_S = 0.05
+"""The same while one of its backlogs is moving, because a wire may wait for it."""
+
+ADOPTION_S = 10.0
+"""Time for the other workers of a machine to adopt the logs of one that has ended."""
+
+logger = logging.getLogger(__name__)
+
+
+@dataclass(slots=True)
+class _Log:
+    """A log that holds messages, as its worker reported it last; see `Backlogs.report`.
+
+    Attributes:
+        since_s: When it became a backlog.
+        lost_s: When its worker was lost; None while that is connected.
+        is_announced: The deployment's log has said that the worker is gone.
+    """
+
+    deployment: str
+    created: float | None
+    crossing: Crossing
+    replica: int
+    epoch: int
+    count: int
+    is_backlog: bool
+    is_connected: bool
+    is_stalled: bool
+    worker: WorkerCard
+    disk: str
+    since_s: float
+    lost_s: float | None = None
+    is_announced: bool = False
+
+
+async def _no_queue(deployment: str, messages: list[Json]) -> bool:
+    return False
+
+
+class BacklogBook:
+    """What a server knows of the logs of wires. All calls on its loop.
+
+    Attributes:
+        dead_letters: Stores messages in a deployment's dead-letter queue; False if that is full.
+        on_rewire: Called with a deployment's name when `amend` would give another result.
+        lost: Messages that backlogs have lost, by deployment.
+    """
+
+    def __init__(
+        self,
+        catalogue: Catalogue,
+        machine: PlacementMachine,
+        journals: JournalBook,
+        on_show: Callable[[str], None],
+    ) -> None:
+        """Know of no logs yet; ``on_show`` is called with a deployment whose `faults` changed."""
+        self.dead_letters: Callable[[str, list[Json]], Awaitable[bool]] = _no_queue
+        self.on_rewire: Callable[[str], None] = lambda name: None
+        self.lost: Counter[str] = Counter()
+        self._catalogue = catalogue
+        self._machine = machine
+        self._journals = journals
+        self._on_show = on_show
+        self._logs: dict[str, _Log] = {}
+        self._disks: dict[str, str] = {}  # by the address of each connected worker
+        self._removed: set[str] = set()
+        self._losses: dict[str, tuple[float, str]] = {}  # by deployment: when last, and why
+        self._ahead: set[tuple[str, str, str]] = set()
+        self._shown: dict[str, list[Fault]] = {}
+        self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
+
+    async def watch(self, link: Link, may_order: Callable[[], Awaitable[object]]) -> None:
+        """Look after the logs of a worker until canceled, which means that it is lost."""
+        address = link.card.address
+        try:
+            while True:
+                await may_order()
+                is_busy = await self.look(link)
+                await asyncio.sleep(BUSY_LOOK_S if is_busy else LOOK_S)
+        finally:
+            self._disks.pop(address, None)
+            self._locks.pop(address, None)
+            for _, log in self._on(address):
+                log.lost_s = time.monotonic()
+            self._announce()
+
+    async def look(self, link: Link) -> bool:
+        """Give a worker its orders and take its report; tell whether a backlog is moving."""
+        if not link.card.can("backlogs"):
+            return False
+        address = link.card.address
+        try:
+            async with self._locks[address]:
+                known = {name for name, log in self._on(address) if log.is_backlog}
+                has_stored = await self._ask(link, self._orders(address))
+                backlogs = {name: log for name, log in self._on(address) if log.is_backlog}
+                if backlogs.keys() - known:
+                    has_stored |= await self._ask(link, self._orders(address))
+        except (VgdError, sqlite3.Error) as error:
+            logger.debug("the backlogs of %s have to wait: %s", link.card.name, error)
+            return False
+        now_s = time.monotonic()
+        return has_stored or any(
+            log.is_connected or now_s - log.since_s < LOOK_S for log in backlogs.values()
+        )
+
+    async def _ask(self, link: Link, orders: Json) -> bool:
+        """Make one request; tell whether dead letters were stored."""
+        report = await link.request("backlogs", **orders)
+        self._hear(link.card, report)
+        for loss in report["losses"]:
+            await self._note_loss(loss)
+        stored = {}
+        for name, page in report["dead"].items():
+            log = self._logs.get(name)
+            if log is not None and await self.dead_letters(log.deployment, page["messages"]):
+                stored[name] = page["upto"]
+                text = f"{len(page['messages']):,} messages are in the dead-letter queue"
+                self._note(log.deployment, f"{text}: {orders['dead'][name]}")
+        if stored:
+            await self._ask(link, {"stored": stored})
+        return bool(stored)
+
+    async def _note_loss(self, loss: Json) -> None:
+        name = loss["deployment"]
+        if loss["messages"] and await self.dead_letters(name, loss["messages"]):
+            self._note(name, f"A message is in the dead-letter queue: {loss['reason']}")
+            return
+        self.lost[name] += loss["count"]
+        self._losses[name] = time.monotonic(), f"Messages of a backlog were lost: {loss['reason']}"
+        self._note(name, f"Lost {loss['count']:,} messages of a backlog: {loss['reason']}")
+
+    def _note(self, deployment: str, text: str) -> None:
+        if (journal := self._journals.get(deployment)) is not None:
+            journal.note(text, level="warn")
+
+    def _on(self, address: str) -> list[tuple[str, _Log]]:
+        logs = self._logs.items()
+        return [(n, log) for n, log in logs if log.worker.address == address and not log.lost_s]
+
+    def _hear(self, card: WorkerCard, report: Json) -> None:
+        before, disk, now_s = self._logs, report["disk"], time.monotonic()
+        self._disks[card.address] = disk
+
+        def is_elsewhere(name: str, log: _Log) -> bool:
+            if log.lost_s is None:
+                return log.worker.address != card.address
+            return name not in report["own"] and (log.disk != disk or name in report["others"])
+
+        self._logs = {name: log for name, log in before.items() if is_elsewhere(name, log)}
+        for row in report["logs"]:
+            old = before.get(row["log"])
+            crossing = Crossing(**{**row["crossing"], "targets": tuple(row["crossing"]["targets"])})
+            self._logs[row["log"]] = _Log(
+                row["deployment"], row["created"], crossing, int(row["replica"]), row["epoch"],
+                row["count"], row["is_backlog"], row["is_connected"], row["is_stalled"], card, disk,
+                since_s=old.since_s if old and old.is_backlog else now_s,
+            )  # fmt: skip
+        self._announce()
+
+    def _announce(self) -> None:
+        """Pass on what has changed, by a report or with time."""
+        for name, log in tuple(self._logs.items()):
+            if log.lost_s is None:
+                continue
+            if not self._is_current(log) or self._was_stopped(log):
+                del self._logs[name]
+            elif not log.is_announced and time.monotonic() - log.lost_s > ADOPTION_S:
+                log.is_announced = True
+                self._note(log.deployment, _stranded(log.count, log.worker.name))
+        ahead = {(log.deployment, name, log.worker.address) for name, log in self._backlogs()}
+        changed, self._ahead = ahead ^ self._ahead, ahead
+        for deployment in {deployment for deployment, _, _ in changed}:
+            self.on_rewire(deployment)
+        names = {*self._shown, *self._losses, *(log.deployment for log in self._logs.values())}
+        for name in names:
+            faults = self.faults(name)
+            if faults != self._shown.pop(name, []) and name in self._catalogue:
+                self._on_show(name)
+            if faults:
+                self._shown[name] = faults
+
+    def _was_stopped(self, log: _Log) -> bool:
+        return self._catalogue.get(log.deployment).row.desired == "stopped"
+
+    def _is_current(self, log: _Log) -> bool:
+        """Tell whether a log belongs to the deployment that now has its name."""
+        if log.deployment not in self._catalogue:
+            return False
+        return log.created in (None, self._catalogue.get(log.deployment).row.created)
+
+    def _backlogs(self) -> Iterator[tuple[str, _Log]]:
+        """Yield the logs that must be delivered before their replica's new messages."""
+        for name, log in self._logs.items():
+            if log.lost_s is None:
+                is_ahead = log.is_backlog and log.count > 0
+            else:
+                is_reachable = bool(log.disk) and log.disk in self._disks.values()
+                is_ahead = is_reachable and time.monotonic() - log.lost_s < ADOPTION_S
+            if is_ahead and self._is_current(log):
+                yield name, log
+
+    def _successor(self, log: _Log) -> Crossing | None:
+        """Return the crossing of the newest revision that takes a log's messages."""
+        old, crossings = log.crossing, self._catalogue.get(log.deployment).crossings
+        ends = old.source, old.port, old.targets
+        moved = (new for new in crossings if (new.source, new.port, new.targets) == ends)
+        return next((new for new in crossings if new.id == old.id), None) or next(moved, None)
+
+    def _before(self, deployment: str, replica: int, crossing_id: str) -> list[_Log]:
+        """Return the backlogs that one replica has left for a wire."""
+        return [
+            log
+            for _, log in self._backlogs()
+            if (log.deployment, log.replica) == (deployment, replica)
+            and (successor := self._successor(log)) is not None
+            and successor.id == crossing_id
+        ]
+
+    def _orders(self, address: str) -> Json:
+        """Return what a worker is to do with its backlogs; see `tend_backlogs`."""
+        orders: Json = {"routes": {}, "dead": {}, "discard": []}
+        for name, log in self._on(address):
+            item = self._machine.items.get(log.deployment)
+            if not log.is_backlog:
+                continue
+            if not self._is_current(log):
+                if log.deployment in self._removed or log.deployment in self._catalogue:
+                    orders["discard"].append(name)
+            elif item is None:
+                continue
+            elif (crossing := self._successor(log)) is not None:
+                copy = copy_id(log.deployment, crossing.origin, log.replica)
+                split = self._catalogue.get(log.deployment).split
+                peers = receivers_of(copy, item, crossing, self._machine.workers, split)
+                others = self._before(log.deployment, log.replica, crossing.id)
+                is_next = all(other.epoch >= log.epoch for other in others)
+                orders["routes"][name] = f"{log.deployment}/{crossing.id}", peers if is_next else []
+            elif item.phase not in ("settling", "starting", "updating"):
+                orders["dead"][name] = (
+                    f'the wire from "{log.crossing.source}" to another worker was removed while '
+                    "they were waiting on it. Send them again or drop them."
+                )
+        return orders
+
+    def amend(self, copy: str, wiring: Json) -> Json:
+        """Return a wiring that waits for its replica's backlogs, and admits those for it."""
+        name, replica = deployment_of(copy), replica_of(copy)
+        if name not in self._catalogue:
+            return wiring
+        ways = []
+        for out in wiring["out"]:
+            before = self._before(name, replica, out["crossing"]["id"])
+            ways.append({
+                **out,
+                "peers": [None] * len(out["peers"]) if before else out["peers"],
+                "created": self._catalogue.get(name).row.created,
+                "backlog_epoch": max((log.epoch for log in before), default=0),
+            })  # fmt: skip
+        workers = [log.worker for _, log in self._backlogs() if log.deployment == name]
+        senders = {card.wires_key: card.name for card in workers}
+        return {**wiring, "out": ways, "senders": {**wiring["senders"], **senders}}
+
+    def waiting(self, name: str) -> int:
+        """Return how many messages of a deployment wait in logs, as last reported."""
+        return sum(log.count for log in self._of(name) if _is_waiting(log))
+
+    def _of(self, name: str) -> list[_Log]:
+        logs = self._logs.values()
+        return [log for log in logs if log.deployment == name and self._is_current(log)]
+
+    def faults(self, name: str) -> list[Fault]:
+        """Return what the status of a deployment says about messages that wait or were lost."""
+        counts: Counter[tuple[str, str]] = Counter()
+        for log in self._of(name):
+            if log.count and _is_waiting(log):
+                kind = "lost" if log.lost_s else "wire" if self._successor(log) else "dead"
+                counts[kind, log.worker.name] += log.count
+        causes = [_TEXTS[kind](count, worker) for (kind, worker), count in sorted(counts.items())]
+        at_s, loss = self._losses.get(name, (0.0, ""))
+        if loss and time.monotonic() - at_s < LOSS_SHOWN_S:
+            causes.append(loss)
+        return [Fault("", "", "", "interrupted", cause) for cause in causes]
+
+    def forget(self, name: str) -> None:
+        """Have the backlogs of a deployment discarded, because it was removed."""
+        self._removed.add(name)
+        self._losses.pop(name, None)
+        self.lost.pop(name, None)
+
+
+def _is_waiting(log: _Log) -> bool:
+    """Tell whether a log has more than the messages that are on their way in normal operation."""
+    if log.lost_s is not None:
+        return log.is_backlog or not log.is_connected
+    return log.is_stalled or (log.is_backlog and time.monotonic() - log.since_s > STALLED_S)
+
+
+def _wait(count: int) -> str:
+    return "1 message waits" if count == 1 else f"{count:,} messages wait"
+
+
+def _stranded(count: int, worker: str) -> str:
+    return (
+        f"{_wait(count)} on the disk of the worker {worker}, by its last report, and it cannot be "
+        "reached. Start a worker on that machine to deliver them"
+    )
+
+
+_TEXTS: dict[str, Callable[[int, str], str]] = {
+    "wire": lambda count, worker: f"{_wait(count)} on the worker {worker} for their receiver",
+    "dead": lambda count, worker: (
+        f"{_wait(count)} on the worker {worker} for room in the dead-letter queue"
+    ),
+    "lost": lambda count, worker: (
+        f"{_stranded(count, worker)}. If it is gone for good, stop and start the deployment"
+    ),
+}
+
+__all__ = ("BacklogBook",)

@@ -1,0 +1,90 @@
+"""The operation ``backlogs``: a server says where backlogs go, and learns which ones there are.
+
+The server's side is `vgd_kernel.features.deployments.control.backlogs`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Mapping
+from typing import Any
+
+from vgd_kernel.features.deployments.worker.hosted_wires import crossing_of, peers_of
+from vgd_kernel.services.dead_letters import dead_letter
+from vgd_kernel.services.wires import Exchange
+from vgd_kernel.services.wires.backlogs import Backlog
+from vgd_kernel.services.wires.outlet_events import Lost
+
+Json = dict[str, Any]
+
+DEAD_LETTERS_AT_ONCE = 200
+
+logger = logging.getLogger(__name__)
+
+
+async def tend_backlogs(exchange: Exchange | None, request: Mapping[str, Any]) -> Json:
+    """Carry out a server's decisions, and return `Backlogs.report` with ``losses`` and ``dead``.
+
+    Args:
+        exchange: Of the worker.
+        request: Each part names logs. ``routes``: the channel and the peers to send to.
+            ``stored``: the number up to which the dead-letter queue has the messages. ``dead``:
+            the reason why the next messages are wanted for that queue. ``discard``: a list of
+            those whose deployment was removed.
+    """
+    assert exchange is not None, "only a worker with an exchange has this capability"
+    backlogs = exchange.backlogs
+    adopted = backlogs.adopted
+    for name, (channel, peers) in request.get("routes", {}).items():
+        backlogs.lead(name, channel, peers_of(peers))
+    for name, upto in request.get("stored", {}).items():
+        if name in adopted:
+            adopted[name].remove(upto)
+    for name in request.get("discard", ()):
+        if name in adopted:
+            outlet, channel = adopted[name].lane.outlet, adopted[name].channel
+            logger.warning("%d messages of the removed %s are discarded", outlet.count, channel)
+            adopted[name].remove(outlet.last)
+    dead = {
+        name: page
+        for name, reason in request.get("dead", {}).items()
+        if name in adopted and (page := _dead_letters(exchange, adopted[name], reason))
+    }
+    await asyncio.sleep(0)  # converting messages may have taken a while
+    backlogs.search()
+    losses = [
+        _loss(exchange, backlog, lost)
+        for name, backlog in tuple(adopted.items())
+        for lost in backlogs.take_losses(name)
+    ]
+    return {**backlogs.report(), "dead": dead, "losses": losses}
+
+
+def _dead_letters(exchange: Exchange, backlog: Backlog, reason: str) -> Json | None:
+    """Return the oldest messages as dead letters, and the number of the last one."""
+    batch = backlog.peek(DEAD_LETTERS_AT_ONCE)
+    if batch is None:
+        return None
+    lost = Lost(batch.parcels, batch.count, reason)
+    return {"upto": batch.last, "messages": _loss(exchange, backlog, lost)["messages"]}
+
+
+def _loss(exchange: Exchange, backlog: Backlog, lost: Lost) -> Json:
+    """Return messages that were given up; those that still exist as a dead letter per target."""
+    about = backlog.lane.log.label.about
+    targets = crossing_of(about["crossing"]).targets
+    messages = [
+        dead_letter(target, target, lost.reason, exchange.read(parcel))
+        for parcel in lost.parcels
+        for target in targets
+    ]
+    return {
+        "deployment": about["deployment"],
+        "count": lost.count,
+        "reason": lost.reason,
+        "messages": [message | {"copy": ""} for message in messages],
+    }
+
+
+__all__ = ("tend_backlogs",)

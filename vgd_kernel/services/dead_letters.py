@@ -1,0 +1,51 @@
+"""Failed messages in the form in which a deployment's dead-letter queue stores them."""
+
+from __future__ import annotations
+
+import json
+import time
+from typing import Any
+
+from vgd_kernel.engine.errors import error_text
+from vgd_kernel.engine.sizes import estimated_bytes
+from vgd_kernel.model.message import SHARED_KEYS, Message
+from vgd_kernel.model.preview import preview
+from vgd_kernel.model.secrecy import redact
+from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.services import exact
+
+Json = dict[str, Any]
+
+MOST_BYTES = 1_000_000
+"""Of a larger message only a preview is stored."""
+
+
+def dead_letter(node: str, author: str, error: str | BaseException, msg: Message) -> Json:
+    """Return a message as JSON data from which it can be made again, without secrets."""
+    own = {key: value for key, value in msg.items() if key not in SHARED_KEYS}
+    data = _whole(own)
+    return {
+        "node": node,
+        "author": author,
+        "time": time.time(),
+        "reason": redact(error_text(error))[:1000],
+        "msg": {"payload": redact(str(preview(own.get("payload"))))} if data is None else data,
+        "is_whole": data is not None,
+    }
+
+
+def _whole(msg: Message) -> Any:
+    """Return the exact form of a message; None when it has none, or too large a one."""
+    if estimated_bytes(msg) > 2 * MOST_BYTES:
+        return None
+    cuts: list[int] = []
+    try:
+        to_jsonable(msg, strict=True)
+        data = exact.write(msg)
+        exact.read(data, lambda rows, of: cuts.append(rows))
+    except Exception:  # noqa: BLE001 - foreign types may raise anything; the list says "not whole"
+        return None
+    return None if cuts or len(json.dumps(data)) > MOST_BYTES else data
+
+
+__all__ = ("MOST_BYTES", "dead_letter")
