@@ -121,8 +121,8 @@ async def test_a_replica_that_moves_to_another_machine_waits_for_what_it_left_be
 
 async def test_a_disk_that_is_away_is_named_and_delivered_by_whoever_has_it_later(plant):
     await plant.end("a")
-    await plant.service.stop("line")  # the worker's process has not ended, so its lease runs on
-    await plant.service.start("line")
+    await plant.service.set_desired("line", running=False)  # or it waits for the lease
+    await plant.service.set_desired("line", running=True)
     await plant.join("b", "edge")
     await plant.join("c", "center")
     await plant.send(5, worker="b")
@@ -152,9 +152,9 @@ async def test_the_messages_of_a_removed_wire_go_to_the_dead_letter_queue(plant)
 
 
 async def test_a_stopped_deployment_keeps_its_messages_and_a_removed_one_does_not(plant):
-    await plant.service.stop("line")
+    await plant.service.set_desired("line", running=False)
     await plant.shows("5 messages wait")
-    await plant.service.start("line")
+    await plant.service.set_desired("line", running=True)
     await plant.send(1, worker="a")
     await plant.shows("6 messages wait")
     await plant.service.remove("line")

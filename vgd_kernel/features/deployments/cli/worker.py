@@ -127,10 +127,16 @@ def _work(
     from vgd_kernel.model.registry import installed
     from vgd_kernel.services.discretion import print_no_secrets
     from vgd_kernel.services.telemetry.logs import json_handler
-    from vgd_kernel.settings import process_environment, read_settings, tables_file
+    from vgd_kernel.settings import (
+        drop_secret_variables,
+        process_environment,
+        read_settings,
+        tables_file,
+    )
 
     print_no_secrets()
     settings = read_settings(Path.cwd())
+    drop_secret_variables()
     telemetry = settings.telemetry
     if telemetry.log_format == "json":
         logging.basicConfig(level=logging.INFO, handlers=[json_handler()])
@@ -160,7 +166,13 @@ def _work(
         print(json.dumps({"scheduler": options.scheduler, "pid": os.getpid()}), flush=True)
 
     async def work() -> None:
-        await serve(options, installed(), deployment_services(), process_environment())
+        await serve(
+            options,
+            installed(),
+            deployment_services(),
+            process_environment(),
+            busy_limit_s=settings.cluster.busy_limit_s,
+        )
         end_for_certain(arguments)
 
     asyncio.run(work())
