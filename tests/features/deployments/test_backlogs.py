@@ -108,7 +108,7 @@ async def plant(tmp_path, monkeypatch):
         await plant.shows("5 messages wait on the worker a for their receiver")
         yield plant
     finally:
-        await plant.platform.close()
+        await plant.platform.stop()
 
 
 async def test_a_replica_that_moves_to_another_machine_waits_for_what_it_left_behind(plant):
