@@ -20,10 +20,6 @@ class PoisonError(MessageError):
     """A message that was given up because it ended the worker that took it, again and again."""
 
 
-class UnsendableError(MessageError):
-    """A message that cannot be encoded for a wire; unless caught, it is a dead letter."""
-
-
 class WireOut(Protocol):
     """The near end of a wire to another process."""
 
@@ -69,8 +65,11 @@ class Wires(Protocol):
             PlatformError: There is no such wire.
         """
 
+    def when_safe(self, call: Callable[[], None]) -> None:
+        """Call once all that was sent over wires until now is on disk, or acknowledged."""
+
     def shift(self, id: str, keep: Callable[[Message], None], error: OnError) -> ShiftOut:
         """Return a shift; ``keep`` sends a message to the nodes here, the rest is as in `wire`."""
 
 
-__all__ = ("OnError", "PoisonError", "ShiftOut", "UnsendableError", "WireOut", "Wires")
+__all__ = ("OnError", "PoisonError", "ShiftOut", "WireOut", "Wires")

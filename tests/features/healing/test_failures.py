@@ -4,7 +4,7 @@ import datetime
 
 from vgd_kernel.engine.counters import NodeCounters
 from vgd_kernel.features.healing.failures import Failures
-from vgd_kernel.model.wires import PoisonError, UnsendableError
+from vgd_kernel.model.wires import PoisonError
 from vgd_kernel.services import exact
 from vgd_kernel.services.dead_letters import MOST_BYTES
 
@@ -54,13 +54,3 @@ def test_a_message_is_held_exactly_or_else_as_a_preview():
     assert exact.read(whole["msg"]) == msg
     assert [message["is_whole"] for message in previews] == [False] * 3
     assert len(str(previews)) < 10_000
-
-
-def test_messages_that_cannot_cross_a_wire_are_held_however_often_that_happens():
-    failures = Failures()
-    for number in range(300):
-        failures.hear("wire", "n", UnsendableError("no form"), {"payload": number}, False)
-    failures.hear("wire", "n", UnsendableError("no form"), {"payload": "caught"}, True)
-    assert failures.report({})["poison"] == ["n", "no form"]
-    held = [each["msg"]["payload"] for taken in iter(failures.take, []) for each in taken]
-    assert held == list(range(300))

@@ -11,7 +11,6 @@ from vgd_kernel.services.wires.frames import Data, Open
 from vgd_kernel.services.wires.inlet import Ended, Handled, Inlet, Reply, Said, Take
 from vgd_kernel.services.wires.outlet import Outlet
 from vgd_kernel.services.wires.outlet_events import (
-    Ack,
     Batch,
     Begin,
     Bounds,
@@ -151,11 +150,6 @@ class World:
         self.disconnect()
         self.connect()
 
-    def process(self, _=0):
-        """Report progress without an acknowledgement, as a receiver does before a snapshot."""
-        if self.receiver.open:
-            self.back.append(Ack(1, 0, self.receiver.open[-1][0].last))
-
     def restart(self, _=0):
         """Kill the sender; its source brings again what was not safe."""
         self.sender += 1
@@ -203,7 +197,7 @@ class World:
 
 
 STEPS = ("connect", "disconnect", "deliver", "reply", "handle", "die", "leave", "write", "give")
-STEPS += ("process", "restart", "write")
+STEPS += ("restart", "write")
 WEIGHTS = ("give", "give", "deliver", "deliver", "deliver", "reply", "reply", "handle", "handle")
 steps = st.lists(
     st.tuples(st.sampled_from(STEPS + WEIGHTS), st.integers(1, 9)), min_size=5, max_size=150
@@ -293,19 +287,6 @@ def test_a_full_disk_secures_nothing_and_loses_only_what_memory_cannot_hold():
     for _ in range(20):
         world.write(0)
     assert (world.outlet.safe, world.pressed, world.outlet.obstacle) == (26, False, "")
-
-
-def test_the_window_does_not_wait_for_acknowledgements_that_wait_for_a_snapshot():
-    world = World(SMALL)
-    world.connect()
-    world.give(45)
-    for _ in range(100):
-        for step in (world.write, world.deliver, world.process, world.reply):
-            step(0)
-    assert (world.receiver.got, world.outlet.settled) == (list(range(1, 46)), 0)
-    world.die()
-    world.settle()
-    assert world.receiver.got == list(range(1, 46))
 
 
 def test_the_log_of_a_looped_wire_takes_messages_beyond_its_limit_while_sources_wait():

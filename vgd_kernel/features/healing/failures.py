@@ -13,16 +13,13 @@ from vgd_kernel.engine.errors import error_text
 from vgd_kernel.features.healing.causes import Cause, cause_of
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.wires import PoisonError, UnsendableError
+from vgd_kernel.model.wires import PoisonError
 from vgd_kernel.services.dead_letters import dead_letter
 
 Json = dict[str, Any]
 
 MOST_HELD, MOST_PER_NODE = 100, 20
-"""Messages that wait for the server, which comes every 5 s."""
-
-MOST_UNSENT = 1000
-"""Messages that could not cross a wire and wait for the server; they are held however frequent."""
+"""Messages that wait for the server, which comes every 5 s; those that ended workers always fit."""
 
 TAKEN_AT_ONCE = 8
 
@@ -55,7 +52,7 @@ class Failures:
         """Take an error; see `vgd_kernel.engine.reports.OnError`."""
         self._all[author] += 1
         if isinstance(error, PoisonError):
-            if len(self._poison) < MOST_UNSENT + MOST_HELD:
+            if len(self._poison) < MOST_HELD:
                 self._poison.append(dead_letter(node, author, error, msg) | {"ends_workers": True})
             return
         if is_caught:
@@ -66,10 +63,7 @@ class Failures:
             self._causes[author] = cause_of(error)
             self._last[author] = _line(redact(error_text(error)))
         failed = self._failed.setdefault(author, [])
-        if isinstance(error, UnsendableError):
-            if len(self._poison) < MOST_UNSENT:
-                self._poison.append(dead_letter(node, author, error, msg) | {"is_unsent": True})
-        elif len(failed) < MOST_PER_NODE and self._room > 0 and author not in self._often:
+        if len(failed) < MOST_PER_NODE and self._room > 0 and author not in self._often:
             self._room -= 1
             failed.append(dead_letter(node, author, error, msg))
 

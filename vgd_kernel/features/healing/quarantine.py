@@ -16,10 +16,11 @@ if TYPE_CHECKING:
     from vgd_kernel.features.healing.store import HealingTables
 
 MOST_MESSAGES = 100
-"""Of one deployment, apart from those that a wire could not deliver."""
+"""Of one deployment; as many again may follow that have ended workers."""
+
 
 MOST_UNDELIVERED = 10_000
-"""The limit for those; more of a backlog stay on their worker's disk until there is room."""
+"""With so many in the queue, the messages of a removed wire stay on their worker's disk."""
 
 
 class Quarantine:
@@ -56,19 +57,6 @@ class Quarantine:
                     await self._write(flow)
             await self._write(flow)
 
-    async def add(self, flow: str, messages: list[Json]) -> bool:
-        """Store the messages of a backlog whose wire is gone; False if the queue is full.
-
-        Raises:
-            sqlite3.Error: The store cannot be written.
-        """
-        async with self._locks[flow]:
-            if self.counts.get(flow, 0) >= MOST_UNDELIVERED:
-                return False
-            await asyncio.to_thread(self._tables.add_messages, flow, messages)
-            await self.count()
-        return True
-
     async def _take(self, copy: str) -> list[Json]:
         try:
             return list(await ask_copy(self._deployments, copy, "heal.take"))
@@ -78,8 +66,7 @@ class Quarantine:
     async def _write(self, flow: str) -> None:
         fitting: list[Json] = []
         for message in self._unwritten[flow]:
-            is_undelivered = message.get("ends_workers") or message.get("is_unsent")
-            most = 2 * MOST_UNDELIVERED if is_undelivered else MOST_MESSAGES
+            most = MOST_MESSAGES * (2 if message.get("ends_workers") else 1)
             if self.counts.get(flow, 0) + len(fitting) < most:
                 fitting.append(message)
         if fitting:
@@ -93,6 +80,19 @@ class Quarantine:
                 "expected somebody to look at them. Send them again or drop them.",
                 level="warn",
             )
+
+    async def add(self, flow: str, messages: list[Json]) -> bool:
+        """Store the messages of a backlog whose wire is gone; False if the queue is full.
+
+        Raises:
+            sqlite3.Error: The store cannot be written.
+        """
+        async with self._locks[flow]:
+            if self.counts.get(flow, 0) >= MOST_UNDELIVERED:
+                return False
+            await asyncio.to_thread(self._tables.add_messages, flow, messages)
+            await self.count()
+        return True
 
     def _copies(self, flow: str) -> list[str]:
         item = self._deployments.controller.machine.items.get(flow)
@@ -179,4 +179,4 @@ class Quarantine:
         return rows[0]
 
 
-__all__ = ("MOST_MESSAGES", "MOST_UNDELIVERED", "Quarantine")
+__all__ = ("MOST_MESSAGES", "Quarantine")

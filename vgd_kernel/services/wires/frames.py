@@ -75,15 +75,9 @@ class Welcome(Frame, frozen=True, tag=4):
 
 
 class Ack(Frame, frozen=True, tag=5):
-    """The sender may forget the messages up to the number ``upto``.
-
-    The flow has processed those up to ``processed``, so they no longer take room in the sender's
-    window, although their effects may still wait for a snapshot. Release 0.2.0 neither sends nor
-    reads this field.
-    """
+    """All that came of the messages up to this number is handled."""
 
     upto: int
-    processed: int = 0
 
 
 class Refuse(Frame, frozen=True, tag=6):

@@ -6,10 +6,11 @@
 Messages are numbered from 1 and appended to a log, where they stay until the receiver acknowledges
 them. They are sent while they are written. Only the middle of the line is also in memory:
 
-    [ settled | processed, not acknowledged | sent | read ahead | only in the log | unwritten ]
+    [ settled | sent, not acknowledged | read ahead | only in the log | unwritten ]
 
 * A message is *safe*, and its source may be acknowledged, when it is in the log or settled.
-* At most `Bounds.window_bytes` are sent and not processed, however long acknowledgements take.
+* At most `Bounds.window_bytes` are on their way. A receiver that needs a snapshot before it can
+  acknowledge takes one at once, so the window does not wait for the usual interval.
 * When the log has reached `Bounds.disk_bytes`, the flow's overflow policy applies. With ``wait``,
   and when the disk is full, new messages stay unwritten and the flow's sources wait. If sources
   that cannot wait bring more than `Bounds.overflow_bytes`, the newest messages are lost.
@@ -68,9 +69,8 @@ _EMPTY = Synced(0, 0, 0)
 
 @dataclass(frozen=True, slots=True)
 class _Suspects:
-    """Messages that the receiver had when it died; a ``group`` of 0 marks the culprit."""
+    """The receiver died with the messages up to ``last``; a ``group`` of 0 marks the culprit."""
 
-    first: int
     last: int
     deaths: int
     group: int
@@ -141,7 +141,7 @@ class Outlet:
         self._log = log
         self._sync: Sync | None = None  # under way
         self._may_write = self._may_read = True  # False from a failure until `Retry`
-        self._processed = self._loaded = self.settled
+        self._loaded = self.settled  # the last message that is sent or read ahead
         self._sent, self._waiting, self._unwritten = _Line(), _Line(), _Line()
         self._suspects: list[_Suspects] = []  # the narrowest last
 
@@ -180,8 +180,6 @@ class Outlet:
             case Given():
                 self._take(event.parcels, effects)
             case Ack():
-                if self._sent.batches:
-                    self._note_processed(min(event.processed, self._sent.batches[-1].last))
                 self._settle(min(event.upto, self.last))
             case Synced():
                 self._note_synced(event, effects)
@@ -229,8 +227,8 @@ class Outlet:
         """Hold the sums against what is there."""
         in_memory = [*self._sent.batches, *self._waiting.batches]
         assert all(a.last + 1 == b.first for a, b in pairwise(in_memory)), "no gaps"
-        assert self._loaded == (in_memory[-1].last if in_memory else self._processed)
-        assert self.settled <= self._processed <= self._loaded <= self.last
+        assert self._loaded == (in_memory[-1].last if in_memory else self.settled)
+        assert self.settled <= self._loaded <= self.last
         for line in (self._sent, self._waiting, self._unwritten):
             assert line.bytes == sum(batch.bytes for batch in line.batches)
 
@@ -280,19 +278,13 @@ class Outlet:
             self._waiting.append(batch.part(self._loaded + 1, batch.last))
             self._loaded = batch.last
 
-    def _note_processed(self, upto: int) -> None:
-        if upto > self._processed:
-            self._processed, self._loaded = upto, max(upto, self._loaded)
-            self._sent.drop(upto)
-            self._waiting.drop(upto)
-            if self._suspects:
-                self._suspects = [each for each in self._suspects if each.last > upto]
-
     def _settle(self, upto: int) -> None:
         if upto > self.settled:
-            self.settled = upto
-            self._note_processed(upto)
-            self._unwritten.drop(upto)
+            self.settled, self._loaded = upto, max(upto, self._loaded)
+            for line in (self._sent, self._waiting, self._unwritten):
+                line.drop(upto)
+            if self._suspects:
+                self._suspects = [each for each in self._suspects if each.last > upto]
 
     # the log
 
@@ -342,49 +334,40 @@ class Outlet:
         self._state = "open"
         taken = welcome.taken if welcome.life == self._life else 0
         if self._life not in ("", welcome.life) and self._sent.batches and not self._left:
-            self._suspect(self._sent.batches[0].first, self._sent.batches[-1].last)
+            self._suspect(self._sent.batches[-1].last)
         self._life, self._left = welcome.life, False
-        self._rewind(max(taken, self.settled))
+        self._rewind(taken)
 
     def _rewind(self, taken: int) -> None:
         """Let the messages after a number wait again."""
-        if taken < self._processed:
-            self._sent, self._waiting = _Line(), _Line()
-            self._processed = self._loaded = taken
         while self._sent.batches and self._sent.batches[-1].last > taken:
             batch = self._sent.batches.pop()
             self._sent.bytes -= batch.bytes
             self._waiting.batches.appendleft(batch)
             self._waiting.bytes += batch.bytes
 
-    def _suspect(self, first: int, last: int) -> None:
-        """Take note that the receiver died with some messages in its hands."""
-        tries, count = self._bounds.tries, last - first + 1
-        before = (each.deaths for each in self._suspects if each.first <= first)
-        deaths = 1 + max(before, default=0)
+    def _suspect(self, last: int) -> None:
+        """Take note that the receiver died with the messages up to a number in its hands."""
+        tries, count = self._bounds.tries, last - self.settled
+        deaths = 1 + (self._suspects[-1].deaths if self._suspects else 0)
         group = math.ceil(count ** (max(0, tries - 1 - deaths) / (tries - 1)))
         is_culprit = count == 1 and deaths >= tries
-        self._suspects.append(_Suspects(first, last, deaths, 0 if is_culprit else group))
+        self._suspects.append(_Suspects(last, deaths, 0 if is_culprit else group))
 
     def _pump(self, effects: list[Effect]) -> None:
         """Send what may be sent."""
         while self._waiting.batches or self._load_unwritten():
             head, last = self._waiting.batches[0], self.last
             suspects = self._suspects[-1] if self._suspects else None
-            is_suspect = suspects is not None and suspects.first <= head.first
-            if not head.parcels or (suspects and is_suspect and not suspects.group):
-                if self._sent.batches or self.settled + 1 < head.first:
-                    return  # what is settled has no gaps
+            if self._sent.batches and (suspects or not head.parcels):
+                return
+            if not head.parcels or (suspects and not suspects.group):
                 self._give_up(head, suspects, effects)
                 continue
             if not self.is_open or self._sent.bytes > self._bounds.window_bytes:
                 return
-            if suspects and is_suspect:
-                if self._sent.batches:
-                    return
+            if suspects:
                 last = min(suspects.last, head.first + suspects.group - 1)
-            elif suspects:
-                last = suspects.first - 1
             batch = self._waiting.head(last, self._bounds.group_bytes)
             self._waiting.drop(batch.last)
             self._sent.append(batch)

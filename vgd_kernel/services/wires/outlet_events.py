@@ -14,7 +14,7 @@ class Bounds:
     """How much a wire may hold.
 
     Attributes:
-        window_bytes: Sent and not yet processed by the receiver.
+        window_bytes: Sent and not acknowledged.
         memory_bytes: Not yet on disk; with more, the flow's sources wait.
         disk_bytes: The size limit of the log of one lane.
         overflow_bytes: Held in memory while the log takes nothing; further messages are lost.

@@ -12,9 +12,9 @@ from collections.abc import Callable, Iterable, Sequence
 from itertools import chain
 from typing import Any
 
+from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.network import HttpRequest, HttpResponse
-from vgd_kernel.model.wires import UnsendableError
 from vgd_kernel.services.contexts.encoding import extend, restore, without_halves
 
 Parcel = tuple[Any, ...]
@@ -59,7 +59,7 @@ class Packer:
         """Return a message as a parcel.
 
         Raises:
-            UnsendableError: A value cannot travel, or the message is too large.
+            MessageError: A value cannot travel, or the message is too large.
         """
         payload = msg.get("payload")
         if type(payload) is bytes and len(payload) >= APART_BYTES:
@@ -77,7 +77,7 @@ class Packer:
         parcel, self._apart = (data, *self._apart), []
         if size([parcel]) > self._most_bytes:
             seen = f"the message has {size([parcel]):,} bytes"
-            raise UnsendableError(
+            raise MessageError(
                 f"{seen}; a wire to another worker takes at most {self._most_bytes:,}. Send it in "
                 "pieces (split), or hand on where it is stored.",
                 problem=seen,
@@ -91,7 +91,7 @@ class Packer:
         except Exception as error:  # noqa: BLE001 - any type may refuse in any way
             self._apart.clear()
             where = next((f"msg.{key}" for key in msg if not self._can(msg[key])), "msg")
-            raise UnsendableError(
+            raise MessageError(
                 f"{where} cannot travel to another worker: {_reason(error)}; expected {PORTABLE}. "
                 "Convert or delete it before, or place both nodes on one worker.",
                 property_path=where,

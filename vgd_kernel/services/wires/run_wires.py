@@ -315,6 +315,10 @@ class RunWires:
             for target, copied in zip(running, copies, strict=False):
                 self._run.send_all(target, (copied,))  # `send` would sample it anew
 
+    def when_safe(self, call: Callable[[], None]) -> None:
+        """Call once all that was sent over wires until now is on disk, or acknowledged."""
+        self._when_forwarded(call)
+
     def _when_forwarded(self, done: Callable[[], None], *, shifts: bool = True) -> None:
         """Call when all that was sent over wires until now is safe: on disk, or acknowledged.
 

@@ -20,6 +20,7 @@ from vgd_kernel.model.js.values import truthy
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.receipts import Receipt, Route, route_behind
 from vgd_kernel.model.type_names import builtin_type
+from vgd_kernel.model.wires import Wires
 from vgd_kernel.nodes.storage._files import located
 from vgd_kernel.nodes.storage._opened import Opened
 from vgd_kernel.system.retry import backoff_s
@@ -40,7 +41,8 @@ HOPELESS = frozenset({400, 413, 422})
 class Outbox(Node):
     """Keeps messages on disk until the nodes behind it have delivered them.
 
-    Put it before *mqtt out*, *http request*, *influxdb out* or your own code, on the same worker.
+    Put it before *mqtt out*, *http request*, *influxdb out* or your own code, on the same worker
+    (a wire to another worker has a log of its own, and counts as delivery).
     It needs no wire back. What cannot be delivered is tried again, after 1 s and then less often,
     up to once a minute; the messages behind it wait, for weeks if need be, and survive restarts.
 
@@ -362,6 +364,10 @@ class Forwarding:
     async def _forget(self) -> None:
         numbers, self._finished = self._finished, []
         if numbers:
+            if any(it is not None and it.spec.hidden for it in self._route.nodes.values()):
+                is_safe = asyncio.Event()  # the log of a wire takes over from this one
+                self._ctx.service(Wires).when_safe(is_safe.set)  # type: ignore[type-abstract]
+                await is_safe.wait()
             await self._storing.file.do(lambda queue: queue.remove(numbers))
 
     async def _deliver(self, group: list[_Delivery]) -> bool:
@@ -405,8 +411,6 @@ class Forwarding:
                 doubt = "may hold messages back, which then never count as delivered. Put it before"
             elif kind == "mqtt out" and str(getattr(config, "qos", "")) == "0":
                 doubt = "has QoS 0 and drops messages while its broker is away. Set QoS 1 behind"
-            elif config is not None and config.spec.hidden:
-                doubt = "leads to another worker, whose failures are not seen. Place it beside"
             else:
                 continue
             self._ctx.log(f'The node "{id}" {doubt} the outbox.', level="warn")
