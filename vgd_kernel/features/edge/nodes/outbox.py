@@ -17,6 +17,7 @@ from vgd_kernel.model.errors import PlatformError, QueueFullError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.values import truthy
+from vgd_kernel.model.partitions import WIRE_OUT
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.receipts import Receipt, Route, route_behind
 from vgd_kernel.model.type_names import builtin_type
@@ -364,7 +365,7 @@ class Forwarding:
     async def _forget(self) -> None:
         numbers, self._finished = self._finished, []
         if numbers:
-            if any(it is not None and it.spec.hidden for it in self._route.nodes.values()):
+            if any(it and it.spec.type == WIRE_OUT for it in self._route.nodes.values()):
                 is_safe = asyncio.Event()  # the log of a wire takes over from this one
                 self._ctx.service(Wires).when_safe(is_safe.set)  # type: ignore[type-abstract]
                 await is_safe.wait()
