@@ -205,6 +205,12 @@ MIGRATIONS: tuple[str, ...] = (
     "ALTER TABLE revision ADD COLUMN origin TEXT NOT NULL DEFAULT '{}'",
     # 0: stored by a release that left literal secrets in it; see `DeploymentTable.move_secrets`
     "ALTER TABLE revision ADD COLUMN secretless INTEGER NOT NULL DEFAULT 0",
+    """
+    CREATE TABLE job_approval (
+        job TEXT PRIMARY KEY REFERENCES scheduled_job (id) ON DELETE CASCADE,
+        body TEXT NOT NULL
+    ) STRICT
+    """,
 )
 """One script per schema version; released ones are never changed, only followed by others."""
 
