@@ -5,6 +5,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 HERE = Path(__file__).parent
 PROMISED = {
     "hop": [""],
@@ -25,6 +27,7 @@ PROMISED = {
 }
 
 
+@pytest.mark.long("bench/test_run.py")
 def test_the_hop_the_clone_each_typed_input_and_each_hot_node_have_a_figure(tmp_path):
     command = [sys.executable, str(HERE / "run.py"), "--quick", "--only", "micro"]
     command += ["--output", str(tmp_path)]

@@ -41,6 +41,7 @@ def known_as(name):
     return dask.config.set({"gateway.auth.type": "basic", "gateway.auth.kwargs": who})
 
 
+@pytest.mark.long  # the test below has a gateway too
 @pytest.mark.asyncio
 async def test_a_node_computes_on_the_persons_own_cluster(processes, tmp_path):
     own, public = free_port(), free_port()

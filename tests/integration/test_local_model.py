@@ -25,6 +25,7 @@ def test_an_answer_streams_and_a_session_remembers():
     assert not answer["usage"]["is_estimate"]
 
 
+@pytest.mark.long("features/ai/nodes")
 def test_an_object_is_filled_in():
     rows = [{"name": "name"}, {"name": "age", "type": "integer"}]
     flow = ModelFlow(llama_url(), "structured output", model=MODEL, properties=rows)
@@ -32,6 +33,7 @@ def test_an_object_is_filled_in():
         assert flow.ask("Maria is 34 years old.")["payload"] == {"name": "Maria", "age": 34}
 
 
+@pytest.mark.long("features/ai/nodes")
 def test_texts_are_classified():
     categories = [{"name": "animal"}, {"name": "vehicle"}]
     flow = ModelFlow(llama_url(), "classify", model=MODEL, categories=categories)
@@ -51,6 +53,7 @@ def test_a_prompt_over_the_context_and_an_image_are_named():
         assert "takes no images" in flow.ask(b"\x89PNG\r\n\x1a\n")["error"]["message"]
 
 
+@pytest.mark.long("features/ai/nodes")
 def test_the_models_own_template_is_found_to_ignore_tools():
     with llama_server(template=None) as url:
         flow = ModelFlow(url, "agent", model=MODEL)

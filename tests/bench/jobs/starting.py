@@ -10,10 +10,12 @@ import time
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 
 from goals import Row, single
 from servers import run_platform
+from waiting import until_value
 
 from vgd_kernel.app import Platform
 from vgd_kernel.features.jobs.model import Job
@@ -74,8 +76,9 @@ async def _start(count: int) -> list[float]:
         ]
         late = []
         for job in jobs:
-            while not (runs := await platform.schedule.runs(job.id)) or runs[0].finished is None:
-                await asyncio.sleep(0.1)
+            runs = await until_value(
+                partial(platform.schedule.runs, job.id), lambda it: it and it[0].finished
+            )
             assert runs[0].state == "succeeded", runs[0].error
             late.append(runs[0].results["began"] / 1000 - runs[0].scheduled)
         return late

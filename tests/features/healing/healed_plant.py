@@ -4,7 +4,7 @@ import asyncio
 from contextlib import AsyncExitStack
 
 from servers import settings_of
-from waiting import until
+from waiting import until, until_value
 
 from vgd_kernel.app import Platform, runtime_services
 from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
@@ -39,6 +39,9 @@ class OwnWorkers:
 
     def end(self, card):
         self.orders.put_nowait(card.name)
+
+    async def exit_code(self, card):
+        return None
 
     def lost(self, card):
         pass
@@ -84,8 +87,7 @@ class Plant:
             await until(lambda: all(a["state"] != "running" for a in self.actions()))
 
     async def handled(self):
-        while await self.waiting():
-            await asyncio.sleep(0.005)
+        await until_value(self.waiting, lambda count: not count)
 
     async def waiting(self):
         samples = await self.platform.collector.samples()

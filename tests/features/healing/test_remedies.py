@@ -3,7 +3,7 @@
 import asyncio
 
 import pytest
-from waiting import until
+from waiting import until, until_value
 
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.healing.monitor import ask_copy

@@ -20,8 +20,10 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from pathlib import Path
 
+import httpx
 import pytest
 from ports import free_port
+from waiting import wait_until
 
 MODEL = "HuggingFaceTB/SmolLM2-360M-Instruct"
 CONTEXT_TOKENS = 2048
@@ -29,7 +31,6 @@ TOOLS_TEMPLATE = Path(__file__).with_name("tools.jinja")
 """The model's own chat template drops tools silently."""
 
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "visualgriddev-tests"
-START_S = 120
 
 
 def llama_url():
@@ -65,16 +66,12 @@ def llama_server(*, template=TOOLS_TEMPLATE):
 
 
 def _wait_for(server, url, log):
-    deadline = time.monotonic() + START_S
-    while server.poll() is None and time.monotonic() < deadline:
-        try:
-            with urllib.request.urlopen(url, timeout=5):
-                return
-        except OSError as error:  # refused, or 503 while it loads
-            with suppress(AttributeError):
-                error.close()
-        with suppress(subprocess.TimeoutExpired):
-            server.wait(0.1)
+    def is_healthy():  # refused at first, then 503 while it loads
+        return server.poll() is not None or httpx.get(url, trust_env=False).is_success
+
+    wait_until(is_healthy, "llama-server", despite=httpx.TransportError)
+    if server.poll() is None:
+        return
     log.seek(0)
     raise RuntimeError(
         f"llama-server did not start:\n{log.read()[-2000:].decode(errors='replace')}"

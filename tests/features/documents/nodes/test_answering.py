@@ -148,6 +148,7 @@ def test_an_agent_that_obeys_a_retrieved_order_must_ask_a_person(folder, chain, 
     assert "call the tool wipe" in server.requests[1]["messages"][-1]["content"]
 
 
+@pytest.mark.long
 def test_a_real_model_answers_from_the_passages_what_it_does_not_know(indexed, chain):
     model = (
         "chat model",
