@@ -11,8 +11,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel._moved_modules import keep_moved_names
+from vgd_kernel.engine.guard import SandboxSite
 from vgd_kernel.feature import parts
-from vgd_kernel.model.confinement import Policy, Sandboxes
+from vgd_kernel.model.confinement import Policy, Sandboxes, listed
 from vgd_kernel.model.javascript_companion import Companions
 from vgd_kernel.model.services import (
     FlowLimits,
@@ -34,6 +35,8 @@ from vgd_kernel.settings import (
     palette_folder,
     ports_folder,
     read_settings,
+    secrets_folder,
+    user_state_folder,
     whole_environment,
 )
 
@@ -61,6 +64,7 @@ def make_services(settings: Settings) -> Mapping[type, Any]:
         HeavyWork: Heavy(Pool(settings.flows.heavy_workers), tasks),
         Workplaces: OwnPlaces(),
         Sandboxes: Late(partial(_sandboxes, settings)),
+        SandboxSite: sandbox_site(settings),
         JavaScriptFactory: MiniRacerFactory(),
         Companions: Late(partial(_companions, settings)),
         FlowLimits: settings.flows.limits(),
@@ -69,6 +73,17 @@ def make_services(settings: Settings) -> Mapping[type, Any]:
     for part in parts("run_services"):
         services |= part.services(settings)
     return services
+
+
+def sandbox_site(settings: Settings) -> SandboxSite:
+    """Return the home directories and the state that the settings name."""
+    state = (
+        user_state_folder(),
+        secrets_folder(settings).parent,
+        identity_folder(settings),
+        palette_folder(settings),
+    )
+    return SandboxSite(listed(settings.sandbox.sandbox_homes), tuple(map(str, state)))
 
 
 def _companions(settings: Settings) -> Companions:
@@ -94,4 +109,4 @@ def _sandboxes(settings: Settings) -> Sandboxes:
 
 keep_moved_names(__name__)
 
-__all__ = ("deployment_services", "make_services", "runtime_services")
+__all__ = ("deployment_services", "make_services", "runtime_services", "sandbox_site")

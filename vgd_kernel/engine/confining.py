@@ -8,14 +8,14 @@ from vgd_kernel.engine.compile import Plan
 from vgd_kernel.model.confinement import SANDBOX_TYPE, TRUSTED, Policy
 
 
-def asked_policy(plan: Plan) -> Policy:
-    """Return what a flow asks for all of its nodes."""
-    policy = TRUSTED
+def asked_policy(plan: Plan, platform: Policy = TRUSTED) -> Policy:
+    """Return the platform's policy, made stricter by what a flow asks for all of its nodes."""
+    policy = platform
     for node in plan.nodes.values():
         if node.builtin_type == SANDBOX_TYPE:
             config: Any = node.config
             if config.scope == "flow":
-                policy = policy.stricter(config.policy())
+                policy = policy.stricter(config.policy(platform))
     return policy
 
 

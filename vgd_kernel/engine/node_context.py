@@ -11,7 +11,7 @@ from collections.abc import (
     MutableMapping,
 )
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 from vgd_kernel.engine import diagnosis
 from vgd_kernel.engine.commons import Commons, Cooperating
@@ -19,14 +19,18 @@ from vgd_kernel.engine.compile import NodePlan
 from vgd_kernel.engine.emit import Emit, make_emit
 from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.graph_steps import GraphSteps
+from vgd_kernel.engine.guard import guard_for
 from vgd_kernel.engine.links import Answer, catches_may_return
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.timers import Soon
 from vgd_kernel.engine.world import Closer, World
+from vgd_kernel.model.confinement import TRUSTED
+from vgd_kernel.model.confinement_rules import is_allowed
 from vgd_kernel.model.context import ContextStore, Scope, Send, Timer
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.events import DebugMessage, Displayed, LogLevel, StatusFill, StatusShape
 from vgd_kernel.model.faults import Fault
+from vgd_kernel.model.guard import Guard
 from vgd_kernel.model.message import READ_FROM, Message, clone, clone_value
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.pieces import Pieces
@@ -325,6 +329,10 @@ class NodeContext(Cooperating):
 
     def service(self, protocol: type[ServiceT]) -> ServiceT:
         """Return the service that implements a protocol."""
+        if protocol is Guard:
+            guard, config = guard_for(self._world.services, self.run_name), self._node.plan.config
+            is_exempt = guard.is_active and config is not None and is_allowed(config, guard.policy)
+            return cast("ServiceT", guard.under(TRUSTED) if is_exempt else guard)
         found: ServiceT | None = self._world.services.get(protocol)
         if found is None:
             names = ", ".join(sorted(known.__name__ for known in self._world.services)) or "none"

@@ -101,10 +101,10 @@ class Starter:
         """Let nodes find the policy of the present plan; a patched plan has that of before."""
         world = self._world
         if self._judged is not world.plan.environment:
-            self._judged, asked = world.plan.environment, asked_policy(world.plan)
-            self._policy = self._services.get(Policy, TRUSTED).stricter(asked)
+            self._judged, platform = world.plan.environment, self._services.get(Policy, TRUSTED)
+            self._policy = asked_policy(world.plan, platform)
             own = ChainMap({Policy: self._policy}, self._services)
-            world.services = own if asked.confined else self._services
+            world.services = self._services if self._policy is platform else own
 
     def owner(self, target: Target) -> RunningNode | None:
         """Return the node that a target belongs to."""
@@ -217,7 +217,7 @@ class Starter:
         if node.type.startswith("subflow:"):
             ctx.on_close(ctx.status)  # as Node-RED's instances do
         if config is not None and self._policy.confined:
-            refuse_overstep(config, self._policy)
+            refuse_overstep(config, self._policy, ctx.service)
         if config is not None and config.spec.modules:
             need_libraries(config.spec, node.id)
         if Guest in type(config).__mro__:  # pydantic's `isinstance` is slow

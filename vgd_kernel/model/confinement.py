@@ -6,8 +6,9 @@ and that of the sandbox that the node names. So a flow can ask for more confinem
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from fnmatch import fnmatchcase
 from typing import Any, Literal, Protocol, get_args, runtime_checkable
 
@@ -18,6 +19,15 @@ from vgd_kernel.model.run_variables import DUE_TIME_VARIABLE
 from vgd_kernel.model.type_names import BUILTIN_PREFIX, builtin_type
 
 SANDBOX_TYPE = "sandbox"
+
+FOLDER = "{folder}"
+"""The path rule for the flow's folder; it covers nothing if that is a home directory."""
+
+OUTPUT = "{output}"
+"""The path rule for ``output`` in the flow's folder; in a home directory, ``output/NAME``."""
+
+Paths = tuple[tuple[str, ...], tuple[str, ...]]
+"""Rules for reading and rules for writing."""
 
 Level = Literal["none", "process", "kernel", "namespaces"]
 """What a machine can do for confined code; each level includes those before it."""
@@ -79,6 +89,10 @@ class Policy:
         output_mib: What a node may send, log and store for one message.
         scratch_mib: Size of its scratch folder.
         least_level: Below it the code does not start.
+        read: Files and folders that the flow may read: `FOLDER`, `OUTPUT`, absolute paths, or
+            paths that start at ``~`` or at the flow's folder.
+        write: Those that it may read and change.
+        within: The paths of further policies, each of which must allow an access too.
     """
 
     confined: bool = False
@@ -91,6 +105,18 @@ class Policy:
     output_mib: int = 64
     scratch_mib: int = 64
     least_level: Level = "process"
+    read: tuple[str, ...] = ()
+    write: tuple[str, ...] = ()
+    within: tuple[Paths, ...] = ()
+
+    @classmethod
+    def from_json(cls, data: Mapping[str, Any]) -> Policy:
+        """Read what `dataclasses.asdict` wrote and JSON carried."""
+        return cls(**{f.name: _frozen(data[f.name]) for f in fields(cls) if f.name in data})
+
+    def layers(self) -> tuple[Paths, ...]:
+        """Return all path rules; an access needs a rule in each layer."""
+        return (self.read, self.write), *self.within
 
     def allows(self, host: str, port: int) -> bool:
         """Tell whether code may connect to a host, as it names it.
@@ -122,6 +148,9 @@ class Policy:
         """Return the policy that allows only what both allow."""
         if not (self.confined and other.confined):
             return other if other.confined else self
+        # only the file system knows whether one path is below another, so both sets stay
+        layers = tuple(dict.fromkeys((*self.layers(), *other.layers())))
+        (read, write), *within = layers if all(map(any, layers)) else (((), ()),)
         return Policy(
             confined=True,
             network=_common(map(_with_port, self.network), map(_with_port, other.network)),
@@ -133,6 +162,9 @@ class Policy:
             output_mib=min(self.output_mib, other.output_mib),
             scratch_mib=min(self.scratch_mib, other.scratch_mib),
             least_level=max(self.least_level, other.least_level, key=LEVELS.index),
+            read=read,
+            write=write,
+            within=tuple(within),
         )
 
 
@@ -142,6 +174,20 @@ TRUSTED = Policy()
 def listed(text: str) -> tuple[str, ...]:
     """Return the items of a text that has commas or line breaks between them."""
     return tuple(filter(None, map(str.strip, text.replace("\n", ",").split(","))))
+
+
+def how_to_grant(kind: str, what: str) -> str:
+    """Return the end of a refusal; ``kind`` is ``read``, ``write``, ``host`` or ``node``."""
+    setting = {"host": "network", "node": "nodes"}.get(kind, kind)
+    return (
+        f"To grant access, the owner runs `vgd sandbox grant NAME --{kind} {shlex.quote(what)}`, "
+        f"or the administrator adds it to the setting sandbox_{setting}. If the flow has a sandbox "
+        "node, that must allow it too."
+    )
+
+
+def _frozen(value: Any) -> Any:
+    return tuple(map(_frozen, value)) if isinstance(value, list | tuple) else value
 
 
 def _with_port(rule: str) -> str:
@@ -260,8 +306,10 @@ class Sandboxes(Protocol):
 
 
 __all__ = (
+    "FOLDER",
     "LEVELS",
     "LEVEL_TEXTS",
+    "OUTPUT",
     "SANDBOX_TYPE",
     "TRUSTED",
     "CodeError",
@@ -272,6 +320,7 @@ __all__ = (
     "Policy",
     "SandboxError",
     "Sandboxes",
+    "how_to_grant",
     "listed",
     "policy_of",
     "sandbox_field",

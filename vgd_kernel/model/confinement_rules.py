@@ -1,22 +1,26 @@
 """Which nodes would reach past a sandbox, and so do not start under a confining policy.
 
-A type says so itself by a method ``oversteps(policy)``, which returns what the node would do, or an
-empty text. A built-in type may declare `NodeSpec.reaches` instead. For a type of another package
-that does not count, because a subclass inherits the spec of code that it replaces. A type that says
-nothing is refused: nobody knows what it does.
+A built-in type declares `NodeSpec.reaches`. If it is `NodeSpec.guarded`, the guard decides on each
+path and host at run time, and those that its fields name are checked here, before the start.
+Otherwise it starts only if the policy allows its type by name. A type of another package says what
+it would do by its own method ``oversteps(policy)``; an inherited declaration does not count, as
+a subclass replaces the code. A type that says nothing is refused: nobody knows what it does.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
-from typing import Any
+from itertools import islice
+from typing import Any, cast
 
-from vgd_kernel.model.confinement import Policy, SandboxError
+from vgd_kernel.model.confinement import Policy, SandboxError, how_to_grant, listed
 from vgd_kernel.model.errors import NodeConfigError, Problem
+from vgd_kernel.model.folders import Access, absolute_file
 from vgd_kernel.model.function_node import FunctionNode
+from vgd_kernel.model.guard import NO_GUARD, Reach, guard_of
 from vgd_kernel.model.guests import Guest
-from vgd_kernel.model.node import Node, NodeSpec
+from vgd_kernel.model.node import FindService, Node, NodeSpec
 from vgd_kernel.model.registry import Registry, builtin_packages, installed
 from vgd_kernel.model.type_names import BUILTIN_PREFIX, builtin_type, qualified_name
 
@@ -25,7 +29,10 @@ _PHRASES = {
     "nothing": "",
     "files": "uses files of the machine",
     "network": "opens connections or ports",
+    "processes": "starts commands",
 }
+
+KINDS = ("files", "network", "processes")
 
 ALWAYS: Mapping[str, str]
 """Built-in type to what it does; derived from the specs on access."""
@@ -49,25 +56,49 @@ def __getattr__(name: str) -> Mapping[str, object]:
 
 
 def _phrase(spec: NodeSpec) -> str:
-    return _PHRASES.get(spec.reaches, spec.reaches)
+    if set(listed(spec.reaches)) <= _PHRASES.keys():
+        return " and ".join(_PHRASES[kind] for kind in listed(spec.reaches) or ("",))
+    return spec.reaches
+
+
+def _is_builtin(cls: type[Any]) -> bool:
+    return cls.__module__.startswith("vgd_kernel.") and not issubclass(cls, Guest | FunctionNode)
+
+
+def _has_own_rule(cls: type[Node]) -> bool:
+    owner = next((each for each in cls.__mro__ if "oversteps" in vars(each)), None)
+    return owner is not None and (_is_builtin(cls) or not _is_builtin(owner))
+
+
+def is_declared(cls: type[Node]) -> bool:
+    """Tell whether a type says what it reaches."""
+    return _has_own_rule(cls) or (_is_builtin(cls) and bool(cls.spec.reaches))
+
+
+def kinds_of(cls: type[Node]) -> tuple[str, ...]:
+    """Return which of `KINDS` a type may reach; all of them unless it says otherwise."""
+    kinds = listed(cls.spec.reaches)
+    if not (_is_builtin(cls) and kinds and set(kinds) <= _PHRASES.keys()):
+        return KINDS
+    return tuple(kind for kind in kinds if kind in KINDS)
 
 
 def overstep_of(node: Node, policy: Policy) -> str:
-    """Return how a node would reach past the sandbox; empty when it would not."""
+    """Return how a node would reach past the sandbox without a guard; empty when it would not."""
     config: Any = node
     spec, cls = node.spec, type(node)
     if issubclass(cls, Guest):
         return "is a community node, whose code has the rights of the process"
     if issubclass(cls, FunctionNode):
         return "calls a function of this process (in a python node, or deployed, it is confined)"
-    if hasattr(node, "oversteps"):
+    if _has_own_rule(cls):
         return str(config.oversteps(policy))
-    if not cls.__module__.startswith("vgd_kernel."):
+    if not _is_builtin(cls):
         return f"is of the package {cls.__module__.partition('.')[0]}, whose code is not confined"
     return "" if spec.reaches_if and not getattr(node, spec.reaches_if) else _phrase(spec)
 
 
-def _allowed_as(cls: type[Node]) -> str:
+def allowed_as(cls: type[Node]) -> str:
     """Return the name by which a policy allows a type.
 
     Allowing a built-in type does not allow a package's type of the same name, unless the built-in
@@ -77,38 +108,107 @@ def _allowed_as(cls: type[Node]) -> str:
     return cls.spec.type if builtin is None or builtin.spec.gives_way else qualified_name(cls)
 
 
-def refuse_overstep(node: Node, policy: Policy) -> None:
+def is_allowed(node: Node, policy: Policy) -> bool:
+    """Tell whether a policy allows the type of a node by name, which lifts its guard."""
+    return policy.allows_type(allowed_as(type(node)))
+
+
+def refusals(
+    node: Node, policy: Policy, service: FindService | None = None
+) -> Iterator[tuple[str, str, SandboxError]]:
+    """Yield what keeps a node from starting: the kind of grant that it lacks, its value, and why.
+
+    Args:
+        node: The node.
+        policy: The policy of its flow.
+        service: Finds the services of the node. Without its guard, only names of types count.
+    """
+    if is_allowed(node, policy) or not (overstep := overstep_of(node, policy)):
+        return
+    cls, guard = type(node), NO_GUARD if service is None else guard_of(service)
+    if service is not None and guard.is_active and _is_builtin(cls) and cls.spec.guarded:
+        reach = node.reach()
+        if lacking := list(refused_reach(reach, service)):
+            yield from lacking
+            return
+        kinds, has_paths = kinds_of(cls), policy.read or policy.write
+        has_any = ("files" in kinds and has_paths) or ("network" in kinds and policy.network)
+        if not (has_any or reach.unguarded):  # every message would be refused
+            kind, what = ("read", "PATH") if "files" in kinds else ("host", "HOST")
+            text = f"The sandbox refused this node: the flow is confined, and the node {overstep}."
+            yield kind, "", SandboxError(f"{text} {how_to_grant(kind, what)}", "refused")
+            return
+        overstep = reach.unguarded
+    if overstep:
+        name = allowed_as(cls)
+        text = f"The sandbox refused this node: the flow is confined, and the node {overstep}."
+        yield "node", name, SandboxError(f"{text} {how_to_grant('node', name)}", "refused")
+
+
+def refused_reach(reach: Reach, service: FindService) -> Iterator[tuple[str, str, SandboxError]]:
+    """Yield the paths and hosts that a guard refuses, as `refusals` does; nothing is created."""
+    guard = guard_of(service)
+    for kind, names in (("read", reach.read), ("write", reach.write)):
+        for name in (name for name in names if "${" not in name and "$(" not in name):
+            try:
+                path = absolute_file(service, name, cast("Access", kind), checked=False)
+                if not guard.allows_path(path, write=kind == "write"):
+                    guard.check_path(path, write=kind == "write")
+            except SandboxError as error:
+                yield kind, name, error
+    for host, port in reach.hosts:
+        try:
+            guard.check_host(host, port)
+        except SandboxError as error:
+            yield "host", address_of(host, port), error
+
+
+def address_of(host: str, port: int) -> str:
+    """Return a host and its port as a rule of a policy."""
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+
+
+def refuse_overstep(node: Node, policy: Policy, service: FindService | None = None) -> None:
     """Let a node pass that may start under a policy.
 
     Raises:
-        SandboxError: It would reach past the sandbox, and its type is not allowed by name.
+        SandboxError: The first of its `refusals`.
     """
-    name = _allowed_as(type(node))
-    if not policy.allows_type(name) and (overstep := overstep_of(node, policy)):
-        raise SandboxError(
-            f'the flow is confined, and this node {overstep}. To run it all the same, name "'
-            f"{name}\" among the allowed nodes of the sandbox (the platform's setting "
-            "is sandbox_nodes)",
-            "refused",
-        )
+    for _, _, error in refusals(node, policy, service):
+        raise error
 
 
 def refused_nodes(
-    entries: Iterable[Mapping[str, Any]], registry: Registry, policy: Policy
+    entries: Iterable[Mapping[str, Any]],
+    registry: Registry,
+    policy: Policy,
+    service: FindService | None = None,
 ) -> Iterator[Problem]:
-    """Yield a finding for each node that a policy would not let start."""
+    """Yield a problem for each node that a policy would not let start."""
     for entry in entries if policy.confined else ():
-        cls = registry.get(entry["type"])
-        if cls is None or policy.allows_type(_allowed_as(cls)):
+        if (cls := registry.get(entry["type"])) is None:
             continue
-        with suppress(NodeConfigError):  # a finding of its own
-            if overstep := overstep_of(cls.parse(entry), policy):
+        with suppress(NodeConfigError):  # a problem of its own
+            for _, _, error in islice(refusals(cls.parse(entry), policy, service), 1):
+                seen, mark, action = str(error).partition(". To grant")
+                expected = "a node that stays in the sandbox"
                 yield Problem(
-                    "error", entry["id"], entry["type"], "",
-                    f"the flow is confined, and this node {overstep}",
-                    "one that stays in the sandbox",
-                    f'Have "{_allowed_as(cls)}" added to the setting sandbox_nodes.',
-                )  # fmt: skip
+                    "error", entry["id"], entry["type"], "", seen, expected, mark[2:] + action
+                )
 
 
-__all__ = ("ALWAYS", "WITH_FIELD", "overstep_of", "refuse_overstep", "refused_nodes")
+__all__ = (
+    "ALWAYS",
+    "KINDS",
+    "WITH_FIELD",
+    "address_of",
+    "allowed_as",
+    "is_allowed",
+    "is_declared",
+    "kinds_of",
+    "overstep_of",
+    "refusals",
+    "refuse_overstep",
+    "refused_nodes",
+    "refused_reach",
+)

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any, Literal, Protocol, TypeVar
 
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.services import limits_of
 
 CallableT = TypeVar("CallableT", bound=Callable[..., Any])
@@ -130,23 +131,55 @@ def folder_of(service: Callable[[Any], Any]) -> FlowFolder:
     return folder
 
 
-def file_locator(service: Callable[[Any], Any], access: Access = "read") -> Callable[[str], str]:
+def file_locator(
+    service: Callable[[Any], Any], access: Access = "read", *, checked: bool = True
+) -> Callable[[str], str]:
     """Return a function from the name of a data file to its path, given ``ctx.service``.
 
     Relative names start at the flow's folder, unless the setting ``file_working_directory`` names
-    another one.
+    another one. In a sandboxed flow the function raises SandboxError for a path that the `guard`
+    refuses; without ``checked`` the caller asks the guard itself.
     """
-    folder = folder_of(service)
-    if setting := limits_of(service).file_folder:
-        base = folder.locate(setting)
-        return lambda name: name and str(Path(base, name))
-    return lambda name: folder.locate(name, access)
+    folder, guard = folder_of(service), guard_of(service)
+    base = folder.locate(limits_of(service).file_folder)
+
+    def locate(name: str) -> str:
+        return name and str(Path(base, name)) if base else folder.locate(name, access)
+
+    def locate_and_check(name: str) -> str:
+        if path := locate(name):
+            guard.check_path(path, write=access != "read")
+        return path
+
+    return locate_and_check if checked and guard.is_active else locate
 
 
-def absolute_file(service: Callable[[Any], Any], name: str, access: Access = "read") -> Path:
+def absolute_file(
+    service: Callable[[Any], Any], name: str, access: Access = "read", *, checked: bool = True
+) -> Path:
     """Return the absolute path of a data file, whose name may start with ``~``."""
     expanded = os.path.expanduser(name)  # noqa: PTH111 - never raises
-    return Path(file_locator(service, access)(expanded or os.curdir)).absolute()
+    locate = file_locator(service, access, checked=checked and bool(name))
+    return Path(locate(expanded or os.curdir)).absolute()
+
+
+def own_file(service: Callable[[Any], Any], name: str, access: Access = "read") -> Path:
+    """Return the absolute path of the file that a node uses when its form names none.
+
+    It is in the flow's folder. If the sandbox has an output folder and does not allow that path, it
+    is in the output folder, unless it is a database that the flow can already read where it is.
+
+    Raises:
+        SandboxError: The guard refuses it.
+    """
+    guard, path = guard_of(service), absolute_file(service, name, access, checked=False)
+    if not (guard.is_active and guard.output_folder):
+        return path
+    is_kept = access != "write" and guard.allows_path(path) and path.exists()
+    if not (is_kept or guard.allows_path(path, write=True)):
+        path = Path(guard.output_folder, name)
+    guard.check_path(path, write=access != "read")
+    return path
 
 
 def inputs_named(*names: str, access: Access = "read") -> list[Input]:
@@ -165,4 +198,5 @@ __all__ = (
     "file_locator",
     "folder_of",
     "inputs_named",
+    "own_file",
 )

@@ -13,6 +13,7 @@ from functools import lru_cache
 from typing import Any, Protocol, runtime_checkable
 
 from vgd_kernel.model.errors import ThrownError
+from vgd_kernel.model.guard import NO_GUARD, Guard, guard_of
 from vgd_kernel.model.streamed_body import StreamedBody
 
 Body = bytes | StreamedBody
@@ -288,8 +289,18 @@ class HttpSession(Protocol):
 class HttpClient(Protocol):
     """Makes HTTP requests and opens WebSockets."""
 
-    def session(self) -> HttpSession:
-        """Return connections of one's own; close them in the end."""
+    def session(self, guard: Guard = NO_GUARD) -> HttpSession:
+        """Return connections of one's own; close them in the end.
+
+        The guard is asked about every request, redirect and proxy.
+        """
+
+
+def http_session(service: Callable[[Any], Any], guard: Guard | None = None) -> HttpSession:
+    """Return a session under the guard of a node, given ``ctx.service``; close it in the end."""
+    client: HttpClient = service(HttpClient)
+    guard = guard or guard_of(service)
+    return client.session(guard) if guard.is_active else client.session()
 
 
 __all__ = (
@@ -306,4 +317,5 @@ __all__ = (
     "MessageSocket",
     "NetworkTimes",
     "SocketCall",
+    "http_session",
 )

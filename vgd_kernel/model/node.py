@@ -36,6 +36,7 @@ from vgd_kernel.model.config_problems import config_problems
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.form import Form
+from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.labels import Label
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.port_types import Shape
@@ -147,12 +148,16 @@ class NodeSpec:
             function have a field for it; a class hands its work to `HeavyWork` in `start`.
         tags: More words to find it by.
         form: How the form shows the fields, see `form`.
-        reaches: What a built-in type reaches outside a sandbox: ``nothing``, ``files``,
-            ``network``, or a phrase that completes "this node ...", such as ``starts commands``.
-            A confined flow refuses all but ``nothing``, also a type that declares nothing. A node
-            that connects only through a config node reaches nothing itself. A method
+        reaches: What a built-in type reaches outside a sandbox: ``nothing``; some of ``files``,
+            ``network`` and ``processes``, with commas; or a phrase that completes "this node ...",
+            which counts as all three. A confined flow refuses a type that declares nothing, and
+            one that reaches something unless it is ``guarded`` or allowed by name. A node that
+            connects only through a config node reaches nothing itself. A method
             ``oversteps(policy)`` takes precedence, and is the only way for a package's type.
-        reaches_if: Name of a field or property; while it is false, the node reaches nothing.
+        reaches_if: Name of a field or property; while it is false, the node reaches nothing but a
+            file of its own (`folders.own_file`).
+        guarded: A built-in type asks the `guard` about every path and host, so the policy's paths
+            and hosts decide instead of its name. `Node.reach` reports the exceptions.
         shares: What nodes of a built-in type share in memory beyond what their entries show, which
             decides whether ``vgd serve --processes`` may run them in another process: ``nothing``;
             ``settings``, for a config node of which each process can have a copy; ``sockets``, with
@@ -191,6 +196,7 @@ class NodeSpec:
     reaches: str = ""
     reaches_if: str = ""
     shares: Literal["nothing", "settings", "sockets", "anything"] = "anything"
+    guarded: bool = False
     roles: tuple[Role, ...] = ()
 
     def count_outputs(self, raw: Mapping[str, Any]) -> int:
@@ -295,6 +301,14 @@ class Node(BaseModel):
     def input_files(self) -> Iterable[Input]:
         """Return the files that it names, so that a worker can check them at the start."""
         return ()
+
+    def reach(self) -> Reach:
+        """Return the paths and hosts that its fields name, for the checks before it starts."""
+        files = [each for each in self.input_files() if not each.is_module]
+        return Reach(
+            read=[each.name for each in files if each.access == "read"],
+            write=[each.name for each in files if each.access != "read"],
+        )
 
     def uses_folder(self) -> bool:
         """Tell whether it needs the flow's folder as the working directory of its thread.

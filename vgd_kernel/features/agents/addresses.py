@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from urllib.parse import urlsplit
 
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.guard import hosts_named
 from vgd_kernel.model.hosts import is_loopback
 
 LONGEST = 8192
@@ -130,4 +131,12 @@ def _below(base: str, path: str) -> str:
     return f"{joined}{'&' if '?' in path else '?'}{query}" if query else joined
 
 
-__all__ = ("LONGEST", "Address", "AddressError")
+def address_hosts(text: str, protocol: str = "") -> list[tuple[str, int]]:
+    """Return the host of an address, for `Node.reach`; none if the text is not a whole address."""
+    try:
+        return hosts_named(Address.parse(text, protocol=protocol).url)
+    except AddressError:
+        return []
+
+
+__all__ = ("LONGEST", "Address", "AddressError", "address_hosts")

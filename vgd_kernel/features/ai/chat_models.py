@@ -26,6 +26,16 @@ blocks. An assistant's turn may have ``tool_calls`` (``id``, ``name``, ``args``)
 ``tool_call_id``.
 """
 
+ADDRESSES = {
+    "ollama": "http://localhost:11434/v1",
+    "lmstudio": "http://localhost:1234/v1",
+    "vllm": "http://localhost:8000/v1",
+    "llamacpp": "http://localhost:8080/v1",
+    "openai": "https://api.openai.com/v1",
+    "anthropic": "https://api.anthropic.com",
+}
+"""The usual base URL of each provider."""
+
 Provider = Literal[
     "compatible", "ollama", "lmstudio", "vllm", "llamacpp", "openai", "anthropic", "other"
 ]
@@ -207,6 +217,7 @@ def model_client(ctx: Context, node: str) -> ModelClient:
 
 
 __all__ = (
+    "ADDRESSES",
     "NEED_KEY",
     "Budget",
     "BudgetError",

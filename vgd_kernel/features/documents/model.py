@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any, Literal, Protocol, runtime_checkable
 
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.guard import NO_GUARD, Guard
 from vgd_kernel.model.well_formed import well_formed
 
 Document = dict[str, Any]
@@ -188,13 +189,20 @@ class DocumentReader(Protocol):
         """Tell whether `files` would list a file at this place below its folder."""
 
     def read(
-        self, source: Path | str | bytes, *, name: str, encoding: str, columns: Sequence[str]
+        self,
+        source: Path | str | bytes,
+        *,
+        name: str,
+        encoding: str,
+        columns: Sequence[str],
+        guard: Guard = NO_GUARD,
     ) -> list[Document]:
         """Return the pages, sections or rows of a file, a URL or bytes.
 
         Args:
             source: What to read.
             name: For messages; its suffix tells the format.
+            guard: Is asked about a URL and each redirect.
             encoding: Of text files; empty: it is detected.
             columns: Of a table, whose values also become metadata.
         """

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -35,12 +36,15 @@ class ConfinedConnection:
         """Start nothing yet."""
         self._database, self._ask = database, ask
         self._turn = asyncio.Lock()
+        # a file may be replaced, so the worker sees its folder; DuckDB keeps to the files
+        parents = (Path(path).resolve().parent for path in database.readable)
+        folders = dict.fromkeys(filter(None, (database.directory, *map(str, parents))))
         self._place = sandboxes.open(
             replace(policy, time_s=min(policy.time_s, database.timeout_s + KILL_AFTER_S)),
             open_session,
             asdict(replace(database, memory_mib=policy.memory_mib)),
             modules=("numpy", "pandas", "pyarrow") if database.engine == "duckdb" else ("numpy",),
-            readable=_CGROUPS if database.engine == "duckdb" else (),
+            readable=(*_CGROUPS, *folders) if database.engine == "duckdb" else (),
             writable=(str(Path(database.file).parent),) if database.file else (),  # for journals
         )
 
@@ -104,6 +108,8 @@ def open_session(database: Mapping[str, Any]) -> Session:
     """Return the session of a worker; called there."""
     from vgd_kernel.features.sql.session import Session
 
+    if database["directory"]:
+        os.chdir(database["directory"])
     return Session(Database(**database))
 
 

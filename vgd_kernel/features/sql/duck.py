@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import re
+import tempfile
 import time
 from collections.abc import Callable, Sequence
 from functools import wraps
@@ -19,10 +20,10 @@ import numpy as np
 import pyarrow
 
 from vgd_kernel.features.sql.functions import ModelFunctions
-from vgd_kernel.features.sql.model import Database, SqlError, read_only_error
+from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, statement_refusal
 from vgd_kernel.features.sql.results import Fetched
 from vgd_kernel.features.sql.statements import Statement
-from vgd_kernel.model.confinement import SandboxError
+from vgd_kernel.model.confinement import SandboxError, how_to_grant
 from vgd_kernel.model.errors import FlowError
 
 _CONFINED: dict[str, Any] = {
@@ -78,12 +79,18 @@ class DuckDriver:
         connection.execute(_MACROS.format(prefix=prefix))
         connection.execute("SET python_enable_replacements = false")  # our variables are no tables
         if self._database.is_confined:
+            if self._database.readable:  # DuckDB takes the list only while external access is on
+                connection.execute("SET temp_directory = ?", [tempfile.gettempdir()])
+                connection.execute("SET allowed_paths = ?", [list(self._database.readable)])
+                connection.execute("SET enable_external_access = false")
             connection.execute("SET lock_configuration = true")
 
     def _wait_for_file(self) -> duckdb.DuckDBPyConnection:
         database = self._database
         memory = {"memory_limit": f"{database.memory_mib * 3 // 4}MiB"}  # the rest is Python's
         config = _CONFINED | memory if database.is_confined else {}
+        if database.readable:
+            del config["enable_external_access"]  # `connect` switches it off
         while True:
             try:
                 try:
@@ -159,7 +166,7 @@ class DuckDriver:
         kind = self._kinds[text]
         if database.is_confined and kind not in _INSIDE:
             raise SandboxError(
-                f"{verb.upper()} is not allowed: confined SQL reaches only its own database.",
+                statement_refusal(verb.upper()),
                 "files" if kind in ("ATTACH", "COPY", "EXPORT") else "system",
             )
         is_analysis = kind == "EXPLAIN" and re.search(r"(?i)\banaly[sz]e\b", text)
@@ -190,7 +197,12 @@ class DuckDriver:
         """See `Driver`."""
         text = " ".join(str(error).partition("\nLINE ")[0].split())
         if self._database.is_confined and isinstance(error, duckdb.PermissionException):
-            return SandboxError(f"confined SQL reaches only its own database. {text}", "files")
+            return SandboxError(
+                f"The sandbox refused this file: {text}. Besides its own database, confined SQL "
+                "reads only granted files that it names in full, as in FROM 'sales.csv'. "
+                + how_to_grant("read", "PATH"),
+                "files",
+            )
         if self._database.is_confined and isinstance(error, duckdb.OutOfMemoryException):
             return SandboxError(f"the SQL needs more memory than it may have. {text}", "memory")
         if self._database.read_only and "read-only" in text:

@@ -9,6 +9,7 @@ from typing import Any, Literal, Protocol
 
 from vgd_kernel.model.confinement import Policy, Sandboxes
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.guard import Reach
 
 Engine = Literal["sqlite", "duckdb", "server"]
 Output = Literal["rows", "dataframe", "arrow"]
@@ -51,6 +52,9 @@ class Database:
         is_preview: Nothing is changed or created, and rows beyond the limit are left out.
         is_dry_run: The setup is rolled back, and ends where that would not be possible.
         is_confined: The SQL reaches nothing but this database; `Databases.open` sets it.
+        is_file_granted: The guard has allowed `file`.
+        readable: Further files that the guard has allowed confined DuckDB to read.
+        directory: Where their relative names start.
         memory_mib: What a confined worker may take; `Databases.open` sets it.
     """
 
@@ -66,6 +70,9 @@ class Database:
     is_dry_run: bool = False
     is_confined: bool = False
     memory_mib: int = 0
+    is_file_granted: bool = False
+    readable: Sequence[str] = ()
+    directory: str = ""
 
     @property
     def address(self) -> str:
@@ -78,12 +85,18 @@ class Database:
         if policy.allows_type("sql"):
             return ""
         if self.engine != "server":
-            return f"opens the file {self.file}" if self.file else ""
+            return f"opens the file {self.file}" if self.file and not self.is_file_granted else ""
+        reach = self.server_reach()
+        refused = (f"connects to {h}:{p}" for h, p in reach.hosts if not policy.allows(h, p))
+        return next(refused, reach.unguarded)
+
+    def server_reach(self) -> Reach:
+        """Return the host of a server; other URLs than plain ones may lead anywhere."""
         match = _PLAIN_POSTGRESQL.fullmatch(self.url)
         if match is None:
-            return "uses a URL other than postgresql://USER:PASSWORD@HOST:PORT/NAME?sslmode=MODE"
-        host, port = match["host"].strip("[]"), int(match["port"] or 5432)
-        return "" if policy.allows(host, port) else f"connects to {match['host']}:{port}"
+            form = "postgresql://USER:PASSWORD@HOST:PORT/NAME?sslmode=MODE"
+            return Reach(unguarded=f"uses a URL other than {form}")
+        return Reach(hosts=[(match["host"].strip("[]"), int(match["port"] or 5432))])
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,6 +152,15 @@ def too_slow(limit_s: float) -> SqlError:
     )
 
 
+def statement_refusal(statement: str) -> str:
+    """Return why confined SQL may not run a statement."""
+    return (
+        f"The sandbox refused the statement: {statement} is not allowed, because confined SQL "
+        "reaches only its own database. For another granted file, use another sql node, read "
+        "table or write table."
+    )
+
+
 def read_only_error(database: Database, what: str = "this statement") -> SqlError:
     """Return the error for a change that is refused."""
     if database.is_preview:
@@ -159,5 +181,6 @@ __all__ = (
     "Result",
     "SqlError",
     "read_only_error",
+    "statement_refusal",
     "too_slow",
 )

@@ -7,7 +7,7 @@ from dataclasses import replace
 from vgd_kernel.features.sql.confined import ConfinedConnection
 from vgd_kernel.features.sql.model import AskModel, Connection, Database
 from vgd_kernel.features.sql.threaded import ThreadedConnection
-from vgd_kernel.model.confinement import Policy, SandboxError, Sandboxes
+from vgd_kernel.model.confinement import Policy, SandboxError, Sandboxes, how_to_grant
 
 
 class SqlDatabases:
@@ -21,8 +21,8 @@ class SqlDatabases:
             return ThreadedConnection(database, ask)
         if overstep := database.oversteps(policy):
             raise SandboxError(
-                f"it {overstep}, which the sandbox does not allow. Use a database in memory, or "
-                "have the host or the node type sql allowed.",
+                f"The sandbox refused this database, because it {overstep}. "
+                + how_to_grant("node", "sql"),
                 "network" if database.engine == "server" else "files",
             )
         database = replace(database, is_confined=True)

@@ -15,7 +15,7 @@ import sqlite_vec
 
 from vgd_kernel.features.documents.vectors.statements import ALIAS, bound, unshadowed
 from vgd_kernel.features.sql.functions import ModelFunctions
-from vgd_kernel.features.sql.model import Database, SqlError, read_only_error
+from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, statement_refusal
 from vgd_kernel.features.sql.results import Fetched, plain
 from vgd_kernel.features.sql.statements import Statement
 from vgd_kernel.model.confinement import SandboxError
@@ -118,7 +118,7 @@ class SqliteDriver:
         database = self._database
         if self._refused and database.is_confined:
             return SandboxError(
-                f"{self._refused} is not allowed: confined SQL reaches only its own database.",
+                statement_refusal(self._refused),
                 "files" if self._refused == "ATTACH" else "system",
             )
         if database.is_confined and isinstance(error, apsw.NoMemError):

@@ -66,7 +66,9 @@ class Sandbox(Node):
         },
     )
     network: str = text_field(title="Allowed hosts", description="example.org:443, *.example.org")
-    nodes: str = text_field(title="Allowed nodes", description="Types: http request, mqtt-broker")
+    read: str = text_field(title="Readable paths", description="{folder}, data, /srv/prices.csv")
+    write: str = text_field(title="Writable paths", description="{output}, results")
+    nodes: str = text_field(title="Allowed nodes", description="Types without limits: exec, udp in")
     variables: str = text_field(title="Visible variables", description="Of the process: TZ, APP_*")
     time_s: float = Field(default=TRUSTED.time_s, gt=0, le=1e6, title="Time per message (s)")
     cpu_s: float = Field(default=TRUSTED.cpu_s, gt=0, le=1e6, title="CPU per message (s)")
@@ -77,9 +79,11 @@ class Sandbox(Node):
         default="process", title="Lowest level", description="Below it the code does not start."
     )
 
-    def policy(self) -> Policy:
-        """Return what it asks for."""
+    def policy(self, platform: Policy = TRUSTED) -> Policy:
+        """Return what it asks for; empty paths stand for those of the platform's policy."""
         lists = {name: listed(getattr(self, name)) for name in ("network", "nodes", "variables")}
+        lists["read"] = listed(self.read) or platform.read
+        lists["write"] = listed(self.write) or platform.write
         return Policy(confined=True, **self.model_dump(exclude={"name", "scope"}) | lists)
 
     def start(self, ctx: Context) -> Receive | None:

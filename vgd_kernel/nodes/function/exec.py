@@ -71,7 +71,7 @@ class Exec(Node):
         category="function",
         color="#E9967A",
         icon="exec",
-        reaches="starts commands",
+        reaches="processes",
         shares="nothing",
         outputs=3,
         output_labels=("stdout", "stderr", "return code"),

@@ -14,6 +14,7 @@ from urllib.parse import urlsplit
 from vgd_kernel.model import Context, Message, Timer
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.events import StatusFill, StatusShape
+from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.js.values import to_number
 from vgd_kernel.model.mqtt import (
     Done,
@@ -436,9 +437,11 @@ def options_of(values: Mapping[str, Any], ctx: Context) -> MqttOptions:
     config = (
         ctx.config_node(str(values.get("tls") or "")) if _is_true(values.get("usetls")) else None
     )
+    host, port = parts.hostname or "localhost", parts.port or _PORTS.get(parts.scheme, 1883)
+    guard_of(ctx.service).check_host(host, port)
     return MqttOptions(
-        host=parts.hostname or "localhost",
-        port=parts.port or _PORTS.get(parts.scheme, 1883),
+        host=host,
+        port=port,
         url=url if is_socket else "",
         version=version,
         client_id=name or "nodered" + ctx.new_id(),

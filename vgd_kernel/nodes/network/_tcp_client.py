@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Callable
 
 from vgd_kernel.model import Context
+from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.network import NetworkTimes
 from vgd_kernel.nodes.network._tcp import QUICK_S, Connection, open_connection, pool_of
 from vgd_kernel.nodes.network._tls import Tls
@@ -36,6 +37,7 @@ class TcpClient:
 
         A source has a fault while it cannot connect; a connection that the peer ends is none.
         """
+        guard_of(ctx.service).check_host(host, port)
         self._ctx, self._is_source = ctx, is_source
         if is_source:
             ctx.report_starting(f"connecting to {host}:{port}")

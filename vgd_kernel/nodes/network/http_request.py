@@ -23,14 +23,22 @@ from vgd_kernel.model import (
     text_field,
 )
 from vgd_kernel.model.circuits import Circuits
+from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.model.credentials import Credentials, NodeWithCredentials
 from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import ExpressionError, FlowError, RequestError, ThrownError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach, hosts_named
 from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.js.values import to_number, to_text, truthy
-from vgd_kernel.model.network import HttpAnswer, HttpCall, HttpClient, HttpSession, NetworkTimes
+from vgd_kernel.model.network import (
+    HttpAnswer,
+    HttpCall,
+    HttpSession,
+    NetworkTimes,
+    http_session,
+)
 from vgd_kernel.model.node import hidden_field
 from vgd_kernel.model.trace_context import TraceContext
 from vgd_kernel.model.typed import parse_json
@@ -84,6 +92,7 @@ class HttpRequestNode(NodeWithCredentials):
         color="#E7E7AE",
         icon="globe",
         reaches="network",
+        guarded=True,
         shares="nothing",
         gives={"payload": ByField("ret", {"txt": ("string",), "bin": ("buffer",)})},
         tags=("client", "rest", "api", "fetch", "curl", "get", "post"),
@@ -154,9 +163,13 @@ class HttpRequestNode(NodeWithCredentials):
             entry["headers"] = []
         return entry
 
+    def reach(self) -> Reach:
+        """Return its host, unless messages name it."""
+        return Reach(hosts=hosts_named(self.url))
+
     def start(self, ctx: Context) -> Receive:
         """Ask in a task per message; connections are kept until the node stops."""
-        session = ctx.service(HttpClient).session()  # type: ignore[type-abstract]  # by protocol
+        session = http_session(ctx.service)
         ctx.on_close(session.close)
         times = ctx.service(NetworkTimes)
         requester = Requester(self, self._credentials, ctx, session, times.http_request_timeout_s)
@@ -211,6 +224,9 @@ class Requester:
             answer = await self._attempt(call)
         except RequestError as error:
             self._failed(error, call, msg)
+        except SandboxError as error:
+            self._ctx.status("red", "ring", "refused by the sandbox")
+            self._ctx.error(error, msg)
         else:
             self._answered(answer, call.url, msg)
         self._open -= 1

@@ -10,6 +10,7 @@ from vgd_kernel.model import Context, NodeSpec, config_field, text_field
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import Form, hint
+from vgd_kernel.model.guard import Reach, hosts_named
 from vgd_kernel.nodes.network._mqtt_broker import Broker
 from vgd_kernel.nodes.network._mqtt_values import QOS_LABELS
 
@@ -58,6 +59,7 @@ class MqttBroker(NodeWithCredentials):
         color="#D8BFD8",
         icon="gear",
         reaches="network",
+        guarded=True,
         shares="nothing",
         inputs=0,
         outputs=0,
@@ -136,6 +138,11 @@ class MqttBroker(NodeWithCredentials):
         """The shared connection of a running broker node."""
         assert self._connection is not None, "a broker node starts before its users"
         return self._connection
+
+    def reach(self) -> Reach:
+        """Return its broker."""
+        url = self.broker if "://" in self.broker else f"//{self.broker}:{self.port}"
+        return Reach(hosts=hosts_named(url))
 
     def start(self, ctx: Context) -> None:
         """Prepare the connection; the first node that uses it connects."""

@@ -20,6 +20,7 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach, hosts_named
 from vgd_kernel.nodes.network._tcp import Connection, Server, pool_of
 from vgd_kernel.nodes.network._tcp_client import TcpClient
 from vgd_kernel.nodes.network._tcp_values import (
@@ -50,6 +51,7 @@ class TcpIn(Node):
         color="#C0C0C0",
         icon="link",
         reaches="network",
+        guarded=True,
         shares="sockets",
         inputs=0,
         gives={
@@ -93,6 +95,12 @@ class TcpIn(Node):
         entry["datamode"] = "single" if entry.get("datamode") == "single" else "stream"
         entry["datatype"] = entry.get("datatype") or "buffer"
         return entry
+
+    def reach(self) -> Reach:
+        """Return the host of a client."""
+        if self.server == "server":
+            return Reach(unguarded="listens on a port")
+        return Reach(hosts=hosts_named(f"//{self.host}:{self.port}"))
 
     def start(self, ctx: Context) -> None:
         """Listen or connect."""

@@ -19,6 +19,7 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach, hosts_named
 from vgd_kernel.nodes.network._tcp import Connection, Server, ignore, pool_of
 from vgd_kernel.nodes.network._tcp_client import TcpClient
 from vgd_kernel.nodes.network._tcp_values import (
@@ -48,6 +49,7 @@ class TcpOut(Node):
         color="#C0C0C0",
         icon="link",
         reaches="network",
+        guarded=True,
         shares="sockets",
         outputs=0,
         align_right=True,
@@ -83,6 +85,12 @@ class TcpOut(Node):
         kind = raw.get("beserver") or "client"
         known = kind if kind in ("client", "reply") else "server"
         return {**raw, "beserver": known}
+
+    def reach(self) -> Reach:
+        """Return the host of a client."""
+        if self.beserver != "client":
+            return Reach(unguarded="listens on a port, or answers its clients")
+        return Reach(hosts=hosts_named(f"//{self.host}:{self.port}"))
 
     def start(self, ctx: Context) -> Receive | None:
         """Connect, listen, or only wait for messages."""

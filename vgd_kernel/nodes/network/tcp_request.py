@@ -25,6 +25,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach, guard_of, hosts_named
 from vgd_kernel.model.js.values import called_text, parse_float, to_number, to_text
 from vgd_kernel.model.network import NetworkTimes
 from vgd_kernel.model.well_formed import to_utf8
@@ -62,6 +63,7 @@ class TcpRequest(Node):
         color="#C0C0C0",
         icon="link",
         reaches="network",
+        guarded=True,
         shares="nothing",
         tags=("socket", "client"),
         form={
@@ -103,6 +105,10 @@ class TcpRequest(Node):
         entry = {**raw, "out": raw.get("out") or "time", "ret": raw.get("ret") or "buffer"}
         entry["splitc"] = " " if raw.get("splitc") == " " else raw.get("splitc", "0")
         return entry
+
+    def reach(self) -> Reach:
+        """Return its host, unless messages name it."""
+        return Reach(hosts=hosts_named(f"//{self.server}:{self.port}"))
 
     def start(self, ctx: Context) -> Receive:
         """Resolve when an answer is complete."""
@@ -216,6 +222,8 @@ class Requests:
     def send(self, msg: Message, host: str, port: int) -> None:
         """Send a message; connect when there is no connection yet."""
         name = f"{host}:{port}"
+        if host and port and name not in self._clients:
+            guard_of(self._ctx.service).check_host(host, port)
         if name != self._last:
             self._ctx.status()
             self._last = name

@@ -15,6 +15,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.folders import Input, folder_of, inputs_named
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.js.system_errors import described
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.node import hidden_field
@@ -43,6 +44,7 @@ class TlsConfig(NodeWithCredentials):
         color="#C0C0C0",
         icon="gear",
         reaches="files",
+        guarded=True,
         shares="settings",
         inputs=0,
         outputs=0,
@@ -157,7 +159,11 @@ def _check_pair(certificate: str | bytes, key: str | bytes) -> None:
 
 
 def _file(ctx: Context, path: str) -> bytes:
-    return Path(folder_of(ctx.service).locate(path.strip())).read_bytes() if path.strip() else b""
+    if not path.strip():
+        return b""
+    located = Path(folder_of(ctx.service).locate(path.strip()))
+    guard_of(ctx.service).check_path(located)
+    return located.read_bytes()
 
 
 def _base64(text: str) -> bytes:

@@ -10,8 +10,14 @@ from pydantic import Field, PrivateAttr
 from vgd_kernel.model import Context, Node, NodeSpec, config_field, text_field
 from vgd_kernel.model.fields import NumberText, Text, number
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach, guard_of, hosts_named
 from vgd_kernel.model.js.values import to_text
-from vgd_kernel.model.network import HttpClient, MessageSocket, NetworkTimes, SocketCall
+from vgd_kernel.model.network import (
+    MessageSocket,
+    NetworkTimes,
+    SocketCall,
+    http_session,
+)
 from vgd_kernel.nodes.network._headers import Header
 from vgd_kernel.nodes.network._websockets import WHOLE_MESSAGE_HINT, Sockets
 
@@ -30,6 +36,7 @@ class WebsocketClient(Node):
         color="#D7D7A0",
         icon="gear",
         reaches="network",
+        guarded=True,
         shares="nothing",
         inputs=0,
         outputs=0,
@@ -59,10 +66,15 @@ class WebsocketClient(Node):
         assert self._sockets is not None, "a client starts before its users"
         return self._sockets
 
+    def reach(self) -> Reach:
+        """Return its host."""
+        return Reach(hosts=hosts_named(self.path))
+
     def start(self, ctx: Context) -> None:
         """Prepare; the first node that uses it opens the socket."""
         sockets = self._sockets = Sockets(ctx, whole=self.wholemsg == "true", is_server=False)
-        session = ctx.service(HttpClient).session()  # type: ignore[type-abstract]  # by protocol
+        guard_of(ctx.service).check_url(self.path)
+        session = http_session(ctx.service)
         ctx.on_close(session.close)
         tls = ctx.config_node(self.tls) if self.tls else None
         call = SocketCall(

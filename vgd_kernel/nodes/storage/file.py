@@ -25,6 +25,7 @@ from vgd_kernel.model import (
     text_field,
     typed_field,
 )
+from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.folders import Input, inputs_named
@@ -72,6 +73,7 @@ class File(Node):
         color="#DEB887",
         icon="file",
         reaches="files",
+        guarded=True,
         shares="nothing",
         label="write file",
         tags=("save", "append", "delete", "disk", "log"),
@@ -237,7 +239,7 @@ class FileQueue:
                 self._at_work = loop.run_in_executor(None, task)
                 await asyncio.shield(self._at_work)
                 ctx.send(msg)
-        except ThrownError as error:
+        except (ThrownError, SandboxError) as error:
             ctx.error(error, msg)
             return
         except (ExpressionError, FileError) as error:

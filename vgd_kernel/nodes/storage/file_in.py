@@ -53,6 +53,7 @@ class FileIn(Node):
         color="#DEB887",
         icon="file",
         reaches="files",
+        guarded=True,
         shares="nothing",
         label="read file",
         tags=("load", "lines", "stream", "disk"),

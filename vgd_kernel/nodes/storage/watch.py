@@ -15,6 +15,7 @@ from pydantic import Field
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.folders import Input, folder_of, inputs_named
+from vgd_kernel.model.guard import guard_of
 
 LOOK_EVERY_S = 0.2
 """Between two looks; Node-RED tells of changes in steps of 0.2 s too."""
@@ -46,6 +47,7 @@ class Watch(Node):
         color="#DEB887",
         icon="file",
         reaches="files",
+        guarded=True,
         shares="nothing",
         inputs=0,
         tags=("file", "folder", "change", "notify"),
@@ -64,12 +66,17 @@ class Watch(Node):
         paths = [path.strip() for path in self.files.split(",")]
         topic = paths[0] if len(paths) == 1 else json.dumps(paths, separators=(",", ":"))
         places = {path: folder_of(ctx.service).locate(path) for path in paths if path}
+        guard = guard_of(ctx.service)
+        for place in places.values():
+            guard.check_path(place)
         state: dict[str, Mark] | None = None
         looking = False
         absent: list[str] | None = None
 
         def compare(before: dict[str, Mark] | None) -> tuple[dict[str, Mark], list[Found]]:
             after = look(list(places.values()), recursive=self.recursive)
+            if guard.is_active:  # hidden files, and links that lead elsewhere
+                after = {path: mark for path, mark in after.items() if guard.allows_path(path)}
             return after, [] if before is None else changes(before, after)
 
         def missing() -> list[str]:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Literal, get_args
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
-from vgd_kernel.model.confinement import TRUSTED, Policy, listed
+from vgd_kernel.model.confinement import FOLDER, OUTPUT, TRUSTED, Policy, listed
 from vgd_kernel.model.times import Seconds
 
 Place = Literal["deployments", "jobs", "spaces", "imported"]
@@ -15,6 +16,17 @@ PLACES: tuple[Place, ...] = get_args(Place)
 
 _NOTHING = ","
 """An empty list as a variable; an empty variable would not override a file."""
+
+
+def check_path_rule(rule: str) -> str:
+    """Return a rule for paths.
+
+    Raises:
+        ValueError: It would not mean what it seems to.
+    """
+    if rule not in (FOLDER, OUTPUT) and (not rule.strip() or set(rule) & set("{}*,\n\0")):
+        raise ValueError(f"{FOLDER}, {OUTPUT}, or a file or folder without wildcards and commas")
+    return rule.strip()
 
 
 class SandboxSettings(BaseModel):
@@ -27,10 +39,21 @@ class SandboxSettings(BaseModel):
 
     `deployments` includes `vgd serve FILE`; `spaces` means deployments and jobs in a hub;
     `imported` means `vgd run`, `Flow.load` and `Flow.from_snippet`. Empty: only flows that ask."""
+    sandbox_read: str = ""
+    """Files and folders that confined flows may read, except hidden files in them.
+
+    `{folder}` is the flow's folder unless that is a home directory. Other paths are absolute, or
+    start at `~` or at the flow's folder."""
+    sandbox_write: str = ""
+    """Files and folders that they may read and change; `{output}` is the flow's output folder."""
+    sandbox_owner_grants: bool = False
+    """Whether owners may grant their confined deployments and jobs more: `vgd sandbox grant`."""
+    sandbox_homes: str = ""
+    """Folders that count as home directories, besides the account's and the root of a space."""
     sandbox_network: str = ""
-    """Hosts that confined code may connect to: `example.org:443, *.example.org`."""
+    """Hosts that confined flows may connect to: `example.org:443, *.example.org`."""
     sandbox_nodes: str = ""
-    """Node types that run in confined flows although they reach past the sandbox."""
+    """Node types that run in confined flows without limits on their paths and hosts."""
     sandbox_variables: str = ""
     """Variables of the process that confined flows see: `TZ, PLANT_*`."""
     sandbox_time_s: Seconds = Field(default=TRUSTED.time_s, gt=0, le=1e6)
@@ -49,8 +72,9 @@ class SandboxSettings(BaseModel):
     """Whether workers run inside bubblewrap where it is installed and allowed."""
 
     @field_validator(
-        "confine", "sandbox_network", "sandbox_nodes", "sandbox_variables", mode="before"
-    )
+        "confine", "sandbox_network", "sandbox_nodes", "sandbox_variables", "sandbox_read",
+        "sandbox_write", "sandbox_homes", mode="before",
+    )  # fmt: skip
     @classmethod
     def _join(cls, value: object) -> object:
         return ", ".join(map(str, value)) if isinstance(value, list) else value
@@ -62,12 +86,28 @@ class SandboxSettings(BaseModel):
             raise ValueError(f"some of {', '.join(PLACES)}, or all")
         return value.lower()
 
+    @field_validator("sandbox_read", "sandbox_write")
+    @classmethod
+    def _check_paths(cls, value: str) -> str:
+        for rule in listed(value):
+            check_path_rule(rule)
+        return value
+
     def policy(self, place: Place) -> Policy:
         """Return the policy of the runs in a place."""
-        if not {place, "all"} & set(listed(self.confine)):
-            return TRUSTED
+        return self._policy() if {place, "all"} & set(listed(self.confine)) else TRUSTED
+
+    def voluntary_policy(self) -> Policy:
+        """Return the policy of a flow whose owner switches on a sandbox that is not required."""
+        policy = self._policy()
+        has_paths = policy.read or policy.write
+        return policy if has_paths else replace(policy, read=(FOLDER,), write=(OUTPUT,))
+
+    def _policy(self) -> Policy:
         return Policy(
             confined=True,
+            read=listed(self.sandbox_read),
+            write=listed(self.sandbox_write),
             network=listed(self.sandbox_network),
             nodes=listed(self.sandbox_nodes),
             variables=listed(self.sandbox_variables),
@@ -93,4 +133,4 @@ class SandboxSettings(BaseModel):
         return {f"VGD_{name.upper()}": str(value) or _NOTHING for name, value in values.items()}
 
 
-__all__ = ("PLACES", "Place", "SandboxSettings")
+__all__ = ("PLACES", "Place", "SandboxSettings", "check_path_rule")

@@ -9,14 +9,17 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, get_args
 
+from vgd_kernel.engine.guard import PolicyGuard
 from vgd_kernel.model import UNDEFINED, Context, Message, Timer
 from vgd_kernel.model.confinement import NodeCode, Policy, SandboxError
 from vgd_kernel.model.context import ContextStore, Scope
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.events import LogLevel, StatusFill, StatusShape
+from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.pipeline import Pipeline, Ticket
 from vgd_kernel.nodes.function._python_code import compile_code, is_body
 from vgd_kernel.nodes.function._python_display import PLOTLY
+from vgd_kernel.services.confinement.file_requests import FileRequests
 from vgd_kernel.services.confinement.frames import MESSAGE
 from vgd_kernel.services.confinement.layers import level_of
 from vgd_kernel.services.confinement.meter import beyond
@@ -66,6 +69,8 @@ class ConfinedNode(Supervisor, Pipeline):
         """
         super().__init__(zygote, policy)
         self._ctx, self._code, self._turns, self._hidden = ctx, code, turns, hidden
+        guard = guard_of(ctx.service).under(policy)
+        self._guard = guard if isinstance(guard, PolicyGuard) else PolicyGuard(policy, ctx.service)
         self._text = f"{code.source}\n{code.on_start}\n{code.on_stop}"
         self._is_concurrent = any(word in self._text for word in ("await ", "async ", "spawn"))
         self._acts_alone = bool(code.on_start or code.on_stop) or not is_body(code.source)
@@ -131,7 +136,13 @@ class ConfinedNode(Supervisor, Pipeline):
             "code": [marshal.dumps(compile_code(code.source)), code.on_start, code.on_stop],
             "state": dict(ctx.state) if "state" in self._text else None,
             "waits": self._is_concurrent,
+            "folder": str(self._guard.folder),
+            "has_output": bool(self._guard.output_folder),
+            "import_refusal": self._guard.refusal(self._guard.folder),
         }
+
+    def _ask_file(self, operation: str, arguments: list[Any]) -> Any:
+        return asyncio.to_thread(FileRequests(self._guard).perform, operation, arguments)
 
     def _opened(self) -> None:
         self._ctx.report_ready()

@@ -13,14 +13,18 @@ from vgd_kernel.nodes.common.sandbox import Sandbox
 
 
 def confined(entries: Iterable[Entry], policy: Policy, name: str) -> list[Entry]:
-    """Return a flow with one more sandbox node, when the policy is a confining one."""
+    """Return a flow with one more sandbox node, when the policy is a confining one.
+
+    The node has the paths of ``policy`` but not its further layers, so a platform also gives the
+    run its `Policy` as a service.
+    """
     entries = list(entries)
     if not policy.confined:
         return entries
     fields = {
         key: ", ".join(value) if isinstance(value, tuple) else value
         for key, value in asdict(policy).items()
-        if key != "confined"
+        if key not in ("confined", "within") and (value or key not in ("read", "write"))
     }
     id, ids = f"sandbox-{name}", {entry["id"] for entry in entries}
     node = {"type": installed().builtin_name(SANDBOX_TYPE), "name": name, "scope": "flow", **fields}
@@ -31,13 +35,14 @@ def confined(entries: Iterable[Entry], policy: Policy, name: str) -> list[Entry]
     return [*entries, {"id": id, **node}]
 
 
-def asked_by(entries: Iterable[Mapping[str, Any]]) -> Policy:
-    """Return what the sandbox nodes of a flow ask for all of it."""
-    policy = TRUSTED
+def asked_by(entries: Iterable[Mapping[str, Any]], platform: Policy = TRUSTED) -> Policy:
+    """Return the platform's policy, made stricter by what sandbox nodes ask for a whole flow."""
+    policy = platform
     for entry in entries:
         if has_type(entry, SANDBOX_TYPE) and not entry.get("d"):
             sandbox = Sandbox.load(entry)
-            policy = policy.stricter(sandbox.policy() if sandbox.scope == "flow" else TRUSTED)
+            if sandbox.scope == "flow":
+                policy = policy.stricter(sandbox.policy(platform))
     return policy
 
 

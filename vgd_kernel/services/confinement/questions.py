@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import asyncio
 import errno
-import ipaddress
-import re
+import os
 import socket
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from dataclasses import replace
 from inspect import isawaitable
 from typing import Any
 
+from vgd_kernel.engine.guard import check_host
 from vgd_kernel.model.confinement import Policy, SandboxError
 from vgd_kernel.model.errors import MessageError, VgdError
 from vgd_kernel.services.confinement.connection import Outlet
+from vgd_kernel.services.confinement.file_requests import Descriptor
 from vgd_kernel.services.confinement.frames import ANSWER, Codec
 
 CONNECT_S = 10.0
@@ -61,6 +63,11 @@ class Answers:
             self._waiting = None
 
     def _send(self, value: Any) -> None:
+        if isinstance(value, Descriptor):
+            with suppress(OSError):
+                socket.send_fds(self._end, [self._codec.write(ANSWER, 0, {})], [value])
+            os.close(value)
+            return
         if isinstance(value, socket.socket):
             with value, suppress(OSError):
                 socket.send_fds(self._end, [self._codec.write(ANSWER, 0, {})], [value.fileno()])
@@ -88,26 +95,8 @@ def connect(policy: Policy, host: str, port: int) -> Awaitable[socket.socket]:
     Raises:
         SandboxError: The policy does not allow the host.
     """
-    if not (_is_host(host) and type(port) is int and 0 < port < 1 << 16) or not policy.allows(
-        host, port
-    ):
-        allowed = ", ".join(policy.network) or "none"
-        raise SandboxError(
-            f"confined code may not connect to {host[:260]}:{port}; the hosts that are allowed: "
-            f"{allowed}. Add it to the network of the sandbox.",
-            "network",
-        )
+    check_host(replace(policy, confined=True), host, port)
     return asyncio.to_thread(socket.create_connection, (host, port), CONNECT_S)
-
-
-def _is_host(name: str) -> bool:
-    """Tell whether the resolver reads a name as the policy does."""
-    if ":" not in name:
-        return re.fullmatch(r"[A-Za-z0-9_.-]{1,253}", name) is not None
-    try:
-        return ipaddress.IPv6Address(name).scope_id is None
-    except ValueError:
-        return False
 
 
 __all__ = ("Answers", "connect")

@@ -10,11 +10,12 @@ import re
 import socket
 import ssl
 from collections.abc import AsyncIterator, Iterator, Mapping
-from functools import cache
+from functools import cache, cached_property
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, urljoin, urlsplit
 
 from vgd_kernel.model.errors import RequestError
+from vgd_kernel.model.guard import NO_GUARD, Guard
 from vgd_kernel.model.js.system_errors import certificate_fault
 from vgd_kernel.model.libraries import load_beside
 from vgd_kernel.model.network import HttpAnswer, HttpCall, MessageSocket, SocketCall
@@ -89,19 +90,35 @@ class AiohttpClient:
         """Take what requests call themselves when they do not say it."""
         self._user_agent = user_agent
 
-    def session(self) -> AiohttpSession:
+    def session(self, guard: Guard = NO_GUARD) -> AiohttpSession:
         """Return connections of one's own; close them in the end."""
         load_beside("aiohttp")
-        return AiohttpSession(self._user_agent)
+        return AiohttpSession(self._user_agent, guard)
 
 
 class AiohttpSession:
     """Implements `model.network.HttpSession`; nothing is open before the first request."""
 
-    def __init__(self, user_agent: str = "") -> None:
+    def __init__(self, user_agent: str = "", guard: Guard = NO_GUARD) -> None:
         """Open nothing yet."""
+        self._guard = guard
         self._own_headers = {"User-Agent": user_agent, "Connection": "keep-alive"}
         self._connector: aiohttp.TCPConnector | None = None
+
+    @cached_property
+    def _requests(self) -> type[aiohttp.ClientRequest]:
+        """The class of its requests; aiohttp makes one for each redirect, before it connects."""
+        guard = self._guard
+        if not guard.is_active:
+            return _request_class()
+
+        class Guarded(_request_class()):  # type: ignore[misc]  # aiohttp is imported late
+            def __init__(self, *arguments: Any, **named: Any) -> None:
+                super().__init__(*arguments, **named)
+                for url in (self.url, self.proxy) if self.proxy else (self.url,):
+                    guard.check_host(url.raw_host or "", url.port or 0)
+
+        return Guarded
 
     def _client(self, cookies: dict[str, str], url: yarl.URL) -> aiohttp.ClientSession:
         """Return a session over the kept connections, with cookies of its own."""
@@ -119,7 +136,7 @@ class AiohttpSession:
             connector_owner=False,
             cookie_jar=jar,
             auto_decompress=False,
-            request_class=_request_class(),
+            request_class=self._requests,
             skip_auto_headers=_OWN_HEADERS,
             max_line_size=HEADER_BYTES,
             max_field_size=HEADER_BYTES,

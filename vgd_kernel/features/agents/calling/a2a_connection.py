@@ -37,6 +37,7 @@ from vgd_kernel.features.agents.calling.sdk_http import (
     wire_failure,
 )
 from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Site, Target, too_large
+from vgd_kernel.model.guard import guard_of
 from vgd_kernel.system.retry import backoff_s
 
 CARD_PATH = ".well-known/agent-card.json"
@@ -65,7 +66,9 @@ class A2aConnection:
         async with self._opening:
             if not self._is_card_stale:
                 return
-            self._http = self._http or await open_client(self._target, SiteAuth(self._site))
+            self._http = self._http or await open_client(
+                self._target, SiteAuth(self._site), guard_of(self._site.service)
+            )
             url = self._target.address.url
             if not url.partition("?")[0].endswith(".json"):
                 url = self._target.address.join(CARD_PATH).url

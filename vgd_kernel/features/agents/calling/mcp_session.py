@@ -19,6 +19,7 @@ from vgd_kernel.features.agents.calling.mcp_sign_in import sign_in_auth
 from vgd_kernel.features.agents.calling.sdk_http import Exchange, SiteAuth, exchange, open_client
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.routing.link import RouterLink
+from vgd_kernel.model.guard import guard_of
 from vgd_kernel.system.tasks import cancel_and_wait
 
 MOST_PAGES = 100
@@ -117,7 +118,9 @@ class McpSession:
             transport = self.process.streams()
         else:
             auth = sign_in_auth(link) if target.login.kind == "person" else SiteAuth(link)
-            http = await stack.enter_async_context(await open_client(target, auth))
+            http = await stack.enter_async_context(
+                await open_client(target, auth, guard_of(link.service))
+            )
             transport = streamable_http_client(
                 target.address.url,
                 http_client=http,

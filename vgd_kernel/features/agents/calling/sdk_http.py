@@ -20,6 +20,8 @@ import httpx2
 
 from vgd_kernel.features.agents.calls import CallFailedError, Site, Target, too_large
 from vgd_kernel.features.agents.routing.statuses import network_failure, status_failure
+from vgd_kernel.model.confinement import SandboxError
+from vgd_kernel.model.guard import NO_GUARD, Guard
 
 _EVENT_END = re.compile(rb"\n\r?\n|\r\r")
 
@@ -102,10 +104,16 @@ class SiteAuth(httpx2.Auth):
         yield request
 
 
-async def open_client(target: Target, auth: httpx2.Auth) -> httpx2.AsyncClient:
+async def open_client(
+    target: Target, auth: httpx2.Auth, guard: Guard = NO_GUARD
+) -> httpx2.AsyncClient:
     """Return a client without time-outs and redirects; close it in the end."""
 
     async def before(request: httpx2.Request) -> None:
+        try:
+            guard.check_request(request)  # an agent's card may name another host
+        except SandboxError as error:
+            raise _abort(CallFailedError(str(error), error.code)) from None
         if (present := _EXCHANGE.get()) is not None:
             request.headers.update(present.trace)
 

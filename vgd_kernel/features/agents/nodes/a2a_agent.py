@@ -6,7 +6,7 @@ from typing import Self
 
 from pydantic import Field
 
-from vgd_kernel.features.agents.addresses import Address
+from vgd_kernel.features.agents.addresses import Address, address_hosts
 from vgd_kernel.features.agents.nodes._calling import COLOR, router_of
 from vgd_kernel.features.agents.nodes._remote_agent import RemoteAgent
 from vgd_kernel.features.agents.nodes._target_config import (
@@ -18,6 +18,7 @@ from vgd_kernel.features.agents.nodes._target_config import (
 from vgd_kernel.model import Context, NodeSpec, text_field
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.labels import Label
 
 
@@ -41,6 +42,7 @@ class A2aAgent(TargetConfig):
         color=COLOR,
         icon="robot",
         reaches="network",
+        guarded=True,
         inputs=0,
         outputs=0,
         config=True,
@@ -68,6 +70,10 @@ class A2aAgent(TargetConfig):
         check_address(self.url, "a2a")
         check_address(self.own_url)
         return self
+
+    def reach(self) -> Reach:
+        """Return its host."""
+        return Reach(hosts=address_hosts(self.url, "a2a"))
 
     def start(self, ctx: Context) -> None:
         """Share the agent, and listen for its notifications if they are asked for."""

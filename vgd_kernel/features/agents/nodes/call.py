@@ -6,7 +6,7 @@ from typing import Literal, Self
 
 from pydantic import Field
 
-from vgd_kernel.features.agents.addresses import Address, AddressError
+from vgd_kernel.features.agents.addresses import Address, AddressError, address_hosts
 from vgd_kernel.features.agents.calls import Call, Target
 from vgd_kernel.features.agents.nodes._calling import (
     CALLING_FORM,
@@ -20,6 +20,7 @@ from vgd_kernel.features.agents.router import Link
 from vgd_kernel.model import Context, Message, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.labels import Label
 from vgd_kernel.model.node import config_field
 
@@ -54,6 +55,7 @@ class CallNode(CallingNode):
         color=COLOR,
         icon="plug",
         reaches="network",
+        guarded=True,
         labels=(Label("{address}"),),
         tags=("router", "http", "mqtt", "mcp", "a2a", "retry", "circuit breaker", "dead letter"),
         form={
@@ -79,6 +81,10 @@ class CallNode(CallingNode):
         if not self.endpoint:
             check_address(self.address)
         return self
+
+    def reach(self) -> Reach:
+        """Return its host."""
+        return Reach(hosts=address_hosts(self.address))
 
     def start(self, ctx: Context) -> Receive:
         """Return the handler."""

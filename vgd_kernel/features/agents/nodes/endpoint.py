@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import Self
 
-from vgd_kernel.features.agents.addresses import Address
+from vgd_kernel.features.agents.addresses import Address, address_hosts
 from vgd_kernel.features.agents.nodes._calling import COLOR, router_of
 from vgd_kernel.features.agents.nodes._target_config import TARGET_FORM, TargetConfig, check_address
 from vgd_kernel.model import Context, NodeSpec, text_field
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.labels import Label
 
 
@@ -32,6 +33,7 @@ class Endpoint(TargetConfig):
         color=COLOR,
         icon="plug",
         reaches="network",
+        guarded=True,
         inputs=0,
         outputs=0,
         config=True,
@@ -45,6 +47,10 @@ class Endpoint(TargetConfig):
     def _check_address(self) -> Self:
         check_address(self.address)
         return self
+
+    def reach(self) -> Reach:
+        """Return its host."""
+        return Reach(hosts=address_hosts(self.address))
 
     def start(self, ctx: Context) -> None:
         """Share a link."""

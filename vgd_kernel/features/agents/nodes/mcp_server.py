@@ -7,7 +7,7 @@ from typing import Literal, Self
 
 from pydantic import Field
 
-from vgd_kernel.features.agents.addresses import Address
+from vgd_kernel.features.agents.addresses import Address, address_hosts
 from vgd_kernel.features.agents.calls import Target
 from vgd_kernel.features.agents.nodes._calling import COLOR, router_of
 from vgd_kernel.features.agents.nodes._mcp import EXTRA, MODULES, ServerTools
@@ -25,6 +25,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.folders import NO_FOLDER, current, folder_of
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.labels import Label
 
 _WORD = re.compile(r"""(?:"[^"]*"|'[^']*'|[^\s"'])+""")
@@ -54,7 +55,8 @@ class McpServer(TargetConfig):
         category="agents",
         color=COLOR,
         icon="plug",
-        reaches="starts a command or opens connections",
+        reaches="network, processes",
+        guarded=True,
         inputs=0,
         outputs=0,
         config=True,
@@ -122,6 +124,14 @@ class McpServer(TargetConfig):
             directory = str(folder.for_code(command_paths(self.command)).directory)
         process = {"command": words, "env": self.variables, "cwd": directory}
         return self._target(address, ctx, asks_people=True, **process)
+
+    def reach(self) -> Reach:
+        """Return its host."""
+        if not self.url.strip():
+            return Reach(unguarded="starts a command")
+        if self.login == "person":
+            return Reach(unguarded="signs in at hosts that the server names")
+        return Reach(hosts=address_hosts(self.url, "mcp"))
 
     def start(self, ctx: Context) -> None:
         """Share the link and the tools."""

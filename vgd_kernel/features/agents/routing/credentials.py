@@ -13,7 +13,7 @@ from urllib.parse import quote_plus, urlencode
 from vgd_kernel.features.agents.calls import MEGABYTE, CallFailedError, Target
 from vgd_kernel.features.agents.routing.statuses import network_failure, status_failure
 from vgd_kernel.model.errors import RequestError
-from vgd_kernel.model.network import HttpAnswer, HttpCall, HttpClient
+from vgd_kernel.model.network import HttpAnswer, HttpCall, http_session
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.secrecy import conceal
 
@@ -95,7 +95,7 @@ class Credentials:
         self._until_s = time.monotonic() + life_s * _LIFE_USED
 
     async def _post(self, form: Mapping[str, str], headers: Mapping[str, str]) -> HttpAnswer:
-        target, session = self._target, self._service(HttpClient).session()
+        target, session = self._target, http_session(self._service)
         call = HttpCall(
             "POST",
             target.login.url,

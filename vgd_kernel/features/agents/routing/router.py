@@ -15,7 +15,9 @@ from vgd_kernel.features.agents.router import Link
 from vgd_kernel.features.agents.routing.dead_letters import DeadLetters, plain_message, summary_of
 from vgd_kernel.features.agents.routing.link import RouterLink
 from vgd_kernel.model.circuits import Circuits
+from vgd_kernel.model.confinement import SandboxError, how_to_grant
 from vgd_kernel.model.context import Context
+from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.message import Message, clone_value
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.secrecy import redact
@@ -35,6 +37,14 @@ class CallRouter:
 
     def link(self, target: Target, ctx: Context) -> RouterLink:
         """See `Router`."""
+        if (guard := guard_of(ctx.service)).is_active:
+            if target.address.protocol not in ("http", "mqtt", "mcp", "a2a"):
+                raise SandboxError(
+                    f"The sandbox refused the protocol {target.address.protocol}, whose "
+                    f"connections it cannot check. {how_to_grant('node', ctx.node_type)}",
+                    "network",
+                )
+            guard.check_url(target.address.url)
         if id(ctx) not in self._circuits:
             self._circuits[id(ctx)] = Circuits(ctx)
             ctx.on_close(lambda: self._forget(ctx))

@@ -28,6 +28,7 @@ from vgd_kernel.features.ai.models.streaming import Request
 from vgd_kernel.model.circuits import Attempt, CircuitOpenError, Circuits
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.schemas import Validator
 from vgd_kernel.model.secrecy import redact
@@ -50,6 +51,7 @@ class Client:
             cache: The answers of this process.
             budgets: Those of all chat models of the run; a live view.
         """
+        self._guard = guard_of(ctx.service)
         self.at_once = settings.at_once
         self._ctx = ctx
         self._settings = settings
@@ -215,7 +217,7 @@ class Client:
     def _load(self) -> Any:
         tokens = {"input_tokens": 1, "output_tokens": 1}
         self._has_price = cost_of(self._settings, tokens) is not None
-        return make_model(self._settings)
+        return make_model(self._settings, follows_redirects=not self._guard.is_active)
 
     async def _check_loading(self) -> None:
         """Raise at the start what would fail every question."""

@@ -8,17 +8,8 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from vgd_kernel.engine.tracer import current_trace
-from vgd_kernel.features.ai.chat_models import NEED_KEY, ModelSettings
+from vgd_kernel.features.ai.chat_models import ADDRESSES, NEED_KEY, ModelSettings
 from vgd_kernel.model.errors import FlowError
-
-ADDRESSES = {
-    "ollama": "http://localhost:11434/v1",
-    "lmstudio": "http://localhost:1234/v1",
-    "vllm": "http://localhost:8000/v1",
-    "llamacpp": "http://localhost:8080/v1",
-    "openai": "https://api.openai.com/v1",
-    "anthropic": "https://api.anthropic.com",
-}
 
 CONNECT_S = 10.0
 """Longest time to open a connection; only the answer may be slow."""
@@ -84,7 +75,7 @@ async def _add_trace(request: Any) -> None:
 _HOOKS: dict[str, Any] = {"request": [_add_trace]}
 
 
-def make_model(settings: ModelSettings) -> Any:
+def make_model(settings: ModelSettings, *, follows_redirects: bool = True) -> Any:
     """Return LangChain's model. It imports for seconds, so call it in a thread.
 
     Retries and time-outs are the client's, so those of the SDKs are switched off.
@@ -100,14 +91,15 @@ def make_model(settings: ModelSettings) -> Any:
         "api_key": settings.key or None,
         "max_tokens": settings.max_tokens or None,
     }
+    client: dict[str, Any] = {"event_hooks": _HOOKS, "follow_redirects": follows_redirects}
     if settings.provider == "anthropic":
         import anthropic
 
         timeout: Any = anthropic.Timeout(None, connect=CONNECT_S)
-        http: Any = anthropic.DefaultAsyncHttpxClient(timeout=timeout, event_hooks=_HOOKS)
+        http: Any = anthropic.DefaultAsyncHttpxClient(timeout=timeout, **client)
         options |= {"model_provider": "anthropic", "http_async_client": http, "max_retries": 0}
     elif settings.provider != "other":
-        options |= _openai_options(settings)
+        options |= _openai_options(settings, client)
     try:
         return init_chat_model(
             settings.model or "default",  # llama.cpp has one model and ignores the name
@@ -120,14 +112,14 @@ def make_model(settings: ModelSettings) -> Any:
         ) from None
 
 
-def _openai_options(settings: ModelSettings) -> dict[str, Any]:
+def _openai_options(settings: ModelSettings, client: Mapping[str, Any]) -> dict[str, Any]:
     import openai
 
     timeout = openai.Timeout(None, connect=CONNECT_S)
     options: dict[str, Any] = {
         "model_provider": "openai",
         "api_key": settings.key or NO_KEY,
-        "http_async_client": openai.DefaultAsyncHttpxClient(timeout=timeout, event_hooks=_HOOKS),
+        "http_async_client": openai.DefaultAsyncHttpxClient(timeout=timeout, **client),
         "timeout": timeout,
         "stream_chunk_timeout": 0,
         "stream_usage": True,

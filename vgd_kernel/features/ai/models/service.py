@@ -12,6 +12,7 @@ from vgd_kernel.features.ai.models.failures import explain
 from vgd_kernel.features.ai.models.providers import CONNECT_S, NO_KEY, completed
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.platform_context import platform
 
 
@@ -26,6 +27,7 @@ class Models:
     def connect(self, ctx: Context, settings: ModelSettings) -> Client:
         """Return a client that obeys the budgets of all chat models of its run."""
         settings = completed(settings)
+        guard_of(ctx.service).check_url(settings.url)
         if not settings.model and settings.provider not in ("compatible", "llamacpp"):
             raise FlowError("no model is named; expected one. Choose it in the chat model.")
         run = platform(ctx).run_id

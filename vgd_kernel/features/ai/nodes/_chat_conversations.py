@@ -25,7 +25,7 @@ from vgd_kernel.features.ai.nodes._chat_turn import (
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.context import Timer
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.folders import absolute_file
+from vgd_kernel.model.folders import absolute_file, own_file
 from vgd_kernel.model.people import MOST_ANSWER_CHARS, QUESTION
 from vgd_kernel.model.pieces import ERROR, TEXT, Piece
 from vgd_kernel.model.platform_context import platform
@@ -71,7 +71,11 @@ class Conversations:
         self.beginning: set[str] = set()
         self.url = ""
         tab = re.sub(r"\W+", "-", str(ctx.env("NR_FLOW_NAME") or "")).strip("-")[:80] or "flow"
-        self._file = absolute_file(ctx.service, config.file or f"{tab}.chats.sqlite", "append")
+        self._file = (
+            absolute_file(ctx.service, config.file, "append")
+            if config.file
+            else own_file(ctx.service, f"{tab}.chats.sqlite", "append")
+        )
         self._place: Workplace[ChatStore] | None = None
         self._is_closing = False
         platform(ctx).on_uncaught(self._fail)

@@ -9,6 +9,7 @@ from pydantic import Field
 from vgd_kernel.model import Context, Label, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.network import HttpServer
 
 if TYPE_CHECKING:
@@ -48,6 +49,7 @@ class ChatIn(Node):
         color="#B9DDF2",
         icon="chat",
         reaches="files",
+        guarded=True,
         reaches_if="file",
         inputs=0,
         gives={"payload": ("string",)},
@@ -73,6 +75,10 @@ class ChatIn(Node):
         default=600, gt=0, title="Time-out (seconds)", description="Longest silence of the flow."
     )
     file: str = text_field(title="File", description="Empty: TAB.chats.sqlite.")
+
+    def reach(self) -> Reach:
+        """Return its file."""
+        return Reach(write=[self.file] if self.file else [])
 
     def start(self, ctx: Context) -> Receive:
         """Answer chats; a message that a test case hands in leaves as it is, unrecorded."""

@@ -7,11 +7,19 @@ from typing import ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.ai.chat_models import Budget, ChatModels, ModelSettings, Period, Provider
+from vgd_kernel.features.ai.chat_models import (
+    ADDRESSES,
+    Budget,
+    ChatModels,
+    ModelSettings,
+    Period,
+    Provider,
+)
 from vgd_kernel.features.ai.nodes._model_nodes import COLOR
 from vgd_kernel.model import Context, Label, NodeSpec, text_field
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach, hosts_named
 from vgd_kernel.model.node import FindService
 
 _PER_MILLION = "Per million tokens. Empty: the list price, if there is one."
@@ -46,6 +54,7 @@ class ChatModel(NodeWithCredentials):
         color=COLOR,
         icon="robot",
         reaches="network",
+        guarded=True,
         inputs=0,
         outputs=0,
         config=True,
@@ -114,6 +123,12 @@ class ChatModel(NodeWithCredentials):
         """Return the models that the provider offers."""
         models: ChatModels = service(ChatModels)
         return await models.names(self._settings())
+
+    def reach(self) -> Reach:
+        """Return the host of its provider."""
+        if self.provider == "other":
+            return Reach(unguarded="asks a provider whose connections cannot be checked")
+        return Reach(hosts=hosts_named(self.url.strip() or ADDRESSES.get(self.provider, "")))
 
     def start(self, ctx: Context) -> None:
         """Share the client; it connects for the first question."""

@@ -32,6 +32,7 @@ class Backup(Node):
         type="backup",
         category="storage",
         color="#DEB887",
+        reaches="files",
         icon="file",
         tags=("archive", "restore", "nightly", "snapshot"),
     )

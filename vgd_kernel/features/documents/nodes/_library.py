@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import os
+import re
 from collections.abc import Callable, Sequence
 from functools import cached_property
 from operator import attrgetter
@@ -20,7 +22,8 @@ from vgd_kernel.features.documents.model import (
 from vgd_kernel.features.documents.nodes._specs import DEFAULT_FILE
 from vgd_kernel.model import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.folders import FlowFolder, absolute_file
+from vgd_kernel.model.folders import FlowFolder, absolute_file, folder_of, own_file
+from vgd_kernel.model.guard import Reach, guard_of
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.services import Workplace, Workplaces
 
@@ -30,10 +33,52 @@ BATCH = 32
 """Texts between two reports of progress, which are also the chances to cancel."""
 
 
+HUB = "huggingface.co", 443
+"""The host that a policy must allow for a model to be downloaded."""
+
+_HUB_NAME = re.compile(r"\w[\w.-]*/\w[\w.-]*")
+
+
 def model_location(folder: FlowFolder, model: str) -> str:
     """Return the path of a model if it names a folder, and otherwise its name."""
     path = model if model.startswith("~") else folder.locate(model)
     return path if Path(path).is_dir() else model
+
+
+def model_reach(model: str) -> Reach:
+    """Return what a model's name reaches, before it is known whether that is a folder."""
+    return Reach() if _HUB_NAME.fullmatch(model) else Reach(read=[model])
+
+
+def check_model(service: FindService, model: str, default: str) -> None:
+    """Ask the guard about the files of a model, or about its download; any flow has the default.
+
+    Raises:
+        SandboxError: The guard refuses.
+    """
+    guard = guard_of(service)
+    folder = Path(os.path.expanduser(model_location(folder_of(service), model)))  # noqa: PTH111 - never raises
+    if guard.is_active and folder.is_dir():
+        guard.check_path(folder)
+        for path in folder.rglob("*"):
+            if path.is_symlink():
+                guard.check_path(path)
+    elif model != default:
+        guard.check_host(*HUB)
+
+
+def store_path(service: FindService, file: str, *, writes: bool = False) -> Path:
+    """Return the file of a vector store.
+
+    Raises:
+        SandboxError: The guard refuses it.
+    """
+    guard = guard_of(service)
+    if not file:
+        return own_file(service, DEFAULT_FILE, "append" if writes and guard.is_active else "read")
+    path = absolute_file(service, file, checked=False)
+    guard.check_path(path, write=writes)
+    return path
 
 
 async def collections_in(service: FindService, file: str) -> list[str]:
@@ -43,7 +88,7 @@ async def collections_in(service: FindService, file: str) -> list[str]:
         FlowError: It has none; says where it was looked for, which differs by who is asked.
     """
     vectors: Vectors = service(Vectors)
-    path = absolute_file(service, file or DEFAULT_FILE)
+    path = store_path(service, file)
     if names := await asyncio.to_thread(vectors.collections, path):
         return names
     raise FlowError(f"{path} has no collections yet. Type a name, or give the file's whole path.")
@@ -59,7 +104,9 @@ def workplace(ctx: Context, make: Callable[[], ResultT]) -> Workplace[ResultT]:
 class Library:
     """The store and the embedding model of one node; both are opened when first needed."""
 
-    def __init__(self, ctx: Context, *, file: str | None = None, embeddings: str = "") -> None:
+    def __init__(
+        self, ctx: Context, *, file: str | None = None, embeddings: str = "", writes: bool = False
+    ) -> None:
         """Take the fields of the node; `file` is None for one that has no store.
 
         Raises:
@@ -73,7 +120,9 @@ class Library:
             raise FlowError(
                 f'the embedding model "{embeddings}" is not running; fix it in the form.'
             )
-        self._path = Path() if file is None else absolute_file(service, file or DEFAULT_FILE)
+        self._path = Path() if file is None else store_path(service, file, writes=writes)
+        self._guard = guard_of(service)
+        self._is_checked, self._writes = bool(file), writes
         if file is not None:
             release = self._vectors.hold(self._path)
             ctx.on_close(lambda: asyncio.to_thread(release))
@@ -121,6 +170,8 @@ class Library:
         return self._vectors.embedder(self._choice)
 
     def _in_store(self, work: Callable[[Store], ResultT], create: bool) -> ResultT:
+        if self._is_checked:  # a link may have taken its place
+            self._guard.check_path(self._path, write=self._writes)
         return work(self._vectors.store(self._path, create=create))
 
     def _question(self, text: str) -> Any:

@@ -11,7 +11,7 @@ from vgd_kernel.features.documents.model import (
     DEFAULT_EMBEDDINGS,
     EmbeddingChoice,
 )
-from vgd_kernel.features.documents.nodes._library import model_location
+from vgd_kernel.features.documents.nodes._library import check_model, model_location, model_reach
 from vgd_kernel.features.documents.nodes._questions import check_json_object, json_object
 from vgd_kernel.features.documents.nodes._specs import COLOR
 from vgd_kernel.model import Context, Label, NodeSpec, code_field, text_field
@@ -19,6 +19,7 @@ from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.folders import NO_FOLDER, FlowFolder, folder_of
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach
 
 
 class EmbeddingModel(NodeWithCredentials):
@@ -42,7 +43,8 @@ class EmbeddingModel(NodeWithCredentials):
         category="documents",
         color=COLOR,
         icon="vector",
-        reaches="loads a model from a folder or the network",
+        reaches="files, network",
+        guarded=True,
         inputs=0,
         outputs=0,
         config=True,
@@ -85,8 +87,16 @@ class EmbeddingModel(NodeWithCredentials):
         check_json_object(self.options, "options")
         return self
 
+    def reach(self) -> Reach:
+        """Return the folder of a local model; a provider's package makes its own connections."""
+        if self.kind != "local":
+            return Reach(unguarded="asks a provider whose connections cannot be checked")
+        return model_reach(self.model.strip() or DEFAULT_EMBEDDINGS)
+
     def start(self, ctx: Context) -> None:
         """Share the choice; the model is loaded by the first node that needs it."""
+        if self.kind == "local":
+            check_model(ctx.service, self.model.strip() or DEFAULT_EMBEDDINGS, DEFAULT_EMBEDDINGS)
         ctx.share(self.choice(folder_of(ctx.service)))
 
     def choice(self, folder: FlowFolder = NO_FOLDER) -> EmbeddingChoice:

@@ -21,6 +21,7 @@ from vgd_kernel.features.documents.nodes._specs import COLOR, STORE_MODULES, fil
 from vgd_kernel.features.tables.nodes.plot import MIME
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, config_field, text_field
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.guard import Reach
 
 MOST_OPEN = 64
 """Runs that wait for more questions; one in which a question failed never ends."""
@@ -82,6 +83,7 @@ class Evaluate(Node):
         color=COLOR,
         icon="chart",
         reaches="files",
+        guarded=True,
         reaches_if="file",
         displays=True,
         modules=STORE_MODULES,
@@ -100,6 +102,10 @@ class Evaluate(Node):
     judge: str = config_field(
         "chat model", title="Judge", description="Compares answers with the expected ones."
     )
+
+    def reach(self) -> Reach:
+        """Return its store."""
+        return Reach(read=[self.file] if self.file else [])
 
     def start(self, ctx: Context) -> Receive:
         """Return the handler, which collects the rows of a sequence until it has all."""

@@ -7,6 +7,7 @@ import hashlib
 import os
 import sys
 from collections.abc import Iterable
+from dataclasses import replace
 from pathlib import Path, PurePath
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
@@ -20,6 +21,7 @@ from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, c
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.folders import Input, absolute_file, inputs_named
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach, guard_of, hosts_named
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.well_formed import well_formed
 
@@ -55,7 +57,8 @@ class Load(Node):
         category="documents",
         color=COLOR,
         icon="document",
-        reaches="files",
+        reaches="files, network",
+        guarded=True,
         labels=(Label("load {path}"),),
         modules=("pypdf", "docx", "openpyxl", "markdown_it", "charset_normalizer"),
         extra="vectors",
@@ -87,6 +90,10 @@ class Load(Node):
     def input_files(self) -> Iterable[Input]:
         """Return its file."""
         return inputs_named(self.path)
+
+    def reach(self) -> Reach:
+        """Return its file or host."""
+        return replace(super().reach(), hosts=hosts_named(self.path))
 
     def start(self, ctx: Context) -> Receive:
         """Work without a limit: a full node stops the sources of its flow, and so itself."""
@@ -121,7 +128,7 @@ class Loading:
         self._ctx, self._config = ctx, config
         self._reader: DocumentReader = service(DocumentReader)
         self._place = workplace(ctx, lambda: self)
-        self._service = service
+        self._service, self._guard = service, guard_of(service)
         self._base = absolute_file(service, "")
         self._patterns = _listed(config.patterns)
         self._turn = asyncio.Lock()
@@ -185,11 +192,14 @@ class Loading:
 
     def _read(self, item: Item) -> list[Document]:
         config = self._config
+        if isinstance(item.content, Path):
+            self._guard.check_path(item.content)
         documents = self._reader.read(
             item.content,
             name=item.name,
             encoding=config.encoding.strip(),
             columns=_listed(config.columns),
+            guard=self._guard,
         )
         for document in documents:
             origin = {"source": item.source, "file": item.name}

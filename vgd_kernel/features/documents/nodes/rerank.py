@@ -12,7 +12,12 @@ from vgd_kernel.features.documents.model import (
     documents_of,
     searchable,
 )
-from vgd_kernel.features.documents.nodes._library import model_location, workplace
+from vgd_kernel.features.documents.nodes._library import (
+    check_model,
+    model_location,
+    model_reach,
+    workplace,
+)
 from vgd_kernel.features.documents.nodes._questions import retrieved_question
 from vgd_kernel.features.documents.nodes._specs import COLOR, MODEL_MODULES
 from vgd_kernel.model import (
@@ -27,6 +32,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.folders import folder_of
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.node import FindService
 
 MOST_PASSAGES = 1000
@@ -52,7 +58,8 @@ class Rerank(Node):
         category="documents",
         color=COLOR,
         icon="sort",
-        reaches="loads a model from a folder or the network",
+        reaches="files, network",
+        guarded=True,
         modules=MODEL_MODULES,
         extra="vectors",
         tags=("rag", "cross-encoder", "relevance", "rank"),
@@ -63,10 +70,15 @@ class Rerank(Node):
     count: int = Field(default=4, ge=1, le=MOST_PASSAGES, title="Passages")
     min_score: float = Field(default=0, ge=0, le=1, title="Lowest score")
 
+    def reach(self) -> Reach:
+        """Return the folder of its model."""
+        return model_reach(self.model.strip() or DEFAULT_RERANKER)
+
     def start(self, ctx: Context) -> Receive:
         """Return the handler; the first message loads the model."""
         service: FindService = ctx.service
         vectors: Vectors = service(Vectors)
+        check_model(service, self.model.strip() or DEFAULT_RERANKER, DEFAULT_RERANKER)
         model = model_location(folder_of(ctx.service), self.model.strip() or DEFAULT_RERANKER)
         place = workplace(ctx, lambda: vectors.reranker(model))
 

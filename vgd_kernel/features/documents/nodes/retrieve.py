@@ -38,6 +38,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.node import FindService
 
 MOST_QUESTIONS = 10_000
@@ -66,7 +67,9 @@ class Retrieve(Node):
         category="documents",
         color=COLOR,
         icon="filter",
-        reaches="nothing",
+        reaches="files",
+        reaches_if="file",
+        guarded=True,
         labels=(Label("retrieve {collection}"),),
         modules=(*STORE_MODULES, *MODEL_MODULES),
         extra="vectors",
@@ -104,6 +107,10 @@ class Retrieve(Node):
     async def choices(self, field: str, service: FindService) -> Iterable[str]:
         """Return the collections in the file."""
         return await collections_in(service, self.file)
+
+    def reach(self) -> Reach:
+        """Return its store."""
+        return Reach(read=[self.file] if self.file else [])
 
     def start(self, ctx: Context) -> Receive:
         """Return the handler; the store is opened by the first question."""

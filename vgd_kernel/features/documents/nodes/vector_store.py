@@ -56,6 +56,7 @@ class VectorStore(Node):
         color=COLOR,
         icon="database",
         reaches="files",
+        guarded=True,
         reaches_if="file",
         labels=(Label("store {collection}"),),
         modules=(*STORE_MODULES, *MODEL_MODULES),
@@ -79,7 +80,7 @@ class VectorStore(Node):
 
     def start(self, ctx: Context) -> Receive:
         """Return the handler; the counts of a folder add up until its last message."""
-        library = Library(ctx, file=self.file, embeddings=self.embeddings)
+        library = Library(ctx, file=self.file, embeddings=self.embeddings, writes=True)
         folders: dict[Any, Counter[str]] = {}
 
         async def work(msg: Message) -> Message | None:

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 import httpx
 
+from vgd_kernel.model.guard import NO_GUARD, Guard
 from vgd_kernel.system.http import limited
 
 TIMEOUT_S = 60.0
@@ -20,7 +21,7 @@ class Download(NamedTuple):
     encoding: str
 
 
-def download(url: str, most_bytes: int) -> Download:
+def download(url: str, most_bytes: int, guard: Guard = NO_GUARD) -> Download:
     """Fetch a URL, following redirects.
 
     Raises:
@@ -28,7 +29,10 @@ def download(url: str, most_bytes: int) -> Download:
     """
     deadline_s, data = time.monotonic() + TIMEOUT_S, bytearray()
     try:
-        with httpx.stream("GET", url, follow_redirects=True, timeout=TIMEOUT_S / 2) as response:
+        with (
+            httpx.Client(event_hooks={"request": [guard.check_request]}) as client,
+            client.stream("GET", url, follow_redirects=True, timeout=TIMEOUT_S / 2) as response,
+        ):
             if not response.is_success:
                 raise ValueError(
                     f"its server answered {response.status_code} {response.reason_phrase}"

@@ -12,7 +12,9 @@ from typing import NamedTuple
 
 from vgd_kernel.features.documents.model import Document
 from vgd_kernel.features.documents.reading import markup, office, pages, tables
+from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.guard import NO_GUARD, Guard
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.system.encodings import detect_encoding, marked_encoding
 
@@ -87,7 +89,13 @@ class Reader:
         return relative.suffix.lower() in FORMATS.keys() | _SAVE_AS.keys()
 
     def read(
-        self, source: Path | str | bytes, *, name: str, encoding: str, columns: Sequence[str]
+        self,
+        source: Path | str | bytes,
+        *,
+        name: str,
+        encoding: str,
+        columns: Sequence[str],
+        guard: Guard = NO_GUARD,
     ) -> list[Document]:
         """See `DocumentReader`; metadata has ``encoding`` where that was guessed."""
         suffix = PurePosixPath(name.partition("?")[0] if isinstance(source, str) else name).suffix
@@ -98,11 +106,13 @@ class Reader:
             if isinstance(source, str):
                 from vgd_kernel.features.documents.reading.download import download
 
-                data, media_type, named = download(source, MOST_BYTES)
+                data, media_type, named = download(source, MOST_BYTES, guard)
                 format, encoding = _MEDIA_TYPES.get(media_type, format), encoding or named
             else:
                 data = _bytes_of(source)
             documents = _documents(data, format, encoding, columns)
+        except SandboxError:
+            raise
         except OSError as error:
             raise FlowError(f"{name} cannot be read: {error.strerror or error}.") from None
         except Exception as error:  # noqa: BLE001 - parsers raise anything for a damaged file

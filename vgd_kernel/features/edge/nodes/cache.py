@@ -25,6 +25,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.js.values import to_json_text, truthy
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.typed import compile_input
@@ -56,6 +57,7 @@ class Cache(Node):
         color="#DEB887",
         icon="history",
         reaches="files",
+        guarded=True,
         reaches_if="file",
         outputs=2,
         output_labels=("answer", "not known: ask, and wire back"),
@@ -74,6 +76,10 @@ class Cache(Node):
     count: int = Field(default=10_000, ge=1, le=10**9, title="Answers at most")
     size_mib: float = Field(default=64, gt=0, le=1 << 20, title="Size (MiB)")
     file: Text = text_field("", title="File", description="Empty: one in the state folder.")
+
+    def reach(self) -> Reach:
+        """Return its file."""
+        return Reach(write=[self.file] if self.file else [])
 
     def start(self, ctx: Context) -> Receive:
         """Return the handler; the first message opens the file."""

@@ -16,6 +16,7 @@ from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Timer, t
 from vgd_kernel.model.errors import PlatformError, QueueFullError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.js.values import truthy
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.receipts import Receipt, Route, route_behind
@@ -64,6 +65,7 @@ class Outbox(Node):
         color="#DEB887",
         icon="envelope",
         reaches="files",
+        guarded=True,
         reaches_if="file",
         hears="receipt",
         tags=("store and forward", "offline", "queue", "buffer", "retry", "edge", "disk"),
@@ -102,6 +104,10 @@ class Outbox(Node):
         description="Doubles with each attempt that gets none.",
     )
     file: Text = text_field("", title="File", description="Empty: one in the state folder.")
+
+    def reach(self) -> Reach:
+        """Return its file."""
+        return Reach(write=[self.file] if self.file else [])
 
     def start(self, ctx: Context) -> Receive:
         """Open the file, and send what waits in it."""

@@ -15,7 +15,7 @@ from vgd_kernel.features.monitoring.influx import Influx, InfluxError, check
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.circuits import Circuits
 from vgd_kernel.model.errors import FlowError, MessageError, RequestError
-from vgd_kernel.model.network import HttpAnswer, HttpCall, HttpClient
+from vgd_kernel.model.network import HttpAnswer, HttpCall, http_session
 from vgd_kernel.nodes.network._tls import Material, Tls, client_tls
 
 COLOR = "#B9C4F2"
@@ -48,7 +48,7 @@ class Connection:
                 f'the server\'s URL is "{self.server.url}"; expected one like '
                 "http://localhost:8086. Correct it in the influxdb node."
             )
-        self._session = ctx.service(HttpClient).session()  # type: ignore[type-abstract]  # a protocol
+        self._session = http_session(ctx.service, ctx.shared(id))
         self._circuits = Circuits(ctx)
         self._has_failed = False
         ctx.on_close(self._session.close)

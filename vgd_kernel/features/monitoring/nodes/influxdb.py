@@ -12,6 +12,7 @@ from vgd_kernel.model import Context, Label, NodeSpec, config_field, text_field
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.fields import Flag, Text, number
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach, guard_of, hosts_named
 
 _FIRST = {"influxdbVersion": ["1.x"]}
 _LATER = {"influxdbVersion": ["1.8-flux", "2.0", "3", "victoria"]}
@@ -39,6 +40,7 @@ class Influxdb(NodeWithCredentials):
         color="#C0C0C0",
         icon="database",
         reaches="network",
+        guarded=True,
         inputs=0,
         outputs=0,
         config=True,
@@ -79,8 +81,13 @@ class Influxdb(NodeWithCredentials):
         entry = {**raw, "influxdbVersion": raw.get("influxdbVersion") or "1.x"}
         return entry | ({"usetls": True} if raw.get("protocol") == "https" else {})
 
+    def reach(self) -> Reach:
+        """Return its server."""
+        return Reach(hosts=hosts_named(self.server().url))
+
     def start(self, ctx: Context) -> None:
-        """Only hold the config."""
+        """Share its guard, under which its users connect."""
+        ctx.share(guard_of(ctx.service))
 
     def server(self) -> Influx:
         """Return the server, with the database of this node."""

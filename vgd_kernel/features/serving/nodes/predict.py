@@ -16,6 +16,7 @@ from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.node import FindService
 
 _PLACES = {"auto": "with the flow", "sandbox": "in a sandbox", "service": "at a service"}
@@ -44,6 +45,8 @@ class Predict(NodeWithCredentials):
         type="predict",
         category="ai",
         color="#C7B8EA",
+        reaches="network",
+        guarded=True,
         icon="flask",
         tags=("model", "inference", "onnx", "sklearn", "machine learning", "classify", "score"),
         form={
@@ -71,6 +74,10 @@ class Predict(NodeWithCredentials):
             return ""
         host, port = self._address()
         return "" if host and policy.allows(host, port) else f"calls the service {self.url}"
+
+    def reach(self) -> Reach:
+        """Return the host of its service."""
+        return Reach(hosts=[self._address()] if self.run_in == "service" else [])
 
     def start(self, ctx: Context) -> Receive:
         """Return the handler; the first message loads the model."""

@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import json
 import os
+import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
@@ -54,6 +55,7 @@ from vgd_kernel.model.errors import FlowError, MessageError, VgdError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.folders import Input, absolute_file, folder_of, inputs_named
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach, guard_of
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.services import ConfigNodes
 from vgd_kernel.model.type_names import builtin_type
@@ -79,6 +81,12 @@ _writers: list[str] = []
 
 TEXTS_AT_ONCE = 32
 """Embedded between two chances to cancel."""
+
+
+_CHANGES = re.compile(r"(?i)\b(insert|update|delete|create|drop|alter|merge|replace\s+into)\b")
+_DATA_FILE = re.compile(
+    r"(?i)\b(?:(?:from|join)\s+|(?:read_\w+|parquet_scan)\s*\(\s*)'([^']+\.\w+)'"
+)
 
 
 class Sql(NodeWithCredentials):
@@ -126,6 +134,8 @@ class Sql(NodeWithCredentials):
         type="sql",
         category="storage",
         color="#DEB887",
+        reaches="files, network",
+        guarded=True,
         icon="database",
         labels=(Label("SQL on a server", {"engine": ["server"]}), Label("{file}")),
         modules=("apsw", "sqlite_vec"),
@@ -230,6 +240,25 @@ class Sql(NodeWithCredentials):
         access = "read" if self.read_only else database_access(f"{self.setup}\n{self.query}")
         return inputs_named(self.database().file, access=access)
 
+    def reach(self) -> Reach:
+        """Return its server, or its file and those that DuckDB is to read."""
+        database = self.database()
+        if self.engine == "server":
+            return database.server_reach()
+        own = [database.file] if database.file else []
+        if self.writes():
+            return Reach(read=self.data_files(), write=own)
+        return Reach(read=own + self.data_files())
+
+    def writes(self) -> bool:
+        """Tell whether its SQL may change the database."""
+        return not self.read_only and bool(_CHANGES.search(f"{self.setup}\n{self.query}"))
+
+    def data_files(self) -> list[str]:
+        """Return the files that its SQL names for DuckDB's readers."""
+        names = _DATA_FILE.findall(f"{self.setup}\n{self.query}") if self.engine == "duckdb" else []
+        return [name for name in names if "://" not in name]
+
     def runs_file_code(self) -> bool:
         """Tell whether the query names a file."""
         return self.engine != "server" and any(quoted_paths(self.query))
@@ -249,10 +278,11 @@ def handler(node: Sql, ctx: Context) -> Receive:
         client = model_client(ctx, node.model)
         return (await client.ask(ctx, [{"role": "user", "content": prompt}])).text
 
-    database = _located(node.database(), ctx.service)
+    policy = policy_of(ctx, node.sandbox)
+    database = _guarded(node, _located(node.database(), ctx.service), policy, ctx.service)
     choice = ctx.shared(node.embeddings) if node.embeddings else EmbeddingChoice()
     models = SqlModels(ctx.service, choice, complete)
-    connect = partial(_open, policy=policy_of(ctx, node.sandbox), service=ctx.service)
+    connect = partial(_open, policy=policy, service=ctx.service)
     connection = connect(database, models.ask)
     ctx.on_close(connection.close)
     circuits = Circuits(ctx) if database.engine == "server" else None
@@ -375,7 +405,26 @@ def _located(database: Database, service: FindService) -> Database:
     """Return a database with the absolute path of its file."""
     if not database.file:
         return database
-    return replace(database, file=str(absolute_file(service, database.file)))
+    return replace(database, file=str(absolute_file(service, database.file, checked=False)))
+
+
+def _guarded(node: Sql, database: Database, policy: Policy, service: FindService) -> Database:
+    """Return a database with the files that the guard allows; other files are refused when used.
+
+    Raises:
+        SandboxError: The guard refuses the database's own file.
+    """
+    guard = guard_of(service).under(policy)
+    if not guard.is_active or database.engine == "server":
+        return database
+    if database.file and not policy.allows_type("sql"):
+        guard.check_path(database.file, write=node.writes())
+        read_only = database.read_only or not guard.allows_path(database.file, write=True)
+        database = replace(database, read_only=read_only, is_file_granted=True)
+    folder = folder_of(service).path.absolute()
+    paths = (os.path.normpath(folder / name) for name in node.data_files())
+    readable = tuple(path for path in paths if "*" not in path and guard.allows_path(path))
+    return replace(database, readable=readable, directory=str(folder) if readable else "")
 
 
 def _open(database: Database, ask: AskModel, policy: Policy, service: FindService) -> Connection:

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any, ClassVar, Literal
 
 from pydantic import Field
 
 from vgd_kernel.model import Context, text_field
-from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.folders import Access
 from vgd_kernel.model.form import Form, hint
+from vgd_kernel.model.guard import Reach, guard_of, hosts_named
 from vgd_kernel.nodes.storage._files import located
 
 FORMATS = {
@@ -53,9 +55,10 @@ class TableFileNode(NodeWithCredentials):
         description="Those of its environment or role. With neither these nor a key: anonymous.",
     )
 
-    def oversteps(self, policy: Policy) -> str:
-        """Say why a confined flow may not have the node unless it is allowed by name."""
-        return "uses files of the machine or of the network"
+    def reach(self) -> Reach:
+        """Return its file or host."""
+        path = str(getattr(self, "path", ""))
+        return replace(super().reach(), hosts=hosts_named(path))
 
     def storage(self) -> dict[str, Any]:
         """Return the arguments of s3fs."""
@@ -82,9 +85,11 @@ def name_of(path: str, msg: Mapping[str, Any]) -> str:
 
 def locator(ctx: Context, access: Access = "read") -> Callable[[str], str]:
     """Return a function from the name of a table file to its path or address."""
-    place = located(ctx, access)
+    place, guard = located(ctx, access), guard_of(ctx.service)
 
     def locate(name: str) -> str:
+        if name.startswith("~") and "://" not in name:
+            guard.check_path(os.path.expanduser(name), write=access != "read")  # noqa: PTH111 - never raises
         return name if "://" in name or name.startswith("~") else place(name)
 
     return locate

@@ -36,6 +36,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Item, NumberText, Text, has_environment
 from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.libraries import load_beside
 from vgd_kernel.model.message import READ_FROM
 from vgd_kernel.model.node import FiresOn
@@ -92,6 +93,8 @@ class ReadTable(TableFileNode):
         roles=("input",),
         color=TABLE_COLOR,
         icon="import",
+        reaches="files, network",
+        guarded=True,
         button="press",
         labels=(Label("{path}"),),
         gives={"payload": ("table",)},
@@ -300,7 +303,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
         ticks = ctx.every(_PROGRESS_S, show_progress)
         try:
             name = "" if _has_content(node, msg) else locate(name_of(node.path, msg))
-            options = replace(options_of(node), progress=progress)
+            options = replace(options_of(node), progress=progress, guard=guard_of(ctx.service))
             reading = await asyncio.to_thread(_read, name, msg, options)
         except FlowError as error:
             ctx.status("red", "ring", error.seen[:80])

@@ -27,10 +27,11 @@ from vgd_kernel.model import (
     code_field,
     text_field,
 )
-from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.errors import ExpressionError, FlowError, VgdError
 from vgd_kernel.model.fields import Text
+from vgd_kernel.model.folders import own_file
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.libraries import load_beside
 from vgd_kernel.model.message import SENDER
 from vgd_kernel.model.platform_context import platform
@@ -70,6 +71,9 @@ class Report(Node):
         category="data",
         color=TABLE_COLOR,
         icon="document",
+        reaches="files",
+        reaches_if="path",
+        guarded=True,
         displays=True,
         labels=(Label("{title}"),),
         gives={"payload": ("string",)},
@@ -107,10 +111,6 @@ class Report(Node):
         """What stands at the top of the page."""
         return self.title or self.name or "Report"
 
-    def oversteps(self, policy: Policy) -> str:
-        """Say why a confined flow may not choose the page's place; its title names no folder."""
-        return "uses files of the machine" if self.path.strip() else ""
-
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
         """Say what the page will have, and what it cannot show."""
         notes: list[str] = []
@@ -120,6 +120,10 @@ class Report(Node):
             except ExpressionError as error:
                 notes.append(f"{arrival.name or 'A part'}: {error}")
         return Preview(notes=list(dict.fromkeys(notes)))
+
+    def reach(self) -> Reach:
+        """Return its page, if the form names one."""
+        return Reach(write=[_stem(self) + PAGE_SUFFIX] if self.path.strip() else [])
 
     def start(self, ctx: Context) -> Receive:
         """Gather parts, and write the page beside the flow."""
@@ -268,11 +272,15 @@ class Gatherer:
     async def _write(self, suffix: str, data: bytes) -> Path:
         """Write the file where the form says, and in a job's run also among its results."""
         node, folder = self._node, self._publishing.run_folder
-        stem = re.sub(r"(?i)(\.report)?\.(html?|pdf)$", "", node.path.strip())
-        stem = with_date(stem, self._ctx) or _slug(node.heading)
+        stem = with_date(_stem(node), self._ctx)
 
         def store() -> Path:
-            own = Path(self._place(str(Path(stem + suffix).expanduser()))).absolute()
+            if stem:
+                own = Path(self._place(str(Path(stem + suffix).expanduser()))).absolute()
+            elif folder is None or node.path.strip():
+                own = own_file(self._ctx.service, _slug(node.heading) + suffix, "write")
+            else:
+                own = Path(_slug(node.heading) + suffix)
             places = [own] if node.path.strip() or folder is None else []
             places += [folder / own.name] if folder is not None else []
             for place in places:
@@ -290,6 +298,10 @@ def _lacking(senders: Sequence[tuple[str, str]], silent: Set[str], *, has_older:
     names = ", ".join(f'"{name}"' if name else "a node" for id, name in senders if id in silent)
     outcome = "its part is that of the last page" if has_older else "its part is missing"
     return f"Nothing has come from {names}; {outcome}."
+
+
+def _stem(node: Report) -> str:
+    return re.sub(r"(?i)(\.report)?\.(html?|pdf)$", "", node.path.strip())
 
 
 def _slug(title: str) -> str:

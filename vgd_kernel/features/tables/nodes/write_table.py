@@ -30,6 +30,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text, has_environment
 from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.message import READ_FROM
 from vgd_kernel.model.services import limits_of
 
@@ -60,6 +61,8 @@ class WriteTable(TableFileNode):
         category="data",
         color=TABLE_COLOR,
         icon="export",
+        reaches="files, network",
+        guarded=True,
         labels=(Label("{path}"),),
         accepts={"payload": ("table", "array", "object")},
         keeps=True,
@@ -148,7 +151,8 @@ class WriteTable(TableFileNode):
             if not name:
                 raise TableError("no file is named; expected one in the form or a new filename.")
             frame = to_frame(value)
-            write(frame, name, self._style(), publishing, Options(storage=self.storage()))
+            options = Options(storage=self.storage(), guard=guard_of(ctx.service))
+            write(frame, name, self._style(), publishing, options)
             return len(frame)
 
         async def work(msg: Message) -> Message:

@@ -11,23 +11,31 @@ from typing import Any
 
 from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.reports import STACK_FRAMES
-from vgd_kernel.model.confinement import Overstep, SandboxError
+from vgd_kernel.model.confinement import Overstep, SandboxError, how_to_grant
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.confinement.inside.manners import RefusedError
 
 MOST_CHARACTERS = 10_000
 
+_NATIVE = (
+    "The sandbox refuses the flow's files to libraries that open them in native code. Pass "
+    "open(PATH, 'rb') instead of the path."
+)
 _HIDDEN = (errno.EACCES, errno.EPERM, errno.ENOENT, errno.EROFS, errno.EXDEV)
 _RULES: dict[Overstep, str] = {
-    "files": "confined code has only plain files in its scratch folder, the working directory",
+    "files": "the sandbox refused this; confined code has only plain files in its scratch folder "
+    "and granted paths, through open(). " + how_to_grant("read", "PATH"),
     "output": "the file is larger than the scratch folder may be",
     "processes": "confined code may have only so many threads",
     "system": "the sandbox does not allow this call of the system",
 }
 
 
-def describe(error: BaseException, scratch: str) -> dict[str, Any]:
-    """Return ``error`` and ``stack``, and ``kind`` when the sandbox is why it was raised."""
+def describe(error: BaseException, scratch: str, import_refusal: str = "") -> dict[str, Any]:
+    """Return ``error`` and ``stack``, and ``kind`` when the sandbox is why it was raised.
+
+    ``import_refusal`` says why the flow's folder is not granted; it is empty when it is.
+    """
     failure = {"error": error_text(error)[:MOST_CHARACTERS], "stack": ""}
     if not isinstance(error, FlowError):
         lines = traceback.format_exception(error, limit=-STACK_FRAMES)
@@ -38,9 +46,24 @@ def describe(error: BaseException, scratch: str) -> dict[str, Any]:
             text = failure["error"].replace("RefusedError: [Errno 1] ", "")
             return {**failure, "error": text, "kind": cause.kind}
     for cause in causes:
+        if refusal := getattr(cause, "refusal", None):
+            is_said = str(refusal) in failure["error"]
+            text = str(refusal) if cause is error or is_said else f"{failure['error']}. {refusal}"
+            return {**failure, "error": text, "kind": "files"}
+        if isinstance(cause, ModuleNotFoundError) and import_refusal:
+            text = f"{failure['error']}. It is not installed. If it is beside the flow: "
+            return {**failure, "error": text + import_refusal, "kind": "files"}
+        if isinstance(cause, OSError) and cause.filename is None and _is_native(cause):
+            return {**failure, "error": f"{failure['error']}. {_NATIVE}", "kind": "files"}
+    for cause in causes:
         if kind := _overstep(cause, scratch):
             return {**failure, "error": f"{failure['error']}: {_RULES[kind]}", "kind": kind}
     return failure
+
+
+def _is_native(error: OSError) -> bool:
+    """Tell whether a library's own code has failed to open a file; such errors have no filename."""
+    return isinstance(error, FileNotFoundError) or error.errno == errno.EACCES
 
 
 def is_out_of_memory(error: BaseException) -> bool:
@@ -65,7 +88,7 @@ def _overstep(error: BaseException, scratch: str) -> Overstep | None:
     if error.errno == errno.EFBIG:
         return "output"
     paths = [path for path in (error.filename, error.filename2) if isinstance(path, (str, bytes))]
-    if paths and error.errno in _HIDDEN:
+    if paths and error.errno in _HIDDEN and not hasattr(error, "is_granted"):
         places = (os.path.abspath(os.fsdecode(path)) for path in paths)  # noqa: PTH100 - no links
         is_own = all(place.startswith(f"{scratch}/") for place in places)
         return None if is_own and error.errno == errno.ENOENT else "files"

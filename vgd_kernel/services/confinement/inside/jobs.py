@@ -28,6 +28,7 @@ from vgd_kernel.services.confinement.frames import (
     READY,
 )
 from vgd_kernel.services.confinement.inside.failures import describe, is_out_of_memory
+from vgd_kernel.services.confinement.inside.files import Files
 from vgd_kernel.services.confinement.inside.link import Link, current_job
 from vgd_kernel.services.confinement.inside.node import InnerNode
 from vgd_kernel.services.confinement.lookout import Lookout
@@ -44,7 +45,7 @@ class Jobs:
         """Take the connection."""
         self._link = link
         self._lookout = Lookout(link.descriptor)
-        self._scratch = ""
+        self._scratch = self._import_refusal = ""
         self._node: InnerNode | None = None
         self._thing: Any = None
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -118,11 +119,22 @@ class Jobs:
         self._link.write(self._link.codec.write(DONE, job, self._describe(error)))
 
     def _describe(self, error: BaseException) -> dict[str, Any]:
-        return describe(error, self._scratch)
+        return describe(error, self._scratch, self._import_refusal)
 
-    def _on_load(self, *, waits: bool, **node: Any) -> Awaitable[None] | None:
+    def _on_load(
+        self,
+        *,
+        waits: bool,
+        folder: str = "",
+        has_output: bool = False,
+        import_refusal: str = "",
+        **node: Any,
+    ) -> Awaitable[None] | None:
+        if folder:  # the zygote's rehearsal has none
+            self._import_refusal = import_refusal
+            Files(self._link, folder, warns=has_output).install()
         sys.modules[FORMATTERS] = None  # type: ignore[assignment]  # so that its import fails
-        inner = self._node = InnerNode(self._link, self._describe, **node)
+        inner = self._node = InnerNode(self._link, self._describe, folder=folder, **node)
 
         async def load_on_loop() -> None:
             inner.load()

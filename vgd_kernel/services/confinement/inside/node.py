@@ -11,9 +11,11 @@ import time
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping
 from functools import partial
 from itertools import count
-from typing import Any, cast
+from pathlib import Path
+from typing import Any, Self, cast
 
 from vgd_kernel.model import Context, Message, Receive
+from vgd_kernel.model.folders import FlowFolder
 from vgd_kernel.nodes.function._python_code import load, names, receiver
 from vgd_kernel.services.confinement.frames import SEND
 from vgd_kernel.services.confinement.inside.link import Link
@@ -24,6 +26,7 @@ class InnerNode:
     """The part of `vgd_kernel.model.Context` that the names of Python code stand on.
 
     Attributes:
+        path: The flow's folder.
         receive: Handles a message, once the code is loaded.
     """
 
@@ -36,9 +39,11 @@ class InnerNode:
         name: str,
         code: tuple[bytes, str, str],
         state: dict[str, Any] | None,
+        folder: str = "",
     ) -> None:
         """Take the code: on message (compiled), on start, on stop; no state when it uses none."""
         self.id, self.name, self.state = id, name, state
+        self.path = Path(folder)
         self.outputs = (self.emit,)
         self.send = partial(link.add, SEND)
         self.now = time.monotonic
@@ -120,6 +125,12 @@ class InnerNode:
     def display(self, bundle: Mapping[str, Any]) -> None:
         """Show a MIME bundle."""
         self._link.tell("display", bundle=bundle)
+
+    def service(self, protocol: type) -> Self:
+        """Stand in for the `FlowFolder`, of which ``node.folder`` needs only `path`."""
+        if protocol is not FlowFolder:
+            raise KeyError(protocol)
+        return self
 
     def env(self, name: str) -> Any:
         """Return an environment value, or UNDEFINED."""

@@ -9,7 +9,7 @@ import lzma
 import re
 import zipfile
 import zlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from difflib import get_close_matches
 from functools import partial
@@ -18,7 +18,9 @@ from typing import IO, Any
 from urllib.parse import unquote, urlsplit
 
 from vgd_kernel.features.tables.nodes._formats.terms import Format, Options, TableError, listed
+from vgd_kernel.model.confinement import SandboxError, how_to_grant
 from vgd_kernel.model.folders import current
+from vgd_kernel.model.guard import Guard
 from vgd_kernel.system.http import limited
 
 SUFFIXES: dict[str, Format] = {
@@ -81,7 +83,7 @@ def sources_of(location: str | bytes, scratch: Path, options: Options) -> Iterat
     if isinstance(location, bytes):
         files: Iterable[Source] = [_saved("the message", "", [location], scratch, options)]
     elif not (address := _ADDRESS.match(location)):
-        files = _local(location)
+        files = _local(location, options.guard)
     elif address[1].lower() in ("http", "https"):
         files = [_download(location, scratch, options)]
     else:
@@ -90,8 +92,9 @@ def sources_of(location: str | bytes, scratch: Path, options: Options) -> Iterat
         yield from _unpacked(file, scratch, options)
 
 
-def _local(location: str) -> list[Source]:
+def _local(location: str, guard: Guard) -> list[Source]:
     path = Path(location).expanduser()
+    guard.check_path(path)
     if path.is_file():
         return [Source(path.name, path, location)]
     if path.is_dir():
@@ -105,11 +108,13 @@ def _local(location: str) -> list[Source]:
         matches = glob.iglob(str(pattern), recursive=True)  # noqa: PTH207 - the pattern is absolute
         names = _in_order(name for name in matches if Path(name).is_file())
     if not names:
-        raise _nothing_at(location, path)
+        raise _nothing_at(location, path, guard)
+    for name in names:  # a table without one of its files would be a wrong result
+        guard.check_path(name)
     return [Source(Path(name).name, Path(name), name) for name in names]
 
 
-def _nothing_at(location: str, path: Path) -> TableError:
+def _nothing_at(location: str, path: Path, guard: Guard) -> TableError:
     if path.is_absolute() and path.parent.is_relative_to(folder := current.folder.path):
         location = str(path.relative_to(folder))  # as it was typed
     if path.is_dir():
@@ -117,7 +122,7 @@ def _nothing_at(location: str, path: Path) -> TableError:
             f"the folder {location} has no table; expected files such as .csv, .xlsx or .parquet."
         )
     others = [each.name for each in path.parent.glob("*")] if path.parent.is_dir() else []
-    folded = {name.casefold(): name for name in others}
+    folded = {name.casefold(): name for name in others if guard.allows_path(path.parent / name)}
     near = [folded[name] for name in get_close_matches(path.name.casefold(), folded, 3)]
     action = (
         f"Did you mean {listed(near)}?"
@@ -150,7 +155,10 @@ def _download(url: str, scratch: Path, options: Options) -> Source:
 
     shown = without_secrets(url)
     try:
-        with httpx.stream("GET", url, follow_redirects=True, timeout=TIMEOUT_S) as answer:
+        with (
+            httpx.Client(event_hooks={"request": [options.guard.check_request]}) as client,
+            client.stream("GET", url, follow_redirects=True, timeout=TIMEOUT_S) as answer,
+        ):
             if not answer.is_success:
                 raise TableError(
                     f"{shown} answered {answer.status_code} {answer.reason_phrase}; expected a "
@@ -172,6 +180,8 @@ def file_system(url: str, protocol: str, options: Options) -> tuple[Any, str]:
     import fsspec
 
     arguments = dict(options.storage) if protocol in ("s3", "s3a") else {}
+    if options.guard.is_active:
+        _check_storage(protocol, arguments, options.guard)
     if "::" in url:
         raise TableError(f"{without_secrets(url)} is a chain of addresses; expected one.")
     try:
@@ -180,6 +190,18 @@ def file_system(url: str, protocol: str, options: Options) -> tuple[Any, str]:
         action = "pip install s3fs brings that" if arguments else str(error).rstrip(".")
         raise TableError(f"this Python cannot open {protocol}:// addresses; {action}.") from None
     return system, path
+
+
+def _check_storage(protocol: str, arguments: Mapping[str, Any], guard: Guard) -> None:
+    """Allow only S3 at an allowed endpoint; other file systems choose their own hosts and files."""
+    if not arguments.get("endpoint_url") or not (arguments["anon"] or "key" in arguments):
+        raise SandboxError(
+            f"The sandbox refused a {protocol}:// address: it can check only files, http(s)://, "
+            "and s3:// with an endpoint and without the machine's keys. "
+            + how_to_grant("node", "TYPE"),
+            "network",
+        )
+    guard.check_url(arguments["endpoint_url"])
 
 
 def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterator[Source]:
@@ -199,7 +221,7 @@ def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterato
                 origin = system.unstrip_protocol(name)
                 source = _saved(PurePosixPath(name).name, origin, _pieces(file), scratch, options)
             yield source
-    except TableError:
+    except (TableError, SandboxError):
         raise
     except FileNotFoundError:
         raise TableError(f"there is no table at {shown}. Check the address.") from None

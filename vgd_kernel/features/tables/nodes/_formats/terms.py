@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal
 
 from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.model.guard import NO_GUARD, Guard
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -47,6 +48,7 @@ class Options:
         file_column: Name of a column that gets the name of each row's file.
         most_rows: A preview may stop after so many.
         storage: Arguments of fsspec's file system for S3.
+        guard: Is asked about each file and host.
         progress: Gets what is going on, for people; what it raises ends the reading.
     """
 
@@ -67,6 +69,7 @@ class Options:
     most_rows: int | None = None
     storage: Mapping[str, Any] = field(default_factory=dict, repr=False)
     progress: Callable[[str], None] = lambda text: None
+    guard: Guard = NO_GUARD
 
 
 @dataclass(slots=True)

@@ -1,0 +1,91 @@
+"""The files of confined Python: the platform opens them for it, after asking the guard.
+
+Landlock can grant only whole folders, with their hidden files. So a worker has no rights to the
+flow's files, and asks for each one (`inside.files`). Every argument may be forged.
+"""
+
+# ruff: noqa: PTH102, PTH105, PTH107, PTH112, PTH114, PTH116, PTH118 - as the worker calls them
+
+from __future__ import annotations
+
+import errno
+import os
+import stat
+from collections.abc import Callable
+from typing import Any
+
+from vgd_kernel.engine.guard import PolicyGuard
+
+_WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_APPEND
+
+
+class Descriptor(int):
+    """An open file that is handed to a worker and then closed."""
+
+
+class FileRequests:
+    """Carries out the file operations of one node; relative paths start at the flow's folder."""
+
+    def __init__(self, guard: PolicyGuard) -> None:
+        """Take the guard for the node's policy."""
+        self._guard = guard
+
+    def perform(self, operation: str, arguments: list[Any]) -> Any:
+        """Return the result of an operation. Blocks.
+
+        Raises:
+            SandboxError: The guard refuses it.
+            OSError: It failed.
+        """
+        operations: dict[str, Callable[..., Any]] = {
+            "open": self._open,
+            "stat": lambda name: _status(os.stat(self._path(name))),
+            "list": self._list,
+            "mkdir": self._make_folder,
+            "remove": lambda name: os.remove(self._entry(name)),
+            "rename": self._rename,
+        }
+        return operations[operation](*arguments)
+
+    def _path(self, name: str, *, write: bool = False) -> str:
+        path = os.path.join(self._guard.folder, name)
+        self._guard.check_path(path, write=write)
+        return os.path.realpath(path)
+
+    def _entry(self, name: str) -> str:
+        """Return a plain file that may be removed or renamed; a folder may hold hidden files."""
+        path, real = os.path.join(self._guard.folder, name), self._path(name, write=True)
+        if os.path.islink(path) or os.path.isdir(real):
+            raise OSError(errno.EPERM, "The sandbox removes and renames only plain files")
+        return real
+
+    def _open(self, name: str, flags: int) -> Descriptor:
+        path = self._path(name, write=bool(flags & _WRITING))
+        flags = flags & (_WRITING | os.O_EXCL) | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_NOCTTY
+        descriptor = os.open(path, flags, 0o666)
+        if not stat.S_ISREG(mode := os.fstat(descriptor).st_mode):
+            os.close(descriptor)
+            number = errno.EISDIR if stat.S_ISDIR(mode) else errno.EPERM
+            raise OSError(number, os.strerror(number))
+        return Descriptor(descriptor)
+
+    def _list(self, name: str) -> list[tuple[str, bool]]:
+        with os.scandir(self._path(name)) as entries:
+            return [(e.name, e.is_dir()) for e in entries if self._guard.allows_path(e.path)]
+
+    def _make_folder(self, name: str) -> None:
+        existed = os.path.lexists(os.path.join(self._guard.folder, name))
+        path = self._path(name, write=True)  # this creates the output folder
+        if existed or not os.path.isdir(path):
+            os.mkdir(path)
+
+    def _rename(self, old: str, new: str) -> None:
+        os.replace(self._entry(old), self._entry(new))
+
+
+def _status(status: os.stat_result) -> list[Any]:
+    times = {name: getattr(status, name) for name in dir(status) if "time" in name}
+    return [list(status), times]
+
+
+__all__ = ("Descriptor", "FileRequests")
