@@ -781,6 +781,8 @@ paths:
                 rollout: {$ref: "#/components/schemas/RolloutPlan"}
                 source: {type: string, description: "The flow file or notebook, relative to the server's root folder or absolute. The deployment follows when the server moves it."}
                 folder: {type: string, description: "Where the flow's relative paths start; the folder of the source by default. If the server does not have the source's folder or an absolute folder, paths start at the worker's working directory."}
+                sandbox: {type: boolean, description: "Whether it runs in a sandbox; unchanged when absent. False is refused where the sandbox is required, and from a guest. In a sandbox, a guest's source and folder are ignored."}
+                grants: {$ref: "#/components/schemas/Grants"}
       responses:
         "200": {$ref: "#/components/responses/Deployment"}
         "201": {$ref: "#/components/responses/Deployment"}
@@ -794,6 +796,91 @@ paths:
       x-permission: deployments:change
       responses:
         "204": {description: Forgotten.}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+  /sandbox/reach:
+    post:
+      summary: What a flow reaches, and what the sandbox of a place would refuse.
+      operationId: getReach
+      x-permission: flows:read
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [flow]
+              additionalProperties: false
+              properties:
+                flow: {$ref: "#/components/schemas/Flow"}
+                source: {type: string, description: As when deploying.}
+                folder: {type: string, description: As when deploying.}
+                sandbox: {type: boolean, description: As when deploying.}
+                grants: {$ref: "#/components/schemas/Grants"}
+                place: {enum: [imported, jobs, deployments], default: imported}
+      responses:
+        "200":
+          description: What it reaches; nothing is stored or started.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Reach"}}}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+  /deployments/{name}/reach:
+    parameters:
+      - {$ref: "#/components/parameters/name"}
+    post:
+      summary: What a flow would reach if it were deployed under this name, which may be new.
+      operationId: getDeploymentReach
+      x-permission: deployments:read
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [flow]
+              additionalProperties: false
+              properties:
+                flow: {$ref: "#/components/schemas/Flow"}
+                source: {type: string, description: As when deploying.}
+                folder: {type: string, description: As when deploying.}
+                sandbox: {type: boolean, description: As when deploying.}
+                grants: {$ref: "#/components/schemas/Grants"}
+      responses:
+        "200":
+          description: What it reaches; nothing is stored or started.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Reach"}}}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+  /deployments/{name}/sandbox:
+    parameters:
+      - {$ref: "#/components/parameters/name"}
+    get:
+      summary: The paths and hosts that a deployment may use.
+      operationId: getDeploymentSandbox
+      x-permission: deployments:read
+      responses:
+        "200": {$ref: "#/components/responses/Sandbox"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+    patch:
+      summary: Switch the sandbox of a deployment, or replace its grants. Guests cannot.
+      description: A running deployment is restarted.
+      operationId: changeDeploymentSandbox
+      x-permission: deployments:change
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                enabled: {type: boolean, description: False is refused where the sandbox is required.}
+                grants: {$ref: "#/components/schemas/Grants"}
+      responses:
+        "200": {$ref: "#/components/responses/Sandbox"}
+        "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
   /deployments/{name}/nodes:
@@ -1990,6 +2077,38 @@ paths:
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
         "503": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/sandbox:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+    get:
+      summary: The paths and hosts that a job may use.
+      operationId: getJobSandbox
+      x-permission: jobs:read
+      responses:
+        "200": {$ref: "#/components/responses/Sandbox"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+    patch:
+      summary: Switch the sandbox of a job, or replace its grants. Guests cannot.
+      description: It holds for the runs that start afterward. Jobs of notebooks have no sandbox.
+      operationId: changeJobSandbox
+      x-permission: jobs:change
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                enabled: {type: boolean, description: False is refused where the sandbox is required.}
+                grants: {$ref: "#/components/schemas/Grants"}
+      responses:
+        "200": {$ref: "#/components/responses/Sandbox"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
   /jobs/{id}/pause:
     parameters:
       - {$ref: "#/components/parameters/id"}
@@ -2258,6 +2377,9 @@ components:
     Deployment:
       description: The deployment.
       content: {application/json: {schema: {$ref: "#/components/schemas/Deployment"}}}
+    Sandbox:
+      description: The access.
+      content: {application/json: {schema: {$ref: "#/components/schemas/Sandbox"}}}
     Job:
       description: The job.
       content: {application/json: {schema: {$ref: "#/components/schemas/Job"}}}
@@ -2298,6 +2420,71 @@ components:
         message: {type: string}
         reason: {type: string, description: Name of the kind of error.}
         problems: {type: array, items: {type: object}, description: One object per wrong field or node.}
+    Grants:
+      type: object
+      description: Access beyond the platform's policy. In a request it replaces the earlier grants.
+      additionalProperties: false
+      properties:
+        read: {type: array, items: {type: string}, description: "Files and folders: absolute, or starting at ~ or at the flow's folder. No wildcards."}
+        write: {type: array, items: {type: string}, description: "Files and folders to read and change."}
+        hosts: {type: array, items: {type: string}, description: "host, host:port or *.example.org."}
+        nodes: {type: array, items: {type: string}, description: "Node types that run without limits on their paths and hosts."}
+    Sandbox:
+      type: object
+      required: [enabled, required, may_grant, grants, read, write, output, hosts, nodes, notes]
+      additionalProperties: false
+      properties:
+        enabled: {type: boolean, description: "By the settings, the switch or a sandbox node. If false, the flow has all the access of its account and the lists are empty."}
+        required: {type: boolean, description: The settings require it.}
+        may_grant: {type: boolean, description: The settings let owners grant access.}
+        grants: {$ref: "#/components/schemas/Grants"}
+        read: {type: array, items: {type: string}, description: "What it may read, relative to the server's root folder if it is inside it."}
+        write: {type: array, items: {type: string}, description: "What it may change."}
+        output: {type: [string, "null"], description: Its output folder.}
+        hosts: {type: array, items: {type: string}, description: "Where it may connect."}
+        nodes: {type: array, items: {type: string}, description: "Those of its node types that are allowed by name, and so are not limited."}
+        notes: {type: array, items: {type: string}, description: "Sentences to show with it."}
+    Reach:
+      type: object
+      required: [read, write, hosts, processes, undeclared, nodes, refused, sandbox]
+      additionalProperties: false
+      properties:
+        read: {type: array, items: {type: string}, description: "Paths that fields or code name, as typed; messages may name more."}
+        write: {type: array, items: {type: string}, description: "Likewise."}
+        hosts: {type: array, items: {type: string}, description: "Likewise, as host:port."}
+        processes: {type: array, items: {type: string}, description: "Its node types that start programs or run code outside the sandbox."}
+        undeclared: {type: array, items: {type: string}, description: "Its node types that do not say what they reach."}
+        nodes:
+          type: array
+          description: The nodes that reach something.
+          items:
+            type: object
+            required: [node, type, name, kinds, read, write, hosts]
+            additionalProperties: false
+            properties:
+              node: {type: string}
+              type: {type: string}
+              name: {type: string}
+              kinds: {type: array, items: {enum: [files, network, processes]}}
+              read: {type: array, items: {type: string}}
+              write: {type: array, items: {type: string}}
+              hosts: {type: array, items: {type: string}}
+        refused:
+          type: array
+          items:
+            type: object
+            required: [node, type, name, kind, value, message, certain]
+            additionalProperties: false
+            properties:
+              node: {type: string}
+              type: {type: string}
+              name: {type: string}
+              kind: {enum: [read, write, host, node], description: The kind of grant that it lacks.}
+              value: {type: string, description: What to grant; empty if only messages name it.}
+              message: {type: string}
+              certain: {type: boolean, description: "True: the node will not start. False: its code mentions the path."}
+        sandbox: {$ref: "#/components/schemas/Sandbox"}
+        sandbox_node: {type: [object, "null"], description: "Only from /sandbox/reach: the entry to append to the flow so that it carries the policy; null without a sandbox, or if the flow has it."}
     Texts:
       type: object
       additionalProperties: {type: string}
@@ -2545,6 +2732,7 @@ components:
         updated: {type: number}
         source: {type: [string, "null"], description: "Its flow file or notebook, relative to the server's root folder if it is inside it."}
         folder: {type: [string, "null"], description: "Where its relative paths start; null for the worker's working directory."}
+        sandbox: {$ref: "#/components/schemas/Sandbox"}
         folder_note: {type: string, description: Only in the answer to a PUT that changes the folder; says from where to where.}
         healing:
           type: object

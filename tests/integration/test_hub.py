@@ -93,6 +93,7 @@ def test_a_new_hub_keeps_spaces_apart_enforces_roles_and_confines_code(month: Mo
     spaces_are_apart(month.folder, ada, eve)
     may_do_what_the_role_says(eve, "viewer", "@shared")
     code_in_flows_is_confined(month, ada)
+    an_operator_needs_no_administrator_and_a_guest_gets_no_home(month, ada, month.log_in("ben"))
     month.stop()
 
 
@@ -185,13 +186,55 @@ def code_in_flows_is_confined(month: Month, ada: Person) -> None:
     ]  # fmt: skip
     plant = month.space(ada, "@plant")
     plant.deploy("curious", curious)
-    wait_until(lambda: "confined code has only" in str(plant.logs("curious")))
+    wait_until(lambda: "The sandbox refused" in str(plant.logs("curious")))
     assert plant.messages("curious")["messages"] == []
     plant.remove("curious")
     plant.save_flow("curious.flow.json", curious)
     job = plant.create_job("curious.flow.json")["id"]
-    assert "confined code has only" in run(plant, job)["error"]
+    assert "The sandbox refused" in run(plant, job)["error"]
     plant.remove_job(job)
+
+
+def an_operator_needs_no_administrator_and_a_guest_gets_no_home(
+    month: Month, ada: Person, ben: Person
+) -> None:
+    home, own, guest = month.folder / "homes/ada", month.space(ada), month.space(ben, "ada")
+    (home / "sales").mkdir()
+    for name in ("private.csv", "sales/sales.csv"):
+        (home / name).write_text("region,amount\nNorth,3\n")
+
+    def reading(path: str) -> list[dict[str, Any]]:
+        table = {"id": "table", "type": "read table", "z": "tab", "path": path, "wires": [["page"]]}
+        return [FLOW[0], table, {"id": "page", "type": "report", "z": "tab", "title": "Week"}]
+
+    def refusal() -> str:
+        return str(own.settle("line", timeout_s=120)["condition"]["reason"])
+
+    own.deploy("line", reading("sales.csv"), folder="sales")
+    wait_until((home / "sales/output/week.report.html").exists)
+    share = own.share("deployment", "line", "ben", "edit")
+    assert guest.deploy("line", reading("../private.csv"), folder=home)["folder"] == "sales"
+    assert "The sandbox refused to read" in refusal()
+    for ask in (
+        lambda: guest.grant("line", read=["../private.csv"]),
+        lambda: guest.deploy("line", reading("../private.csv"), grants={"read": ["/"]}),
+    ):
+        with pytest.raises(ServerError, match=r"guest|not allowed|shared"):
+            ask()
+    own.unshare(share["id"])
+
+    own.deploy("line", reading("private.csv"), folder=".")
+    assert "directly in a home directory" in refusal()
+    assert own.grant("line", read=["private.csv"])["read"] == ["private.csv", "output/line"]
+    wait_until((home / "output/line/week.report.html").exists)
+    own.remove("line")
+
+    own.save_flow("week.flow.json", reading("private.csv"))
+    job = own.create_job("week.flow.json")["id"]
+    assert "directly in a home directory" in run(own, job)["error"]
+    own.grant(job, read=["private.csv"], job=True)
+    assert run(own, job)["state"] == "succeeded"
+    own.remove_job(job)
 
 
 def the_webhooks_of_a_space_answer_at_one_address(month: Month, ada: Person) -> None:

@@ -1,4 +1,4 @@
-"""``vgd sandbox``: how well this machine can confine code, and whose code is confined."""
+"""``vgd sandbox``: how well this machine confines code, and what a deployment or job may reach."""
 
 from __future__ import annotations
 
@@ -7,26 +7,92 @@ import asyncio
 import json
 from dataclasses import asdict
 from pathlib import Path
+from typing import Any
 
-from vgd_kernel.cli.remote import take_json
+from vgd_kernel.cli.remote import server, take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.model.confinement import LEVEL_TEXTS, TRUSTED, Policy
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.confinement.config import PLACES
 from vgd_kernel.services.confinement.layers import level_of, refusal
 from vgd_kernel.settings import read_settings, whole_environment
 
 NAME = "sandbox"
-HELP = "show how well this machine confines code, and whose code is confined"
-PERMISSION = ""
+HELP = "show how well this machine confines code; show and grant the access of a flow"
+PERMISSION = {
+    "show": "deployments:read",
+    "grant": "deployments:change",
+    "revoke": "deployments:change",
+}
+
+_GRANTS = (
+    ("read", "read", "PATH", "file or folder to read; a relative path starts at the flow's folder"),
+    ("write", "write", "PATH", "file or folder to read and change"),
+    ("host", "hosts", "HOST", "host to connect to: example.org, example.org:443, *.example.org"),
+    ("node", "nodes", "TYPE", "node type that runs without limits on its paths and hosts"),
+)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
-    take_json((verbs.add_parser("status", help="start a worker, and say which layers hold"),))
+    status = verbs.add_parser("status", help="start a worker, and say which layers hold")
+    show = verbs.add_parser("show", help="print the paths and hosts that a deployment may use")
+    grant = verbs.add_parser("grant", help="give a deployment more access, and restart it")
+    revoke = verbs.add_parser("revoke", help="take grants away, and restart the deployment")
+    for verb in (show, grant, revoke):
+        verb.add_argument("name", metavar="NAME", help="name of the deployment")
+        verb.add_argument("--job", action="store_true", help="NAME is a job of a flow")
+    add_grants(grant)
+    add_grants(revoke)
+    take_json((status, show, grant, revoke))
+
+
+def add_grants(parser: argparse.ArgumentParser, prefix: str = "", remark: str = "") -> None:
+    """Declare the options that `grants_of` reads."""
+    for option, key, metavar, text in _GRANTS:
+        parser.add_argument(
+            f"--{prefix}{option}", dest=f"grant_{key}", action="append", default=[],
+            metavar=metavar, help=f"{text}; may be repeated{remark}",
+        )  # fmt: skip
+
+
+def grants_of(arguments: argparse.Namespace) -> dict[str, Any]:
+    """Return the grants on a command line, by kind."""
+    return {key: rules for _, key, _, _ in _GRANTS if (rules := getattr(arguments, f"grant_{key}"))}
 
 
 def run(arguments: argparse.Namespace) -> int:
+    """Carry out the verb."""
+    if arguments.verb == "status":
+        if getattr(arguments, "space", ""):
+            raise FlowError("The status is that of this machine. Leave out --space.")
+        return _status(arguments)
+    if arguments.verb != "show" and not grants_of(arguments):
+        raise FlowError(
+            f"There is nothing to {arguments.verb}. Add --read, --write, --host or --node."
+        )
+    with server() as client:
+        name = client.find_job(arguments.name)["id"] if arguments.job else arguments.name
+        if arguments.verb == "show":
+            access = client.sandbox(name, job=arguments.job)
+        else:
+            revoke = arguments.verb == "revoke"
+            access = client.grant(name, revoke=revoke, job=arguments.job, **grants_of(arguments))
+    if arguments.json:
+        print(json.dumps(access))
+    elif not access["enabled"]:
+        say("Sandbox: off. The flow has all the access of its account.")
+    else:
+        say(f"Sandbox: {'required' if access['required'] else 'on'}")
+        for key in ("read", "write", "hosts", "nodes"):
+            say(f"  {key:<8}{', '.join(access[key]) or 'none'}")
+        for note in access["notes"]:
+            say(note)
+    return 0
+
+
+def _status(arguments: argparse.Namespace) -> int:
     """Print the level and the policy; 1 when confined code would not start here."""
     from vgd_kernel.services.confinement.service import ForkedSandboxes
 
@@ -46,7 +112,7 @@ def run(arguments: argparse.Namespace) -> int:
         say(f"  {name:<12}{f'no: {reason}' if reason else 'yes'}")
     if places:
         say(f"Confined: {', '.join(places)}, and flows with a sandbox node")
-        for name, value in tuple(asdict(policy).items())[1:]:
+        for name, value in tuple(asdict(policy).items())[1:-1]:
             say(f"  {name:<12}{', '.join(value) or 'none' if isinstance(value, tuple) else value}")
     else:
         say("Confined: only flows with a sandbox node. For more, set VGD_CONFINE=deployments,jobs.")
@@ -55,4 +121,4 @@ def run(arguments: argparse.Namespace) -> int:
     return int(bool(error))
 
 
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")
+__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "add_grants", "grants_of", "run")

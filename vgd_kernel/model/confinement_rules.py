@@ -182,14 +182,21 @@ def refused_nodes(
     entries: Iterable[Mapping[str, Any]],
     registry: Registry,
     policy: Policy,
-    service: FindService | None = None,
+    *,
+    skips_guarded: bool = False,
 ) -> Iterator[Problem]:
-    """Yield a problem for each node that a policy would not let start."""
+    """Yield a problem for each node that a policy does not allow by its type.
+
+    With ``skips_guarded``, a policy with paths leaves the guarded types to the run.
+    """
+    skips_guarded = skips_guarded and bool(policy.read or policy.write)
     for entry in entries if policy.confined else ():
-        if (cls := registry.get(entry["type"])) is None:
+        if (cls := registry.get(entry["type"])) is None or (
+            skips_guarded and cls.spec.guarded and _is_builtin(cls)
+        ):
             continue
         with suppress(NodeConfigError):  # a problem of its own
-            for _, _, error in islice(refusals(cls.parse(entry), policy, service), 1):
+            for _, _, error in islice(refusals(cls.parse(entry), policy), 1):
                 seen, mark, action = str(error).partition(". To grant")
                 expected = "a node that stays in the sandbox"
                 yield Problem(

@@ -52,7 +52,9 @@ class FlowCheckHandler(VGDHandler):
         problems = await asyncio.to_thread(check_flow, document, installed())
         if body.as_job:
             policy = self.settings["vgd_settings"]().sandbox.policy("jobs")
-            problems += await asyncio.to_thread(tuple, refused_nodes(document, installed(), policy))
+            # the flow's folder and the job's grants are not known yet, so only types are judged
+            refused = refused_nodes(document, installed(), policy, skips_guarded=True)
+            problems += await asyncio.to_thread(tuple, refused)
         self.answer({"problems": [problem.to_json() for problem in problems]})
 
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 import time
 import warnings
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.features.deployments.rollouts.model import Rollout
-from vgd_kernel.model.errors import ServerError
+from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.model.faults import SOURCES_S, shown
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
@@ -55,6 +55,8 @@ class DeploymentCalls(BaseClient):
         rollout: Rollout = "at-once",
         source: str | Path | None = None,
         folder: str | Path | None = None,
+        sandbox: bool | None = None,
+        grants: Mapping[str, Sequence[str]] | None = None,
     ) -> Json:
         """Deploy a flow under a name: a new revision, which is started.
 
@@ -70,6 +72,9 @@ class DeploymentCalls(BaseClient):
             source: Its flow file or notebook: absolute, or relative to the server's root folder.
             folder: Where its relative paths start; the folder of the source when None. When both
                 are None, they stay as before.
+            sandbox: Whether it runs in a sandbox; as before when None.
+            grants: Its access beyond the policy, in place of that of before: lists of paths to
+                ``read`` and ``write``, of ``hosts``, and of types of ``nodes``.
         """
         body: Json = {"flow": installed().pinned(entries), "strict": strict, "kind": kind}
         if rollout != "at-once":
@@ -78,6 +83,10 @@ class DeploymentCalls(BaseClient):
             body["placement"] = dict(placement)
         if environment is not None:
             body["environment"] = dict(environment)
+        if sandbox is not None:
+            body["sandbox"] = sandbox
+        if grants is not None:
+            body["grants"] = dict(grants)
         paths = {key: str(path) for key, path in (("source", source), ("folder", folder)) if path}
         try:
             return self._call("PUT", url_path("deployments", name), json=body | paths)
@@ -90,6 +99,53 @@ class DeploymentCalls(BaseClient):
             stacklevel=2,
         )
         return self._call("PUT", url_path("deployments", name), json=body)
+
+    def reach(self, name: str, entries: list[Entry], *, source: str | Path | None = None) -> Json:
+        """Return what a flow would reach as a deployment, and what its sandbox would refuse."""
+        body = {"flow": installed().pinned(entries), **({"source": str(source)} if source else {})}
+        return self._call("POST", url_path("deployments", name, "reach"), json=body)
+
+    def sandbox(self, name: str, *, job: bool = False) -> Json:
+        """Return the access of a deployment, or with ``job`` that of the job with this id."""
+        return self._call("GET", url_path("jobs" if job else "deployments", name, "sandbox"))
+
+    def grant(
+        self,
+        name: str,
+        *,
+        read: Sequence[str] = (),
+        write: Sequence[str] = (),
+        hosts: Sequence[str] = (),
+        nodes: Sequence[str] = (),
+        revoke: bool = False,
+        job: bool = False,
+    ) -> Json:
+        """Give a sandboxed deployment more access, restart it, and return its access.
+
+        Args:
+            name: Of the deployment.
+            read: Files and folders: absolute, or starting at ``~`` or at the flow's folder.
+            write: Those that it may also change.
+            hosts: ``host``, ``host:port`` or ``*.example.org``.
+            nodes: Types that run without limits on their paths and hosts.
+            revoke: Take these grants away instead.
+            job: ``name`` is the id of a job, whose next runs get the access.
+
+        Raises:
+            FlowError: What is to be revoked was not granted.
+        """
+        grants = self.sandbox(name, job=job)["grants"]
+        for kind, given in (("read", read), ("write", write), ("hosts", hosts), ("nodes", nodes)):
+            rules = [str(given)] if isinstance(given, str | Path) else list(map(str, given))
+            if revoke and (missing := [rule for rule in rules if rule not in grants[kind]]):
+                granted = ", ".join(grants[kind]) or "none"
+                raise FlowError(
+                    f'"{missing[0]}" was not granted. The {kind} grants are: {granted}.'
+                )
+            grants[kind] = [rule for rule in grants[kind] if rule not in rules]
+            grants[kind] += [] if revoke else rules
+        path = url_path("jobs" if job else "deployments", name, "sandbox")
+        return self._call("PATCH", path, json={"grants": grants})
 
     def amended(self, name: str, placement: Json) -> Json | None:
         """Return the placement for `deploy` of these fields; ``when_alone`` alone moves nothing."""

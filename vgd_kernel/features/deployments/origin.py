@@ -28,6 +28,7 @@ class Origin:
         renamed_from: Earlier names of ``folder``, which a remote worker's copy may still have.
         deployed_s: When the flow was deployed, in seconds since the epoch. It is stored only for a
             rollback, which has the time of the revision that it restores; orders always have it.
+        by_guest: A guest of the space has deployed it, which narrows its sandbox.
     """
 
     source: str = ""
@@ -35,6 +36,7 @@ class Origin:
     former: tuple[str, ...] = ()
     renamed_from: tuple[str, ...] = ()
     deployed_s: float = 0.0
+    by_guest: bool = False
 
     def dated(self, created_s: float) -> Self:
         """Return the origin with `deployed_s`, given when its revision was created."""
@@ -87,6 +89,7 @@ class Origin:
             tuple(data.get("former", ())),
             tuple(data.get("renamed_from", ())),
             data.get("deployed_s", 0.0),
+            data.get("by_guest", False),
         )
 
 

@@ -5,13 +5,14 @@ from __future__ import annotations
 import sys
 
 from vgd_kernel.app import Hooks, Platform
+from vgd_kernel.equipment import sandbox_site
 from vgd_kernel.features.deployments.control.cluster import DaskCluster
 from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
 from vgd_kernel.features.deployments.gateway.ports import Ports
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.trust import Trust
 from vgd_kernel.features.serving.registry import Registry
-from vgd_kernel.services.confinement.entries import confined
+from vgd_kernel.services.confinement.access import Access
 from vgd_kernel.services.mesh.opening import is_wanted
 from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.settings import (
@@ -57,10 +58,16 @@ def setup(platform: Platform) -> Hooks:
         journal_size=settings.store.journal_size,
         contexts=settings.context,
         root=root,
+        access=Access(
+            settings.sandbox,
+            root,
+            sandbox_site(settings),
+            is_space=bool(settings.value("space_name")),
+        ),
     )
     platform.provide(deployments=deployments)
-    controller, policy = deployments.controller, settings.sandbox.policy("deployments")
-    controller.give = lambda entries: confined(platform.secrets.give(entries), policy, "platform")
+    controller = deployments.controller
+    controller.give = platform.secrets.give
     controller.trust = trust
     controller.models = Registry(models_folder(settings))
     controller.leading.cluster_id = cluster_id

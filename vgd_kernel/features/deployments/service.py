@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.engine.guard import SandboxSite
 from vgd_kernel.features.deployments.condition import condition_of
 from vgd_kernel.features.deployments.control.adapting import adapt
 from vgd_kernel.features.deployments.control.catalogue import Catalogue, check_placing
@@ -38,14 +39,18 @@ from vgd_kernel.features.deployments.gateway.service import Gateway
 from vgd_kernel.features.deployments.origin import Origin, stored_path
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.rollouts.service import Rollouts
+from vgd_kernel.features.deployments.sandboxes import DeploymentSandboxes
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.features.deployments.vitals import Vitals
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.placement import MOST_REPLICAS, Placement
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings
+from vgd_kernel.services.confinement.access import Access
+from vgd_kernel.services.confinement.config import SandboxSettings
+from vgd_kernel.services.confinement.grants import Grants, SandboxChoice
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.moves import Move
 from vgd_kernel.services.moves.notebook_nodes import retarget
@@ -73,6 +78,7 @@ class Deployments:
         admit: Raises when a deployment may not have so many copies, or may not start (True).
         remarks: Further keys of a deployment's JSON, each a function of its name.
         gateway: The one address of their HTTP routes.
+        sandboxes: Their access to files and hosts.
         rollouts: Judges new revisions, and knows how each one did.
     """
 
@@ -86,6 +92,7 @@ class Deployments:
         contexts: ContextSettings | None = None,
         clock: Callable[[], float] = time.time,
         root: Path | None = None,
+        access: Access | None = None,
     ) -> None:
         """Prepare; `start` does the work.
 
@@ -97,6 +104,7 @@ class Deployments:
             contexts: Context stores of the flows; the usual ones when absent.
             clock: Wall-clock seconds.
             root: The server's root folder; the working directory when absent.
+            access: Decides on sandboxes; none is required when absent.
         """
         self._store = store
         self.root = (root or Path()).resolve()
@@ -122,6 +130,10 @@ class Deployments:
             on_lost=cluster.lost,
             on_refused=lambda card, reason: cluster.refused(card, reason),
         )
+        access = access or Access(SandboxSettings(), self.root, SandboxSite())
+        self.sandboxes = DeploymentSandboxes(store, access)
+        self._catalogue.describe_sandbox = self.sandboxes.describe
+        self.controller.confine = self.sandboxes.for_worker
         self._conversations = Conversations(self._catalogue, self.controller)
         self.gateway = Gateway(self._catalogue, self.controller, self.revision)
         self.gateway.on_change = self._post_state
@@ -200,6 +212,9 @@ class Deployments:
         rollout: RolloutPlan | None = None,
         facts: Mapping[str, Any] | None = None,
         origin: Origin | None = None,
+        sandbox: bool | None = None,
+        grants: Grants | None = None,
+        is_guest: bool | None = None,
     ) -> dict[str, Any]:
         """Deploy a flow under a name: a new revision, which is started.
 
@@ -218,6 +233,10 @@ class Deployments:
             rollout: How it takes the place of what runs; at once when absent.
             facts: What the history is to say of it: fields of its ``Outcome``.
             origin: Its source file and folder, from `origin_of`; as before when absent.
+            sandbox: Whether it runs in a sandbox; as before when absent.
+            grants: Its further access, in place of that of before.
+            is_guest: Who deploys is a guest, who chooses no folder for a sandboxed flow; as the
+                origin says when absent.
 
         Returns:
             The deployment as JSON, with ``folder_note`` if this revision changes its folder.
@@ -235,25 +254,76 @@ class Deployments:
         async with self.rollouts.changing(name), self.gateway.admitting(name) as admit_routes:
             self.rollouts.refuse_during(name)
             note = ""
+            choice = await self.sandbox_choice(name, sandbox, grants, is_guest=bool(is_guest))
+            if is_guest and (choice.enabled or self.sandboxes.access.is_required("deployments")):
+                origin = None
             if name in self._catalogue:
                 last = await self.revision(name, self._catalogue.get(name).row.revision)
                 placement = last.placement if placement is None else placement
                 environment = last.environment if environment is None else environment
                 origin = last.origin if origin is None else origin.after(last.origin)
                 note = _folder_note(self.root, last.origin, origin)
+            if is_guest is not None:
+                origin = replace(origin or Origin(), by_guest=is_guest)
             draft = Revision(
                 name, 0, entries, placement or Placement(), environment or {}, owner, 0.0, strict,
                 replace(origin or Origin(), deployed_s=0.0),
             )  # fmt: skip
             self.admit(name, await self._check_placing(draft), True)
             await admit_routes(draft)
-            await self.rollouts.add(draft, rollout or RolloutPlan(), **(facts or {}))
+            before = await asyncio.to_thread(self.sandboxes.choice, name)
+            # first, so that no crash leaves a revision without its sandbox
+            is_changed = await asyncio.to_thread(self.sandboxes.choose, name, choice)
+            try:
+                await self.rollouts.add(draft, rollout or RolloutPlan(), **(facts or {}))
+            except VgdError:
+                await asyncio.to_thread(self.sandboxes.choose, name, before)
+                raise
             # beside a canary, the old revision only gets the nodes that divide the messages
             changed = await self._changed(name, "nodes" if name in self._catalogue.splits else kind)
+            if is_changed and name in self._catalogue.splits:
+                await self._restart(name)
             if note:
                 self.journal(name).note(note, level="warn")
                 return {**changed, "folder_note": note}
             return changed
+
+    async def sandbox_choice(
+        self, name: str, enabled: bool | None, grants: Grants | None, *, is_guest: bool = False
+    ) -> SandboxChoice:
+        """Return the sandbox that a deployment would have after a change; nothing is stored.
+
+        Raises:
+            FlowError: The change is not allowed.
+        """
+        choice = SandboxChoice()
+        if name in self._catalogue:
+            choice = await asyncio.to_thread(self.sandboxes.choice, name)
+        access = self.sandboxes.access
+        return access.changed("deployments", choice, enabled, grants, is_guest=is_guest)
+
+    async def set_sandbox(
+        self, name: str, enabled: bool | None = None, grants: Grants | None = None
+    ) -> dict[str, Any]:
+        """Change the sandbox of a deployment, restart it under that, and return its access.
+
+        Raises:
+            FlowError: The change is not allowed.
+        """
+        async with self.rollouts.changing(name):
+            self._catalogue.get(name)
+            choice = await self.sandbox_choice(name, enabled, grants)
+            if await asyncio.to_thread(self.sandboxes.choose, name, choice):
+                await self._catalogue.refresh(name)
+                await self._restart(name)
+            return dict(self._catalogue.get(name).sandbox)
+
+    async def _restart(self, name: str) -> None:
+        item = self.controller.machine.items.get(name)
+        if item is not None and self._catalogue.get(name).row.desired == "running":
+            self.journal(name).note("Restarting because its sandbox has changed.")
+            for copy in list(item.wanted()):
+                await self.controller.post(Restart(copy.id)).wait()
 
     async def origin_of(self, source: str | None, folder: str | None) -> Origin | None:
         """Return the origin for `put` of the paths in a request; None when it has neither.
@@ -413,6 +483,7 @@ class Deployments:
         async with self.rollouts.changing(name):
             self._catalogue.get(name)
             await asyncio.to_thread(self._store[DeploymentTable].remove, name)
+            await asyncio.to_thread(self.sandboxes.choose, name, SandboxChoice())
             self._catalogue.forget(name)
             self.rollouts.forget(name)
             self._conversations.forget(name)

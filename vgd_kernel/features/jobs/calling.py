@@ -7,7 +7,7 @@ import contextlib
 import errno
 import logging
 import shutil
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -35,6 +35,7 @@ class Calls:
     """Runs targets; knows how far each has come.
 
     Attributes:
+        variables: Returns further variables for the run of a flow, given its job's id; blocks.
         progress: Id of a run that goes on to how far it has come, as far as it told.
     """
 
@@ -47,6 +48,7 @@ class Calls:
         """
         self._runner = runner
         self._checks = checks
+        self.variables: Callable[[str], Mapping[str, str]] = lambda id: {}
         self.progress: dict[str, Progress] = {}
 
     def expect(self, jobs: Iterable[Job]) -> None:
@@ -98,6 +100,7 @@ class Calls:
         target = await asyncio.to_thread(self._checks.path, job.target)
         is_flow = kind_of(target) == "flow"
         kernel = {"kernel": job.kernel} if job.kernel else {}
+        variables = await asyncio.to_thread(self.variables, job.id) if is_flow else {}
         if isinstance(job.trigger, FileTrigger):
             await asyncio.to_thread(_watch_writes, self._checks.root / run.folder)
         try:
@@ -111,6 +114,7 @@ class Calls:
                     placement=job.placement,
                     resume=resumes if resumes and is_flow else None,
                     variables={
+                        **variables,
                         DUE_TIME_VARIABLE: run.due_time,
                         DUE_PARAMETER_VARIABLE: run.due_parameter,
                     },

@@ -13,6 +13,7 @@ from vgd_kernel.features.jobs.running.cluster_runs import ClusterRuns
 from vgd_kernel.features.jobs.running.folder import KERNEL_START_VARIABLE
 from vgd_kernel.features.jobs.running.on_worker import deliver_here
 from vgd_kernel.features.jobs.running.runner import Runner
+from vgd_kernel.features.jobs.sandboxes import JobSandboxes
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.jobs import JobTable
@@ -44,7 +45,9 @@ def setup(platform: Platform) -> Hooks:
         may_run=platform.standing.refusal,
         leading=deployments.controller.leading,
     )
-    platform.provide(schedule=schedule, runner=runner)
+    sandboxes = JobSandboxes(store, deployments.sandboxes.access, platform.root)
+    schedule.calls.variables = sandboxes.variables
+    platform.provide(schedule=schedule, runner=runner, job_sandboxes=sandboxes)
     return Hooks(
         start=schedule.start,
         stop=schedule.close,

@@ -85,7 +85,7 @@ class Schedule:
         self._checks = Checks(root)
         self._clock = clock
         self._limits = Limits(settings.late_limit_s, settings.caught_up_runs, settings.waiting_runs)
-        self._calls = Calls(runner, self._checks)
+        self.calls = self._calls = Calls(runner, self._checks)
         self._notifier = Notifier(store[NoticeTable], settings, send, root)
         self.execution = self._execution = Execution(
             store,

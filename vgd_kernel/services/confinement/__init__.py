@@ -7,6 +7,8 @@ comes from a worker is trusted or unpickled. Nodes that would reach past the pol
 (`vgd_kernel.model.confinement_rules`), and confined JavaScript gets one process for each node
 (`vgd_kernel.services.nodejs.functions`).
 
+- Who may reach what: `config` (the administrator's settings), `grants` (the owner's) and `access`.
+  `vgd_kernel.engine.guard` enforces paths and hosts, for workers through `file_requests`.
 - The platform's side: `service`, `zygotes`, `supervisor`, `confined_node`, `place`.
 - `inside`: what runs in the zygote and its workers. `frames`: what passes between the two sides.
 - The restrictions: `layers`, `view`, `landlock`, `seccomp`, and `meter`, which watches the limits.

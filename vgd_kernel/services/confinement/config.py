@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from collections.abc import Sequence
+from dataclasses import asdict, replace
 from typing import Literal, get_args
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator
@@ -133,4 +134,13 @@ class SandboxSettings(BaseModel):
         return {f"VGD_{name.upper()}": str(value) or _NOTHING for name, value in values.items()}
 
 
-__all__ = ("PLACES", "Place", "SandboxSettings", "check_path_rule")
+def variables_of(policy: Policy, place: Place, homes: Sequence[str]) -> dict[str, str]:
+    """Return the variables from whose settings another process gets a policy for a place."""
+    values = asdict(policy) | {"homes": tuple(homes)}
+    del values["confined"], values["within"]
+    texts = {k: ",".join(v) if isinstance(v, tuple) else str(v) for k, v in values.items()}
+    variables = {f"VGD_SANDBOX_{name.upper()}": text or _NOTHING for name, text in texts.items()}
+    return {"VGD_CONFINE": place, **variables}
+
+
+__all__ = ("PLACES", "Place", "SandboxSettings", "check_path_rule", "variables_of")

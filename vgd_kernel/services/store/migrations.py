@@ -203,6 +203,7 @@ MIGRATIONS: tuple[str, ...] = (
     """,
     "CREATE TABLE cluster (id TEXT PRIMARY KEY) STRICT",
     "ALTER TABLE revision ADD COLUMN origin TEXT NOT NULL DEFAULT '{}'",
+    "CREATE TABLE sandbox (subject TEXT PRIMARY KEY, body TEXT NOT NULL) STRICT",
 )
 """One script per schema version; released ones are never changed, only followed by others."""
 

@@ -32,7 +32,7 @@ class Backup(Node):
         type="backup",
         category="storage",
         color="#DEB887",
-        reaches="files",
+        reaches="files, processes",
         icon="file",
         tags=("archive", "restore", "nightly", "snapshot"),
     )
@@ -51,7 +51,9 @@ class Backup(Node):
     )
 
     def oversteps(self, policy: Policy) -> str:
-        """Say how it reaches past a sandbox; an archive in its own folder does not."""
+        """Say how it reaches past a sandbox; a policy without paths allows its own archive."""
+        if policy.read or policy.write:
+            return "reads the whole folder of the server, and removes old archives"
         return "uses files of the machine" if self.to or self.passphrase_file else ""
 
     def start(self, ctx: Context) -> Receive:

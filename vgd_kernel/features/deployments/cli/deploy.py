@@ -11,6 +11,7 @@ from vgd_kernel.cli import durations
 from vgd_kernel.cli.files import flow_file, read_flow
 from vgd_kernel.cli.pairs import read_pair, read_pairs
 from vgd_kernel.cli.remote import server
+from vgd_kernel.cli.sandbox import add_grants, grants_of
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.deployments.cli.rollout import add_plan, plan_of, report
 from vgd_kernel.model.graph import refuse
@@ -73,6 +74,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="how long to wait until a worker runs it (default: 10); its sources then get up to 30 "
         "seconds to start. The exit code is 1 if one cannot, or if a node was left out",
     )
+    parser.add_argument(
+        "--sandbox", action=argparse.BooleanOptionalAction,
+        help="run it in a sandbox even if the server does not require one. Default: unchanged",
+    )  # fmt: skip
+    add_grants(parser, "allow-", "; these options replace the deployment's grants")
     add_plan(parser)
 
 
@@ -103,6 +109,8 @@ def run(arguments: argparse.Namespace) -> int:
             rollout=plan_of(arguments),
             source=source,
             folder=None if source else Path.cwd(),
+            sandbox=arguments.sandbox,
+            grants=grants_of(arguments) or None,
         )
         return report(client, deployment, arguments)
 

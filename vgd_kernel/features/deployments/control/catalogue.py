@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
+from typing import Any
 
 from vgd_kernel.features.deployments.copies import Part
 from vgd_kernel.features.deployments.errors import UnknownDeploymentError
@@ -32,6 +33,7 @@ class Known:
             both revisions.
         flows: The entries of each partition while there is a canary.
         origin: The source file and folder of the newest revision.
+        sandbox: The access of the newest revision, as JSON.
     """
 
     row: Deployment
@@ -42,6 +44,7 @@ class Known:
     split: Split | None = None
     flows: Mapping[str, list[Entry]] = field(default_factory=dict)
     origin: Origin = field(default_factory=Origin)
+    sandbox: Mapping[str, Any] = field(default_factory=dict)
 
 
 class Catalogue:
@@ -49,6 +52,7 @@ class Catalogue:
 
     Attributes:
         splits: Of the deployments that have a canary; they count from the next `refresh`.
+        describe_sandbox: Returns `Known.sandbox`; called in a thread.
         on_split: Called with the name of such a deployment when it was read again.
     """
 
@@ -57,6 +61,7 @@ class Catalogue:
         self._store = store
         self._known: dict[str, Known] = {}
         self.splits: dict[str, Split] = {}
+        self.describe_sandbox: Callable[[Revision], Mapping[str, Any]] = lambda revision: {}
         self.on_split: Callable[[str], None] = lambda name: None
 
     async def load(self) -> None:
@@ -90,7 +95,7 @@ class Catalogue:
         known = (
             _with_canary(row, stable, revision, split) if split and stable else shape(row, revision)
         )
-        return replace(known, origin=revision.origin)
+        return replace(known, origin=revision.origin, sandbox=self.describe_sandbox(revision))
 
     def partition(self, revision: Revision, name: str) -> tuple[list[Entry], tuple[Crossing, ...]]:
         """Return the flow of a partition of a revision, and all crossings; from any thread.

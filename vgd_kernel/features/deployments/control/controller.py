@@ -45,6 +45,7 @@ from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.packages import as_modules
 from vgd_kernel.features.deployments.states import StateBook
 from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
+from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.deployments.vitals import Vitals, keep_beating
 from vgd_kernel.model.errors import WorkerLostError
@@ -70,6 +71,7 @@ class Controller:
     Attributes:
         machine: The machine; read only for others.
         links: Open links by the worker's address.
+        confine: Returns the entries of a revision under its policy, and the sandbox of its order.
         give: Puts secrets into entries that go to a worker.
         models: The trained models that workers are sent with their flows.
         trust: Who this server is; without it only workers of this machine are used.
@@ -128,6 +130,8 @@ class Controller:
         self.vitals: dict[str, Vitals] = {}
         self.on_link: Callable[[str, Link | None], None] = lambda address, link: None
         self.on_routes: Callable[[str, dict[str, Any]], None] = lambda address, routes: None
+        self.confine: Callable[[Revision, list[Entry]], tuple[list[Entry], dict[str, Any]]]
+        self.confine = lambda revision, entries: (entries, {})
         self.give: Callable[[Iterable[Entry]], list[Entry]] = list
         self.models: Registry | None = None
         self._events: asyncio.Queue[tuple[ClusterEvent, asyncio.Event]] = asyncio.Queue()

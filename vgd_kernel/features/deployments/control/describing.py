@@ -52,6 +52,7 @@ def describe_deployment(
         "placement": known.placement.model_dump(exclude_unset=True),
         "source": known.origin.source or None,
         "folder": known.origin.folder or None,
+        "sandbox": dict(known.sandbox),
         "owner": row.owner,
         "created": row.created,
         "updated": row.updated,

@@ -52,6 +52,7 @@ class Commander(Protocol):
     machine: PlacementMachine
     links: dict[str, Link]
     give: Callable[[Iterable[Entry]], list[Entry]]
+    confine: Callable[[Revision, list[Entry]], tuple[list[Entry], dict[str, Any]]]
     models: Registry | None
 
     def post(self, event: ClusterEvent) -> asyncio.Event:
@@ -125,6 +126,7 @@ class Orders:
             return  # the worker is lost or the deployment removed: the machine hears of it
         try:
             flow, crossings = await self._flow_or_stop(order, revision, link)
+            flow, sandbox = await asyncio.to_thread(self._controller.confine, revision, flow)
             outdated = problems_of_old_worker(revision.origin, link.card)
             for problem in outdated:
                 journal.note(str(problem), level="warn")
@@ -155,6 +157,7 @@ class Orders:
                 strict=revision.strict,
                 origin=revision.origin.dated(revision.created).to_json(),
                 is_local=link.card.embedded,
+                sandbox=sandbox,
                 kind=order.kind,
                 when_alone=order.when_alone,
                 seen=journal.seen(order.name),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -59,6 +59,8 @@ class FlowDeployments(BaseFlow):
         kind: DeployKind = "nodes",
         rollout: Rollout = "at-once",
         space: str = "",
+        sandbox: bool | None = None,
+        grants: Mapping[str, Sequence[str]] | None = None,
     ) -> Deployment:
         """Deploy the flow as it is drawn, on the cluster, where it goes on when this kernel ends.
 
@@ -89,6 +91,10 @@ class FlowDeployments(BaseFlow):
                 `deployments.rollouts.model.RolloutPlan`: ``{"strategy": "canary", "key": "topic",
                 "duration_s": 60}``. It goes on in the server; `Deployment.follow` shows it.
             space: In a JupyterHub, the ``@GROUP`` in whose space it runs; one's own when empty.
+            sandbox: Run it in a sandbox even if the server does not require one; as before when
+                absent.
+            grants: What its sandbox allows besides, in place of the grants of before:
+                ``{"read": ["sales.csv"], "write": [...], "hosts": [...], "nodes": [...]}``.
 
         Raises:
             FlowInvalidError: The flow has errors; nothing was deployed.
@@ -109,6 +115,8 @@ class FlowDeployments(BaseFlow):
             kind=kind,
             rollout=rollout,
             space=space,
+            sandbox=sandbox,
+            grants=grants,
         )
         deployment = Deployment(name, space).wait()
         deployment._print_urls()
@@ -124,6 +132,8 @@ class FlowDeployments(BaseFlow):
         kind: DeployKind = "nodes",
         rollout: Rollout = "at-once",
         space: str = "",
+        sandbox: bool | None = None,
+        grants: Mapping[str, Sequence[str]] | None = None,
     ) -> str:
         """Deploy the flow without waiting until it runs, and return the deployment's name.
 
@@ -135,6 +145,8 @@ class FlowDeployments(BaseFlow):
             kind: What is restarted.
             rollout: How it takes over.
             space: Where it runs.
+            sandbox: Whether it runs in a sandbox.
+            grants: What that allows besides.
 
         Raises:
             FlowInvalidError: The flow has errors; nothing was deployed.
@@ -148,7 +160,7 @@ class FlowDeployments(BaseFlow):
         entries = portable(self, self.registry, strict=strict)
         deployed = connect(space=space).deploy(
             name, entries, placement, environment, strict=strict, kind=kind, rollout=rollout,
-            **({} if space else self._origin()),
+            sandbox=sandbox, grants=grants, **({} if space else self._origin()),
         )  # fmt: skip
         if note := deployed.get("folder_note"):
             logging.getLogger(__name__).warning('Deployment "%s": %s', name, note)

@@ -211,6 +211,9 @@ async def promote(
             f'"{source.deployment}" was not promoted to {promotion.stage}. '
             + " ".join(promotion.obstacles)
         )
+    # a new stage starts with the sandbox that was tested; afterward it has its own grants
+    tested = await deployments.sandbox_choice(source.deployment, None, None)
+    is_new = all(each["name"] != promotion.target for each in deployments.all())
     return await deployments.put(
         promotion.target,
         promotion.flow,
@@ -219,6 +222,9 @@ async def promote(
         owner=owner,
         strict=source.strict,
         origin=source.origin if source.origin.folder else None,
+        is_guest=None if source.origin.folder else source.origin.by_guest,
+        sandbox=tested.enabled or None,
+        grants=tested.grants if is_new and not source.origin.by_guest else None,
         rollout=plan,
         facts={"stage": promotion.stage, "promoted_from": f"{source.deployment}@{source.number}"},
     )

@@ -8,6 +8,7 @@ from typing import Any
 from tornado import web
 from vgd_server.access import allowed, has_permission, refusal
 from vgd_server.base import Body, VGDHandler
+from vgd_server.people import person_of
 from vgd_server.watching import StoredWatch, node_facts
 
 from vgd_kernel.app import Platform, check_flow
@@ -20,6 +21,7 @@ from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.homes import MAIN
 from vgd_kernel.model.placement import Placement
+from vgd_kernel.services.confinement.grants import Grants
 
 
 class DeploymentBody(Body):
@@ -33,6 +35,8 @@ class DeploymentBody(Body):
     rollout: RolloutPlan | None = None
     source: str | None = None
     folder: str | None = None
+    sandbox: bool | None = None
+    grants: Grants | None = None
 
 
 class ScaleBody(Body):
@@ -95,6 +99,9 @@ class DeploymentHandler(VGDHandler):
             kind=body.kind,
             rollout=body.rollout,
             origin=await platform[Deployments].origin_of(body.source, body.folder),
+            sandbox=body.sandbox,
+            grants=body.grants,
+            is_guest=person_of(self).is_guest,
         )
         self.answer(deployed, 201 if deployed["revision"] == 1 else 200)
 
@@ -171,7 +178,8 @@ class DeploymentWatch(StoredWatch):
 
     async def read(self, key: str) -> Facts | None:
         """Return what is wanted of a deployment."""
-        table = (await self.handler.platform()).store[DeploymentTable]
+        platform = await self.handler.platform()
+        table, sandboxes = platform.store[DeploymentTable], platform[Deployments].sandboxes
 
         def read() -> Facts | None:
             row = table.get(key)
@@ -184,6 +192,7 @@ class DeploymentWatch(StoredWatch):
                 "replicas": dict(row.replicas),
                 "placement": revision.placement.model_dump(exclude_defaults=True),
                 "environment": {name: Hidden(text) for name, text in revision.environment.items()},
+                **sandboxes.choice(key).facts(),
                 NODES: node_facts(revision.flow),
             }
 

@@ -200,6 +200,7 @@ class Endpoint:
                     when_alone=request.get("when_alone", "once"),
                     origin=request.get("origin", {}),
                     is_local=request.get("is_local", False),
+                    sandbox=request.get("sandbox", {}),
                 )
                 flow = await self._host.start(order, kind=request.get("kind", "nodes"))
                 epoch, seq = request.get("seen", (0, 0))

@@ -14,6 +14,8 @@ from typing import Any
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.engine.guard import SandboxSite
+from vgd_kernel.features.deployments.copies import deployment_of
 from vgd_kernel.features.deployments.folders import folder_on_worker
 from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.features.deployments.worker.home import Home
@@ -202,10 +204,10 @@ class FlowHost:
             await self._stop(order.name)
             if running is not None:  # its state is newer than what the server has
                 order = replace(order, state=await running.state.keeper.everything())
-            policy = self._services.get(Policy, TRUSTED).stricter(asked_by(order.flow))
+            policy, site = self._sandbox_of(order)
             options = RunOptions(
                 name=order.name,
-                services={**self._services, Policy: policy} if policy.confined else self._services,
+                services={**self._services, Policy: policy, SandboxSite: site},
                 environment={**policy.visible(self._environment), **order.environment},
                 folder=folder,
             )
@@ -213,6 +215,17 @@ class FlowHost:
             await self._save(flow)
             logger.info("started %s, epoch %d", order.name, order.epoch)
             return flow
+
+    def _sandbox_of(self, order: Order) -> tuple[Policy, SandboxSite]:
+        """Return the policy of an order; a remote worker keeps its own limits too."""
+        policy = self._services.get(Policy, TRUSTED)
+        if "policy" in order.sandbox:
+            given = Policy.from_json(order.sandbox["policy"])
+            policy = given if order.is_local else policy.stricter(given)
+        site = self._services.get(SandboxSite, SandboxSite())
+        homes = (str(Path(home).expanduser().absolute()) for home in order.sandbox.get("homes", ()))
+        site = replace(site, homes=(*site.homes, *homes), name=deployment_of(order.name))
+        return asked_by(order.flow, policy), site
 
     async def _launch(self, order: Order, options: RunOptions) -> HostedFlow:
         if self.http is not None:

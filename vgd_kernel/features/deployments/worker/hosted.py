@@ -144,7 +144,7 @@ class HostedFlow:
 
     def can_take(self, order: Order) -> bool:
         """Tell whether another order differs in what can be changed while the run goes on."""
-        if asked_by(self.order.flow) != asked_by(order.flow):
+        if asked_by(self.order.flow) != asked_by(order.flow) or self.order.sandbox != order.sandbox:
             return False
         mine = (self.order.environment, self.order.stores, self.order.state_interval_s)
         return mine == (order.environment, order.stores, order.state_interval_s)

@@ -31,6 +31,7 @@ class Order:
         resumptions: How often the worker has started this epoch again by itself.
         origin: The folder of the revision, as `Origin.to_json` writes it.
         is_local: The server started this worker, so they have the same files.
+        sandbox: The ``policy`` that the server gives the flow, and the ``homes`` for its guard.
     """
 
     name: str
@@ -47,6 +48,7 @@ class Order:
     resumptions: int = 0
     origin: Mapping[str, Any] = field(default_factory=dict)
     is_local: bool = False
+    sandbox: Mapping[str, Any] = field(default_factory=dict)
 
     @property
     def first_number(self) -> int:

@@ -30,6 +30,7 @@ from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.reports import Reports, serve
 from vgd_kernel.features.jobs.running.results import add_result, read_results
 from vgd_kernel.model import FlowDocument, installed
+from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.serialise import to_jsonable
 from vgd_kernel.model.wiring import wires_of
@@ -72,7 +73,8 @@ def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
             say(f"vgd: error: {problem}", error=True)
     watcher = _Watcher(folder)
     directory = RunFolder(Path.cwd(), checks_inputs=True)  # the process is in the flow's folder
-    options = RunOptions(name=file.name, observer=watcher, folder=directory)
+    services = {Policy: read_settings(Path.cwd()).sandbox.policy("jobs")}
+    options = RunOptions(name=file.name, observer=watcher, folder=directory, services=services)
     runner = asyncio.Runner()
     stop = _Stop(runner.get_loop())
     signal.signal(INTERRUPT, stop.interrupt)

@@ -14,8 +14,10 @@ from vgd_server.watching import MOST_NAME, StoredWatch
 from vgd_kernel.features.audit.differences import Facts
 from vgd_kernel.features.jobs.model import JobPlan, trigger_text
 from vgd_kernel.features.jobs.preview import defaults
+from vgd_kernel.features.jobs.sandboxes import JobSandboxes
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.jobs.store.jobs import JobTable
+from vgd_kernel.services.confinement.grants import Grants
 
 
 class JobFields(Body):
@@ -83,7 +85,9 @@ class JobHandler(VGDHandler):
     @allowed("jobs:change")
     async def delete(self, id: str) -> None:
         """Cancel what runs of a job and forget it."""
-        await (await self.platform())[Schedule].remove(id)
+        platform = await self.platform()
+        await platform[Schedule].remove(id)
+        await asyncio.to_thread(platform[JobSandboxes].forget, id)
         self.set_status(204)
         self.finish()
 
@@ -91,6 +95,35 @@ class JobHandler(VGDHandler):
 async def _changed(schedule: Schedule, id: str) -> dict[str, Any]:
     """Return a job after a change, with what may be a slip."""
     return {**await schedule.describe(id), **await schedule.remarks(id)}
+
+
+class SandboxBody(Body):
+    """A change of a sandbox; what is absent stays."""
+
+    enabled: bool | None = None
+    grants: Grants | None = None
+
+
+class SandboxHandler(VGDHandler):
+    """``/jobs/{id}/sandbox``."""
+
+    @allowed("jobs:read", share="job")
+    async def get(self, id: str) -> None:
+        """Return the access of a job of a flow."""
+        platform = await self.platform()
+        target = (await platform[Schedule].describe(id))["target"]
+        self.answer(await asyncio.to_thread(platform[JobSandboxes].describe, id, target))
+
+    @allowed("jobs:change")
+    async def patch(self, id: str) -> None:
+        """Switch the sandbox or replace the grants; closed to guests."""
+        body, platform = self.body(SandboxBody), await self.platform()
+        sandboxes, target = (
+            platform[JobSandboxes],
+            (await platform[Schedule].describe(id))["target"],
+        )
+        await asyncio.to_thread(sandboxes.change, id, target, body.enabled, body.grants)
+        self.answer(await asyncio.to_thread(sandboxes.describe, id, target))
 
 
 class PauseHandler(VGDHandler):
@@ -148,6 +181,7 @@ ROUTES = [
     ("/jobs/check", CheckHandler),
     ("/jobs/form", FormHandler),
     ("/jobs/{id}", JobHandler),
+    ("/jobs/{id}/sandbox", SandboxHandler),
     ("/jobs/{id}/pause", PauseHandler),
     ("/jobs/{id}/resume", ResumeHandler),
 ]

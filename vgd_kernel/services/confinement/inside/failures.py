@@ -46,6 +46,8 @@ def describe(error: BaseException, scratch: str, import_refusal: str = "") -> di
             text = failure["error"].replace("RefusedError: [Errno 1] ", "")
             return {**failure, "error": text, "kind": cause.kind}
     for cause in causes:
+        if hasattr(cause, "is_granted"):  # the file itself is the problem
+            return failure
         if refusal := getattr(cause, "refusal", None):
             is_said = str(refusal) in failure["error"]
             text = str(refusal) if cause is error or is_said else f"{failure['error']}. {refusal}"
@@ -63,7 +65,7 @@ def describe(error: BaseException, scratch: str, import_refusal: str = "") -> di
 
 def _is_native(error: OSError) -> bool:
     """Tell whether a library's own code has failed to open a file; such errors have no filename."""
-    return isinstance(error, FileNotFoundError) or error.errno == errno.EACCES
+    return error.errno in (errno.ENOENT, errno.EACCES)
 
 
 def is_out_of_memory(error: BaseException) -> bool:
@@ -88,7 +90,7 @@ def _overstep(error: BaseException, scratch: str) -> Overstep | None:
     if error.errno == errno.EFBIG:
         return "output"
     paths = [path for path in (error.filename, error.filename2) if isinstance(path, (str, bytes))]
-    if paths and error.errno in _HIDDEN and not hasattr(error, "is_granted"):
+    if paths and error.errno in _HIDDEN:
         places = (os.path.abspath(os.fsdecode(path)) for path in paths)  # noqa: PTH100 - no links
         is_own = all(place.startswith(f"{scratch}/") for place in places)
         return None if is_own and error.errno == errno.ENOENT else "files"

@@ -1,0 +1,58 @@
+"""The sandbox of each deployment: its stored choice, its policy, and its description."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from typing import Any
+
+from vgd_kernel.features.deployments.store.deployments import Revision
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.services.confinement.access import Access, Subject
+from vgd_kernel.services.confinement.entries import confined
+from vgd_kernel.services.confinement.grants import SandboxChoice, SandboxTable
+from vgd_kernel.services.store import Store
+
+
+class DeploymentSandboxes:
+    """Joins the server's `Access` with the store. Every method blocks.
+
+    Attributes:
+        access: Decides by the server's settings.
+    """
+
+    def __init__(self, store: Store, access: Access) -> None:
+        """Take the store and the server's rules."""
+        self._store, self.access = store, access
+
+    def choice(self, name: str) -> SandboxChoice:
+        """Return what the owner has decided for a deployment."""
+        return self._store[SandboxTable].get(f"deployment:{name}")
+
+    def choose(self, name: str, choice: SandboxChoice) -> bool:
+        """Store a choice, and return whether it is new."""
+        return self._store[SandboxTable].put(f"deployment:{name}", choice)
+
+    def subject(self, revision: Revision) -> Subject:
+        """Return a revision as `Access` takes it."""
+        name, origin = revision.deployment, revision.origin
+        choice = self.choice(name)
+        return Subject("deployments", name, origin.folder, revision.flow, choice, origin.by_guest)
+
+    def describe(self, revision: Revision) -> dict[str, Any]:
+        """Return the access of a revision."""
+        return self.access.describe(self.subject(revision))
+
+    def for_worker(
+        self, revision: Revision, entries: list[Entry]
+    ) -> tuple[list[Entry], dict[str, Any]]:
+        """Return a part of a revision and the ``sandbox`` of its order.
+
+        The policy is also a node of the flow, which is all that a worker of release 0.2.0 reads.
+        """
+        policy = self.access.policy(self.subject(revision))
+        order = {"policy": asdict(policy)} if policy.confined else {}
+        homes = {"homes": list(self.access.homes)} if self.access.homes else {}
+        return confined(entries, policy, "platform"), order | homes
+
+
+__all__ = ("DeploymentSandboxes",)

@@ -1,0 +1,69 @@
+"""The sandbox of each job of a flow: its stored choice, and the variables that bind its process."""
+
+from __future__ import annotations
+
+from pathlib import Path, PurePosixPath
+from typing import Any
+
+from vgd_kernel.features.jobs.running.flow_parameters import read_flow
+from vgd_kernel.features.jobs.running.targets import FLOW
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.services.confinement.access import Access, Subject
+from vgd_kernel.services.confinement.config import variables_of
+from vgd_kernel.services.confinement.grants import Grants, SandboxChoice, SandboxTable
+from vgd_kernel.services.store import Store
+
+
+class JobSandboxes:
+    """Joins the server's `Access` with the store. Every method blocks."""
+
+    def __init__(self, store: Store, access: Access, root: Path) -> None:
+        """Take the store, the server's rules and its root folder."""
+        self._store, self._access, self._root = store, access, root
+
+    def choice(self, id: str) -> SandboxChoice:
+        """Return what the owner has decided for a job."""
+        return self._store[SandboxTable].get(f"job:{id}")
+
+    def forget(self, id: str) -> None:
+        """Remove the choice of a job."""
+        self._store[SandboxTable].put(f"job:{id}", SandboxChoice())
+
+    def describe(self, id: str, target: str) -> dict[str, Any]:
+        """Return the access of a job.
+
+        Raises:
+            VgdError: It runs a notebook, or its flow cannot be read.
+        """
+        path = PurePosixPath(_flow(target))
+        entries = read_flow(self._root / path).entries()
+        subject = Subject("jobs", path.name, str(path.parent), entries, self.choice(id))
+        return self._access.describe(subject)
+
+    def change(self, id: str, target: str, enabled: bool | None, grants: Grants | None) -> None:
+        """Change the sandbox for the runs that start from now on.
+
+        Raises:
+            FlowError: The job runs a notebook, or the change is not allowed.
+        """
+        _flow(target)
+        choice = self._access.changed("jobs", self.choice(id), enabled, grants)
+        self._store[SandboxTable].put(f"job:{id}", choice)
+
+    def variables(self, id: str) -> dict[str, str]:
+        """Return the variables that give a run its policy, whatever its folder's settings say."""
+        policy = self._access.policy(Subject("jobs", "", "", (), self.choice(id)))
+        homes = [str(self._root / Path(home).expanduser()) for home in self._access.homes]
+        return variables_of(policy, "jobs", homes) if policy.confined else {}
+
+
+def _flow(target: str) -> str:
+    if not target.endswith(FLOW):
+        raise FlowError(
+            f"{target} is a notebook, and jobs of notebooks have no sandbox. Run it from a "
+            "notebook node in a flow instead."
+        )
+    return target
+
+
+__all__ = ("JobSandboxes",)
