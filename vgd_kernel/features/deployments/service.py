@@ -123,11 +123,13 @@ class Deployments:
             self._catalogue,
             self._journals,
             silent_after_s=settings.silent_after_s,
+            busy_limit_s=settings.busy_limit_s,
             own_workers=settings.workers > 0 and not settings.scheduler,
             contexts=contexts or ContextSettings(),
             on_frame=self._on_frame,
             on_show=self._show,
             on_lost=cluster.lost,
+            exit_code=lambda card: cluster.exit_code(card),
             on_refused=lambda card, reason: cluster.refused(card, reason),
         )
         access = access or Access(SandboxSettings(), self.root, SandboxSite())
@@ -250,7 +252,8 @@ class Deployments:
                 f"the deployment name {name!r} cannot be used; expected 1 to 63 letters, digits, "
                 "dots, hyphens or underscores, a letter or digit first. Choose another name."
             )
-        entries = FlowDocument(flow).entries()
+        table = self._store[DeploymentTable]
+        entries = await asyncio.to_thread(table.take_out, name, FlowDocument(flow).entries())
         async with self.rollouts.changing(name), self.gateway.admitting(name) as admit_routes:
             self.rollouts.refuse_during(name)
             note = ""
