@@ -99,7 +99,7 @@ def test_a_new_hub_keeps_spaces_apart_enforces_roles_and_confines_code(month: Mo
     spaces_are_apart(month.folder, ada, eve)
     may_do_what_the_role_says(eve, "viewer", "@shared")
     code_in_flows_is_confined(month, ada)
-    an_operator_needs_no_administrator_and_a_guest_gets_no_home(month, ada, month.log_in("ben"))
+    an_operator_needs_no_administrator_and_a_guest_gets_no_home(month, month.log_in("ben"), ada)
     the_service_sends_the_mail(month, ada)
     month.stop()
 
@@ -210,10 +210,10 @@ def code_in_flows_is_confined(month: Month, ada: Person) -> None:
 
 
 def an_operator_needs_no_administrator_and_a_guest_gets_no_home(
-    month: Month, ada: Person, ben: Person
+    month: Month, ben: Person, ada: Person
 ) -> None:
-    home, own, guest = month.folder / "homes/ada", month.space(ada), month.space(ben, "ada")
-    (home / "sales").mkdir()
+    home, own, guest = month.folder / "homes/ben", month.space(ben), month.space(ada, "ben")
+    (home / "sales").mkdir(parents=True)
     for name in ("private.csv", "sales/sales.csv"):
         (home / name).write_text("region,amount\nNorth,3\n")
 
@@ -226,7 +226,7 @@ def an_operator_needs_no_administrator_and_a_guest_gets_no_home(
 
     own.deploy("line", reading("sales.csv"), folder="sales")
     wait_until((home / "sales/output/week.report.html").exists)
-    share = own.share("deployment", "line", "ben", "edit")
+    share = own.share("deployment", "line", "ada", "edit")
     assert guest.deploy("line", reading("../private.csv"), folder=home)["folder"] == "sales"
     assert "The sandbox refused to read" in refusal()
     for ask in (
