@@ -38,7 +38,7 @@ class JobsHandler(VGDHandler):
     @allowed("jobs:change")
     async def post(self) -> None:
         """Add a job."""
-        fields = self.body(JobFields).model_extra or {}
+        fields = await _fields(self)
         schedule = (await self.platform())[Schedule]
         job = await schedule.create(fields, owner=self.user)
         self.answer(await _changed(schedule, job.id), 201)
@@ -51,7 +51,8 @@ class FormHandler(VGDHandler):
     async def get(self) -> None:
         """Return what a job of a file can be given."""
         target = self.get_query_argument("target", "")
-        self.answer(await (await self.platform())[Schedule].form(target))
+        platform = await self.platform()
+        self.answer(await platform[Schedule].form(self.own_path(target, platform.root)))
 
 
 class CheckHandler(VGDHandler):
@@ -60,7 +61,7 @@ class CheckHandler(VGDHandler):
     @allowed("jobs:read", share="form")
     async def post(self) -> None:
         """Tell what is wrong with a job that is being written, and when it would run."""
-        fields = self.body(JobFields).model_extra or {}
+        fields = await _fields(self)
         told = await (await self.platform())[Schedule].preview(fields)
         problems = [{"field": field, "text": text} for field, text in told.problems]
         self.answer({**asdict(told), "problems": problems, "defaults": defaults()})
@@ -77,9 +78,9 @@ class JobHandler(VGDHandler):
     @allowed("jobs:change", share="job")
     async def patch(self, id: str) -> None:
         """Change fields of a job; absent ones stay."""
-        fields = self.body(JobFields).model_extra or {}
+        fields = await _fields(self)
         schedule = (await self.platform())[Schedule]
-        await schedule.change(id, fields)
+        await schedule.change(id, fields, by=self.user)
         self.answer(await _changed(schedule, id))
 
     @allowed("jobs:change")
@@ -90,6 +91,14 @@ class JobHandler(VGDHandler):
         await asyncio.to_thread(platform[JobSandboxes].forget, id)
         self.set_status(204)
         self.finish()
+
+
+async def _fields(handler: VGDHandler) -> dict[str, Any]:
+    """Return the fields of a job in a request, with a target that is a path of this server."""
+    fields = handler.body(JobFields).model_extra or {}
+    if isinstance(target := fields.get("target"), str):
+        return {**fields, "target": handler.own_path(target, (await handler.platform()).root)}
+    return fields
 
 
 async def _changed(schedule: Schedule, id: str) -> dict[str, Any]:
@@ -111,19 +120,41 @@ class SandboxHandler(VGDHandler):
     async def get(self, id: str) -> None:
         """Return the access of a job of a flow."""
         platform = await self.platform()
-        target = (await platform[Schedule].describe(id))["target"]
+        target = (await platform[Schedule].get(id)).target
         self.answer(await asyncio.to_thread(platform[JobSandboxes].describe, id, target))
 
     @allowed("jobs:change")
     async def patch(self, id: str) -> None:
         """Switch the sandbox or replace the grants; closed to guests."""
         body, platform = self.body(SandboxBody), await self.platform()
-        sandboxes, target = (
-            platform[JobSandboxes],
-            (await platform[Schedule].describe(id))["target"],
-        )
+        sandboxes, target = platform[JobSandboxes], (await platform[Schedule].get(id)).target
         await asyncio.to_thread(sandboxes.change, id, target, body.enabled, body.grants)
         self.answer(await asyncio.to_thread(sandboxes.describe, id, target))
+
+
+class ApprovalBody(Body):
+    """An approval; ``digest`` is that of the review which it follows."""
+
+    digest: str = ""
+
+
+class ApprovalHandler(VGDHandler):
+    """``/jobs/{id}/approval``."""
+
+    @allowed("jobs:change", share="job")
+    async def get(self, id: str) -> None:
+        """Return what has changed since the job's code was approved."""
+        schedule = (await self.platform())[Schedule]
+        self.answer(await asyncio.to_thread(schedule.approvals.review, await schedule.get(id)))
+
+    @allowed("jobs:change", share="job")
+    async def post(self, id: str) -> None:
+        """Let the job run its files as they are now."""
+        schedule, digest = (await self.platform())[Schedule], self.body(ApprovalBody).digest
+        await asyncio.to_thread(
+            schedule.approvals.approve, await schedule.get(id), self.user, digest
+        )
+        self.answer(await schedule.describe(id))
 
 
 class PauseHandler(VGDHandler):
@@ -182,6 +213,7 @@ ROUTES = [
     ("/jobs/form", FormHandler),
     ("/jobs/{id}", JobHandler),
     ("/jobs/{id}/sandbox", SandboxHandler),
+    ("/jobs/{id}/approval", ApprovalHandler),
     ("/jobs/{id}/pause", PauseHandler),
     ("/jobs/{id}/resume", ResumeHandler),
 ]
