@@ -196,8 +196,8 @@ class NodeSpec:
     reaches: str = ""
     reaches_if: str = ""
     shares: Literal["nothing", "settings", "sockets", "anything"] = "anything"
-    guarded: bool = False
     roles: tuple[Role, ...] = ()
+    guarded: bool = False
 
     def count_outputs(self, raw: Mapping[str, Any]) -> int:
         """Return the number of output ports of an entry of this type."""
