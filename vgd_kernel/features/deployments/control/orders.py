@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, Protocol
 
 from vgd_kernel.features.deployments.condition import faults_of
+from vgd_kernel.features.deployments.control.backlogs import BacklogBook
 from vgd_kernel.features.deployments.control.journals import JournalBook
 from vgd_kernel.features.deployments.control.legacy_faults import with_faults
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
@@ -52,6 +53,7 @@ class Commander(Protocol):
 
     machine: PlacementMachine
     links: dict[str, Link]
+    backlogs: BacklogBook
     give: Callable[[Iterable[Entry]], list[Entry]]
     confine: Callable[[Revision, list[Entry]], tuple[list[Entry], dict[str, Any]]]
     models: Registry | None
@@ -166,6 +168,8 @@ class Orders:
                 state_interval_s=self._contexts.state_interval_s,
                 stores=self._contexts.kept_stores(replicated=is_declared(revision.flow)),
             )
+            if crossings:  # it may have continued a backlog, which it must not wait for
+                await self._controller.backlogs.look(link)
         except VgdError as error:
             if not link.is_lost:  # or the machine starts it again, as it may not be the cause
                 self._controller.post(Refused(order.name, order.epoch, str(error)))
@@ -220,6 +224,7 @@ class Orders:
         link = self._controller.links.get(order.address)
         if link is not None:
             await self._ask(link, "stop", name=order.name, epoch=order.epoch)
+            await self._controller.backlogs.look(link)  # what it left goes before its successor's
 
     async def _ask(self, link: Link, op: str, **fields: Any) -> None:
         try:

@@ -18,9 +18,11 @@ from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.js.values import truthy
+from vgd_kernel.model.partitions import WIRE_OUT
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.receipts import Receipt, Route, route_behind
 from vgd_kernel.model.type_names import builtin_type
+from vgd_kernel.model.wires import Wires
 from vgd_kernel.nodes.storage._files import located
 from vgd_kernel.nodes.storage._opened import Opened
 from vgd_kernel.system.retry import backoff_s
@@ -41,7 +43,8 @@ HOPELESS = frozenset({400, 413, 422})
 class Outbox(Node):
     """Keeps messages on disk until the nodes behind it have delivered them.
 
-    Put it before *mqtt out*, *http request*, *influxdb out* or your own code, on the same worker.
+    Put it before *mqtt out*, *http request*, *influxdb out* or your own code, on the same worker
+    (a wire to another worker has a log of its own, and counts as delivery).
     It needs no wire back. What cannot be delivered is tried again, after 1 s and then less often,
     up to once a minute; the messages behind it wait, for weeks if need be, and survive restarts.
 
@@ -103,7 +106,9 @@ class Outbox(Node):
         title="Wait for an answer (s)",
         description="Doubles with each attempt that gets none.",
     )
-    file: Text = text_field("", title="File", description="Empty: one in the state folder.")
+    file: Text = text_field(
+        "", title="File", description="Stored as the folder FILE.log. Empty: in the state folder."
+    )
 
     def reach(self) -> Reach:
         """Return its file."""
@@ -127,7 +132,7 @@ class Outbox(Node):
         return receive
 
 
-# The way into an outbox: what arrives while the disk is busy is written in one transaction.
+# The way into an outbox: what arrives while the disk is busy is written in one commit.
 
 
 class Storing:
@@ -289,7 +294,7 @@ class Forwarding:
         self._under_way: dict[str, _Delivery] = {}
         self._finished: list[int] = []
         self._route = Route({}, frozenset())
-        self._resets = 0
+        self._resets = self._damaged = self._counted = 0
         self._problem = ""
         self._shown: tuple[object, ...] = ()
         self._busy_since_s = math.inf
@@ -343,6 +348,10 @@ class Forwarding:
                 self._show(str(error))
                 await self._wait(5.0)
                 continue
+            if damaged := self._damaged - self._counted:
+                self._counted += damaged
+                self._ctx.count({"dropped": damaged})
+                self._ctx.error(f"{damaged:,} messages in the outbox are damaged. Check the disk.")
             if not items:
                 storing.dropped = 0
             self._show("")
@@ -355,12 +364,17 @@ class Forwarding:
                     break
 
     def _read(self, queue: Queue) -> list[Stored]:
-        self._storing.count = queue.count
-        return queue.first(max(BATCH, self._at_once))
+        items = queue.first(max(BATCH, self._at_once))
+        self._storing.count, self._damaged = queue.count, queue.damaged
+        return items
 
     async def _forget(self) -> None:
         numbers, self._finished = self._finished, []
         if numbers:
+            if any(it and it.spec.type == WIRE_OUT for it in self._route.nodes.values()):
+                is_safe = asyncio.Event()  # the log of a wire takes over from this one
+                self._ctx.service(Wires).when_safe(is_safe.set)  # type: ignore[type-abstract]
+                await is_safe.wait()
             await self._storing.file.do(lambda queue: queue.remove(numbers))
 
     async def _deliver(self, group: list[_Delivery]) -> bool:
@@ -404,8 +418,6 @@ class Forwarding:
                 doubt = "may hold messages back, which then never count as delivered. Put it before"
             elif kind == "mqtt out" and str(getattr(config, "qos", "")) == "0":
                 doubt = "has QoS 0 and drops messages while its broker is away. Set QoS 1 behind"
-            elif config is not None and config.spec.hidden:
-                doubt = "leads to another worker, whose failures are not seen. Place it beside"
             else:
                 continue
             self._ctx.log(f'The node "{id}" {doubt} the outbox.', level="warn")
