@@ -2775,6 +2775,7 @@ components:
         folder: {type: [string, "null"], description: "Where its relative paths start; null for the worker's working directory."}
         sandbox: {$ref: "#/components/schemas/Sandbox"}
         folder_note: {type: string, description: Only in the answer to a PUT that changes the folder; says from where to where.}
+        warnings: {type: array, items: {type: string}, description: 'Only in the answer to a deploy, start or scale that makes connections share an MQTT client id.'}
         healing:
           type: object
           properties:

@@ -97,7 +97,7 @@ async def test_an_asynchronous_handler_counts_while_it_runs_and_so_does_what_it_
         assert seen == [1]
 
 
-async def test_an_asynchronous_handler_that_does_not_end_is_waited_for_until_the_limit(flow, node):
+async def test_an_asynchronous_handler_that_does_not_end_is_never_taken_for_handled(flow, node):
     clock = VirtualClock()
 
     def stuck(ctx):
@@ -109,10 +109,8 @@ async def test_an_asynchronous_handler_that_does_not_end_is_waited_for_until_the
     async with flow([node("a", type="code")], code={"a": stuck}, clock=clock) as bench:
         run, seen = bench.run, []
         run.after_handled(lambda: seen.append(True), lambda: run.send("a", {}), limit_s=10.0)
-        await clock.advance(9.9)
+        await clock.advance(3600)
         assert seen == []
-        await clock.advance(0.2)
-        assert seen == [True]
 
 
 async def test_an_error_of_what_is_called_disturbs_nothing(flow, node, caplog):

@@ -37,7 +37,7 @@ class Activity:
         self._waiters: list[asyncio.Future[None]] = []
         self.begun = 0
         self._tasks: dict[asyncio.Task[None], Hashable] = {}
-        self._working: dict[asyncio.Task[None], int] = {}  # those that are no sources, in order
+        self._working: dict[asyncio.Future[None], int] = {}  # those that are no sources, in order
 
     @property
     def idle(self) -> bool:
@@ -121,6 +121,14 @@ class Activity:
         task.add_done_callback(finished)
         return task
 
+    def promise(self) -> asyncio.Future[None]:
+        """Return a future that barriers wait for as they do for a task that begins now."""
+        future: asyncio.Future[None] = self._loop.create_future()
+        self.begun += 1
+        self._working[future] = self.begun
+        future.add_done_callback(self._working.pop)
+        return future
+
     def renew(self, task: asyncio.Task[None] | None) -> None:
         """Count a task as begun now: it has taken on more work, which barriers must wait for."""
         if task is not None and self._working.pop(task, None) is not None:
@@ -129,9 +137,9 @@ class Activity:
 
     def working_owners(self) -> set[Hashable]:
         """Return the owners of the tasks that run, sources left out."""
-        return {self._tasks[task] for task in self._working}
+        return {owner for task, owner in self._tasks.items() if task in self._working}
 
-    def working_since(self, begun: int) -> set[asyncio.Task[None]]:
+    def working_since(self, begun: int) -> set[asyncio.Future[None]]:
         """Return the tasks that run and were begun after so many others."""
         newest = reversed(self._working.items())
         return {task for task, _ in takewhile(lambda item: item[1] > begun, newest)}

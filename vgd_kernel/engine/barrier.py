@@ -16,7 +16,8 @@ Asynchronous handlers that took one of these messages count while they run, and 
 queued when the last of them ends. That cannot be told from other messages, so there a message that
 passed more hops than the run has nodes goes in a circle, and is not waited for.
 
-Messages that a node keeps (delay, join) count as handled: its state holds them (`ctx.keep`).
+A barrier only observes that work has ended. Whether a source may be acknowledged is decided by
+`custody`, which knows of cancelled tasks, and of the messages that nodes hold (delay, join).
 """
 
 from __future__ import annotations
@@ -34,8 +35,10 @@ from vgd_kernel.engine.scheduler import Scheduler
 logger = logging.getLogger(__name__)
 
 LIMIT_S = 30.0
-"""Longest wait for asynchronous handlers, and for messages that go in a circle; as long as a
-synchronous handler may take."""
+"""A barrier whose messages are still in the queue after this time, as in a loop, is abandoned."""
+
+MANY_HOPS = 10_000
+"""Fewer hops than this are slow nodes, and not a loop."""
 
 
 class AfterHandled(Protocol):
@@ -54,14 +57,15 @@ class AfterHandled(Protocol):
 class _Barrier:
     """One question; ``call`` is None when it is answered."""
 
-    __slots__ = ("begun", "call", "due_s", "hops", "tasks")
+    __slots__ = ("begun", "call", "due_s", "hops", "steps", "tasks")
 
     def __init__(self, call: Callable[[], None], due_s: float, begun: int, hops: int) -> None:
         self.call: Callable[[], None] | None = call
         self.due_s = due_s
         self.begun = begun
         self.hops = hops
-        self.tasks: set[asyncio.Task[None]] = set()
+        self.steps = 0
+        self.tasks: set[asyncio.Future[None]] = set()
 
 
 class Barriers:
@@ -95,9 +99,9 @@ class Barriers:
         """Call when messages, and all that came of them, are handled.
 
         Args:
-            call: Called once, on the loop; never when the run stops before.
+            call: Called once, on the loop; never when the run stops or the barrier is abandoned.
             send: Queues the messages, at once; all that is queued now is meant when absent.
-            limit_s: Longest wait for what does not end by itself.
+            limit_s: How long messages are followed through the queue.
         """
         due_s = self._clock.now() + limit_s
         if send is None:
@@ -128,8 +132,12 @@ class Barriers:
         if self._activity.begun != barrier.begun:
             barrier.tasks |= self._activity.working_since(barrier.begun)
         barrier.hops -= 1
-        if barrier.hops and self._clock.now() < barrier.due_s and self._has_followers(barrier):
-            self._backs.deliver(barrier)
+        if barrier.hops and self._has_followers(barrier):
+            barrier.steps += 1
+            if barrier.steps > MANY_HOPS and self._clock.now() > barrier.due_s:
+                barrier.call = None
+            else:
+                self._backs.deliver(barrier)
             return
         call, barrier.call = barrier.call, None
         assert call is not None, "a barrier has one back mark, and this was its last"
@@ -147,23 +155,18 @@ class Barriers:
                 return True
         raise AssertionError("the front mark stands behind the back mark that is handled")
 
-    def _wait(self, tasks: set[asyncio.Task[None]], call: Callable[[], None], due_s: float) -> None:
+    def _wait(
+        self, tasks: set[asyncio.Future[None]], call: Callable[[], None], due_s: float
+    ) -> None:
         """Wait until tasks have ended, and for what they queued."""
         left = len(tasks)
 
-        def ended(task: asyncio.Task[None]) -> None:
+        def ended(task: asyncio.Future[None]) -> None:
             nonlocal left
             left -= 1
             if left == 0:
-                timer.cancel()
                 self._follow(call, due_s)
 
-        def give_up() -> None:
-            nonlocal left
-            left = -1
-            _answer(call)
-
-        timer = self._clock.call_at(due_s, give_up)
         for task in tasks:
             task.add_done_callback(ended)
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping, MutableMapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.committed import CommittedStore
 from vgd_kernel.engine.context_store import NamedStore, ScopeStore
@@ -19,6 +19,9 @@ from vgd_kernel.model.expand import Expanded
 from vgd_kernel.model.message import UNDEFINED, clone_value
 from vgd_kernel.model.people import LASTING
 from vgd_kernel.model.replicated import REPLICATED, is_declared
+
+if TYPE_CHECKING:
+    from vgd_kernel.engine.custody import Custody
 
 logger = logging.getLogger(__name__)
 
@@ -37,6 +40,10 @@ class Contexts:
         states: Node id to its state.
         stores: The named stores, in the order of their configuration.
         default: Name of the one that is used where none is named.
+        holders: Node id to what returns the pieces that it holds, and their mode.
+        logs: Pieces of a checkpoint that nobody has taken yet, by node id or name of the log.
+        log_modes: The mode of the node that each log comes from.
+        custody: Of the run, if these belong to one.
     """
 
     def __init__(
@@ -79,7 +86,10 @@ class Contexts:
         for id, state in kept.get("states", {}).items():
             if id not in self.states and id in flow.nodes:
                 self._keep_lasting(id, state)
-        self._held: dict[str, Callable[[], Iterable[Any]]] = {}
+        self.holders: dict[str, tuple[Callable[[], Iterable[Any]], str]] = {}
+        self.logs: dict[str, list[Any]] = kept.get("logs", {})
+        self.log_modes: dict[str, str] = kept.get("modes", {})
+        self.custody: Custody | None = None
         known = set(self._known_scopes()) if kept else set()
         for name, scopes in kept.get("contexts", {}).items():
             store = self.stores.get(name, self.stores[self.default])
@@ -96,16 +106,27 @@ class Contexts:
         """Return the state of a node."""
         return self.states.setdefault(id, {})
 
-    def hold(self, id: str, held: Callable[[], Iterable[Any]]) -> list[Any]:
-        """Note what gives the pieces that a node holds; return those that were kept of it."""
-        self._held[id] = held
+    def hold(self, id: str, held: Callable[[], Iterable[Any]], mode: str = "") -> list[Any]:
+        """Note what gives the pieces that a node holds; return those that were kept of it.
+
+        A checkpoint's pieces also go to a node that was changed, if it has the same ``mode``.
+        """
+        self.holders[id] = held, mode
+        if id in self.logs and self.log_modes.get(id) == mode:
+            self.states.get(id, {}).pop(HELD, None)
+            return self.logs.pop(id)
         pieces = self.states[id].pop(HELD, None) if id in self.states else None
         return pieces if isinstance(pieces, list) else []
+
+    def take_orphans(self) -> list[tuple[str, list[Any]]]:
+        """Return and forget the logs that no started node has taken."""
+        logs, self.logs, self.log_modes = self.logs, {}, {}
+        return list(logs.items())
 
     def all_states(self) -> dict[str, Mapping[str, Any]]:
         """Return the states of all nodes, with the pieces that they hold under `HELD`."""
         found: dict[str, Mapping[str, Any]] = dict(self.states)
-        for id, held in self._held.items():
+        for id, (held, _) in self.holders.items():
             pieces = list(held())
             if pieces:
                 found[id] = {**found.get(id, {}), HELD: pieces}
@@ -167,7 +188,7 @@ class Contexts:
     def suspend(self, ids: Iterable[str]) -> None:
         """Put what nodes hold into their states, where their next start finds it (`hold`)."""
         for id in ids:
-            if id in self._held and (pieces := list(self._held.pop(id)())):
+            if id in self.holders and (pieces := list(self.holders.pop(id)[0]())):
                 self.state(id)[HELD] = pieces
 
     def forget_node(self, id: str, container: str) -> None:
@@ -177,7 +198,9 @@ class Contexts:
         configured stores its context stays, as in Node-RED. So do its `LASTING` values.
         """
         self._keep_lasting(id, self.states.pop(id, {}))
-        self._held.pop(id, None)
+        held, mode = self.holders.pop(id, (None, ""))
+        if held is not None and self.custody is not None and self.custody.is_on:
+            self.logs[id], self.log_modes[id] = list(held()), mode
         if not self._configured:
             scope = self.node_scope(id, container)
             self.stores[self.default].remove(scope)

@@ -157,10 +157,13 @@ async def deploy(world: World, change: Change, starter: Starter, scheduler: Sche
     stopped = change.stopped
     in_order = stopped if len(stopped) < 2 else [id for id in nodes if id in stopped]
     stopping = [nodes[id] for id in in_order]
+    custody = world.custody
     if change.keeps_data:
         world.contexts.suspend(stopped)
     if stopping:
+        custody.begin_restart(stopped, stopped - change.plan.nodes.keys())
         await starter.stop(_as_they_close(world.plan, change.closing, stopping))
+        custody.collect(stopped)
     was_heard, was_free = world.reports.routing.completes.keys(), world.order.free
     rewired = _take(world, change, scheduler)
     starting = [nodes[id] for id in change.touched if id in nodes and nodes[id].target is None]
@@ -171,6 +174,8 @@ async def deploy(world: World, change: Change, starter: Starter, scheduler: Sche
             starter.renew(nodes[id])
     with without_collector():
         starter.start(starting)
+    if stopping:
+        custody.end_restart()
     return Deployed(
         tuple(node.id for node in stopping), tuple(node.id for node in starting), tuple(rewired)
     )

@@ -3,16 +3,22 @@
 Nodes change their state in place, so each look encodes the states and compares digests; of the
 context stores only those keys are looked at that were set, or handed out as containers, since the
 last look (all of them with ``whole``). The hot path pays one dictionary write per set.
+
+In a run with `Custody`, held and pending messages are stored piece by piece (`held_log`).
 """
 
 from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import partial
 from typing import Any, Protocol
 
 from vgd_kernel.engine.contexts import Contexts
+from vgd_kernel.engine.custody import DEAD_LETTERS, PENDING, RECEIPTS
+from vgd_kernel.engine.held_log import HeldLog, pieces_of
 from vgd_kernel.engine.snapshot import HELD
+from vgd_kernel.model.holding import Backlog
 from vgd_kernel.model.message import UNDEFINED
 
 logger = logging.getLogger(__name__)
@@ -25,6 +31,12 @@ STATES = ":state"
 
 ENTRIES = ":entry"
 """Instead of a store: the scope is a node, the value the fingerprint of its entry."""
+
+LOGS = ":log"
+"""Instead of a store: the scope is a node or one of the run's own logs, the value one piece."""
+
+MODES = ":mode"
+"""Instead of a store: the scope is a node, the value the mode that its log was written in."""
 
 MOST_BYTES = 8 * 1024 * 1024
 """A longer value is not kept: it would be written again at every change."""
@@ -88,7 +100,12 @@ class Ledger:
         self._say = tell
         self._contexts = contexts
         self._encode = encode
-        self._digests = {key: hash(data) for key, data in known.items()}
+        self._digests = {key: hash(data) for key, data in known.items() if key[0] != LOGS}
+        stored: dict[str, list[str]] = {}
+        for store, name, key in known:
+            if store == LOGS:
+                stored.setdefault(name, []).append(key)
+        self._logs = {name: HeldLog(keys) for name, keys in stored.items()}
         self._marked: dict[Key, None] = dict.fromkeys(k for k in known if k[0][0] != ":")
         self._told: dict[Key, str] = {}
         self._stores = tuple(
@@ -118,7 +135,11 @@ class Ledger:
             store = self._contexts.stores.get(key[0])
             values: Mapping[Any, Any] = {} if store is None else store.values.get(key[1], {})
             yield from self._changed(key, values.get(key[2], UNDEFINED))
-        states = self._contexts.all_states()
+        custody = self._contexts.custody
+        has_logs = custody is not None and custody.is_on
+        states: Mapping[str, Mapping[str, Any]] = (
+            self._contexts.states if has_logs else self._contexts.all_states()
+        )
         for id in tuple(states):
             state = states.get(id)
             if not state:
@@ -132,6 +153,59 @@ class Ledger:
                 key[0] == ENTRIES and not states.get(key[1])
             ):
                 yield from self._changed(key, UNDEFINED)
+        if custody is not None:
+            yield from self._log(DEAD_LETTERS, Backlog(lambda: custody.dead_letters))
+        if has_logs:
+            yield from self._held_changes()
+
+    def _held_changes(self) -> Iterator[tuple[Key, bytes | None]]:
+        holders = self._contexts.holders
+        for id in dict.fromkeys((*holders, *(name for name in self._logs if name[0] != ":"))):
+            held, mode = holders.get(id, (tuple, ""))
+            yield from self._log(id, held)
+            yield from self._changed((MODES, id, ""), mode if id in self._logs else UNDEFINED)
+
+    @property
+    def has_pending(self) -> bool:
+        """Whether pending messages are stored."""
+        return PENDING in self._logs
+
+    def in_flight(self) -> tuple[dict[Key, bytes | None], bool]:
+        """Return what completes `changes` to a checkpoint, and whether all open work is in it."""
+        custody = self._contexts.custody
+        assert custody is not None, "only a run with custody has checkpoints"
+        pieces, is_complete = custody.pending()
+        encoded = []
+        for piece in pieces:
+            try:
+                encoded.append(self._encode(piece))
+            except ValueError:
+                is_complete = False
+        batch = dict(self._log(PENDING, lambda: encoded, bytes))
+        if is_complete:
+            batch.update(self._log(RECEIPTS, custody.receipts))
+        elif RECEIPTS not in self._logs:  # the next run must know that it has custody
+            batch.update(self._log(RECEIPTS, lambda: [{"positions": {}, "ids": []}]))
+        return batch, is_complete
+
+    def _log(
+        self,
+        name: str,
+        held: Callable[[], Iterable[Any]],
+        encode: Callable[[Any], bytes | None] | None = None,
+    ) -> list[tuple[Key, bytes | None]]:
+        log = self._logs.pop(name, None) or HeldLog()
+        changes = log.changes(held, encode or partial(self._encoded_piece, name))
+        if log:
+            self._logs[name] = log
+        return [((LOGS, name, key), data) for key, data in changes.items()]
+
+    def _encoded_piece(self, node: str, piece: Any) -> bytes | None:
+        try:
+            return self._encode(piece)
+        except ValueError as error:
+            self._tell((STATES, node, HELD), f"for some messages, {error}")
+            return None
 
     def changes_of(self, node: str, names: Iterable[str]) -> Iterator[tuple[Key, bytes | None]]:
         """Yield what changed of some values of one node's state; the others are not looked at."""
@@ -220,10 +294,16 @@ class Ledger:
 
     def undo(self, keys: Iterable[Key]) -> None:
         """Take changes back that could not be kept; the next look finds them again."""
+        failed: dict[str, list[str]] = {}
         for key in keys:
+            if key[0] == LOGS:
+                failed.setdefault(key[1], []).append(key[2])
+                continue
             self._digests[key] = _UNKEPT
             if key[0][0] != ":":
                 self._marked[key] = None
+        for name, names in failed.items():
+            self._logs.setdefault(name, HeldLog()).invalidate(names)
 
     def everything(self) -> dict[Key, bytes]:
         """Return all that is there now, and take it for kept."""
@@ -234,18 +314,26 @@ class Ledger:
 def to_snapshot(values: Mapping[Key, Any]) -> dict[str, Any]:
     """Return kept values (decoded) in the form of `Run.snapshot`."""
     snapshot: dict[str, Any] = {"version": 2, "states": {}, "entries": {}, "contexts": {}}
+    logs: dict[str, dict[str, Any]] = {}
     for (store, scope, key), value in values.items():
-        if store == STATES:
+        if store == LOGS:
+            logs.setdefault(scope, {})[key] = value
+        elif store == MODES:
+            snapshot.setdefault("modes", {})[scope] = value
+        elif store == STATES:
             snapshot["states"].setdefault(scope, {})[key] = value
         elif store == ENTRIES:
             snapshot["entries"][scope] = value
         else:
             snapshot["contexts"].setdefault(store, {}).setdefault(scope, {})[key] = value
+    if logs:
+        snapshot["logs"] = {name: pieces_of(log) for name, log in logs.items()}
     return snapshot
 
 
 __all__ = (
     "ENTRIES",
+    "LOGS",
     "MOST_BYTES",
     "STATES",
     "Keeper",

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import (
     Awaitable,
     Callable,
+    Collection,
     Coroutine,
     Iterable,
     Mapping,
     MutableMapping,
 )
 from functools import partial
+from itertools import count
 from typing import Any, TypeVar, cast
 
 from vgd_kernel.engine import diagnosis
@@ -31,6 +33,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.events import DebugMessage, Displayed, LogLevel, StatusFill, StatusShape
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.guard import Guard
+from vgd_kernel.model.holding import Deliveries, Release
 from vgd_kernel.model.message import READ_FROM, Message, clone, clone_value
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.pieces import Pieces
@@ -61,6 +64,8 @@ class NodeContext(Cooperating):
         self.name, self.run_name = node.name, world.run_name
         self.flow_id = node.plan.container
         self.outputs: tuple[Send, ...] = tuple(port.send for port in node.ports)
+        if node.part_ids is not None and node.part_ids.is_stream:
+            self.outputs = tuple(map(node.part_ids.sending, self.outputs, count()))
         self.send: Send = self.outputs[0] if self.outputs else _drop
         self._emit: Emit | None = None
         self.now, self.time = world.clock.now, world.clock.time
@@ -76,11 +81,15 @@ class NodeContext(Cooperating):
         """What sends Node-RED's return shapes; made when it is first asked for."""
         if self._emit is None:
             self._emit = make_emit(self._node.ports, self._world.new_id, self.error)
+            if (part_ids := self._node.part_ids) is not None:
+                self._emit = part_ids.emitting(self._emit, lambda: [*map(bool, self.wire_counts)])
         return self._emit
 
     def send_all(self, msgs: Iterable[Message]) -> None:
         """Send messages to port 0, in order."""
         if self._node.ports:
+            if self._node.part_ids is not None:
+                msgs = self._node.part_ids.numbering(msgs)
             self._world.send_all(self._node, iter(msgs))
 
     def done(self, msg: Message) -> None:
@@ -161,7 +170,9 @@ class NodeContext(Cooperating):
     @property
     def only_receiver(self) -> Callable[[Message], Any] | None:
         """Return what takes the messages of the only wire of output 0, None when there are more."""
-        ports = self._node.ports
+        ports, part_ids = self._node.ports, self._node.part_ids
+        if part_ids is not None and self._world.custody.has_stable_ids:
+            return None  # what it sends must be numbered
         if not ports or len(ports[0].inboxes) != 1:
             return None
         return ports[0].inboxes[0].target
@@ -222,6 +233,25 @@ class NodeContext(Cooperating):
         task = self._world.activity.spawn(guarded, owner=self._node, source=source)
         if task is not None:  # a task that is cancelled before its first step leaves its work open
             task.add_done_callback(lambda task: work.close())
+            custody = self._world.custody
+            if custody.is_on and not source:
+                _, msg = self._world.queue.current() or (None, None)
+                if isinstance(msg, dict) and not custody.was_held(msg):
+                    task.add_done_callback(partial(custody.drop_after, custody.take(self.id, msg)))
+
+    @property
+    def deliveries(self) -> Deliveries:
+        """What tracks the messages of sources that expect acknowledgements."""
+        return self._world.custody
+
+    def hold(self, msg: Message) -> Release | None:
+        """Keep a message pending until the result is called; None if nothing is tracked."""
+        custody = self._world.custody
+        return custody.hold(self.id, msg) if custody.is_on else None
+
+    def watch_backlog(self, backlog: Callable[[], Collection[Message]]) -> None:
+        """Count the messages in the node's own input queue as pending."""
+        self._world.custody.watch(self.id, backlog)
 
     async def _guard(self, work: Awaitable[None], *, is_background: bool) -> None:
         try:
@@ -278,7 +308,9 @@ class NodeContext(Cooperating):
 
     def keep(self, held: Callable[[], Iterable[Any]]) -> list[Any]:
         """Have what the node holds kept; return what was kept of it."""
-        return self._world.contexts.hold(self.id, held)
+        config = self._node.plan.config
+        mode = f"{self.node_type}/{config.holding_mode() if config is not None else ''}"
+        return self._world.contexts.hold(self.id, held, mode)
 
     def context(self, scope: Scope) -> ContextStore:
         """Return the context store of a scope."""

@@ -22,6 +22,7 @@ from vgd_kernel.engine.commons import Commons
 from vgd_kernel.engine.compile import NodePlan, Plan, compile_flow
 from vgd_kernel.engine.contexts import Contexts
 from vgd_kernel.engine.counters import NodeCounters
+from vgd_kernel.engine.custody import Custody
 from vgd_kernel.engine.debugger import Debugger
 from vgd_kernel.engine.deployer import Deployer, PlannedDeployment
 from vgd_kernel.engine.deployment import Deployed
@@ -120,6 +121,8 @@ class Run:
         )
         activity = Activity(loop, self._scheduler, self._folder)
         self._world = self._make_world(plan, clock, rng, activity)
+        self._world.custody = Custody(self._world, self._starter.owner, self.after_handled)
+        self._world.contexts.custody = self.custody
         self._let_look_in(clock)
         self._starter.attach(self._world, self._scheduler, self._interception)
         inner = self._world, self._starter, self._scheduler
@@ -222,6 +225,7 @@ class Run:
         self.tracer.configure()
         self._folder.take(self._world.plan)
         self._folder.around(self._starter.start)(nodes=self._nodes.values())
+        self.custody.resume()
 
     def plan(
         self, document: FlowDocument, kind: DeployKind = "full", *, strict: bool | None = None
@@ -439,7 +443,7 @@ class Run:
 
     def faults(self) -> tuple[Fault, ...]:
         """Return the nodes that do not work now: left out, failed, or still starting."""
-        return (*self._folder.faults(), *diagnosis.faults(self._world))
+        return (*self._folder.faults(), *diagnosis.faults(self._world), *self.custody.faults())
 
     def start_failures(self) -> list[Fault]:
         """Return the nodes that were left out or could not start; ask before the run stops.
@@ -478,6 +482,11 @@ class Run:
     def after_handled(self) -> AfterHandled:
         """Call when messages, and all that came of them, are handled; see `Barriers.after`."""
         return self._barriers.after
+
+    @property
+    def custody(self) -> Custody:
+        """Takes messages from sources that expect an acknowledgement."""
+        return self._world.custody
 
     @property
     def handled(self) -> int:
@@ -582,6 +591,7 @@ class Run:
 
     def halt(self) -> None:
         """Deliver no more messages; `stop` must follow."""
+        self.custody.stop()
         self._scheduler.close()
 
     async def cancel_tasks(self, timeout_s: float) -> None:
@@ -602,7 +612,7 @@ class Run:
             await self._stop()
 
     async def _stop(self) -> None:
-        self._scheduler.close()
+        self.halt()
         self.tracer.close()
         self._world.timers.cancel()
         await self._folder.stepping(close_nodes(self._world))

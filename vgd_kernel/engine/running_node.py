@@ -8,6 +8,7 @@ from types import CellType
 from typing import Any
 
 from vgd_kernel.engine.compile import NodePlan
+from vgd_kernel.engine.part_ids import PartIds
 from vgd_kernel.engine.ports import Inbox, Port, Target
 from vgd_kernel.engine.sampling import Samples
 from vgd_kernel.engine.scheduler import Scheduler
@@ -31,8 +32,8 @@ class RunningNode:
     """A node of a run; it stays the same object, with the same input, when it is restarted."""
 
     __slots__ = (
-        "errors", "extra", "fire", "handler", "id", "inbox", "plan", "ports", "samples",
-        "sent_before", "taps", "target",
+        "errors", "extra", "fire", "handler", "id", "inbox", "part_ids", "plan", "ports",
+        "samples", "sent_before", "taps", "target",
     )  # fmt: skip
 
     def __init__(self, plan: NodePlan, inbox: Inbox) -> None:
@@ -56,6 +57,7 @@ class RunningNode:
         self.fire: Inbox | None = None
         self.taps: tuple[Tap, ...] = ()
         self.samples: Samples | None = None
+        self.part_ids: PartIds | None = None
 
     @property
     def type(self) -> str:

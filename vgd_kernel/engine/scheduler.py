@@ -97,6 +97,7 @@ class Scheduler:
         paused: The queue stands still; `step` handles one item, `resume` ends it.
         careful: Look after each item whether it is paused, not after each chunk.
         one_by_one: Nobody takes several items at once, or finds nothing behind them.
+        on_closed: Gets the targets and items that are sent after `close`.
     """
 
     def __init__(
@@ -137,6 +138,7 @@ class Scheduler:
         self._chunk = 1
         self._awake = False
         self._closed = False
+        self.on_closed: Callable[[Sequence[Any]], None] = lambda pairs: None
         self._listeners: tuple[Listener, ...] = ()
         self._waking: Callable[[Sequence[Any]], None] = self._extend_and_wake
         self._extend = CellType(self._waking)
@@ -192,6 +194,18 @@ class Scheduler:
         if not position:
             self.queue(())  # wakes
         self._queue[position:position] = target, item
+
+    def queue_all_first(self, pairs: Sequence[Any]) -> None:
+        """Queue targets and items in turn, in front of all that waits; between slices."""
+        if pairs:
+            self.queue(())  # wakes
+            self._queue[:0] = pairs
+
+    def extract(self, kind: type) -> list[tuple[Target, Any]]:
+        """Remove and return the entries whose targets are of a class; between slices."""
+        found = [pair for pair in self.waiting() if isinstance(pair[0], kind)]
+        self.discard([target for target, _ in found])
+        return found
 
     def current(self) -> tuple[Target, Any] | None:
         """Return what is being handled: a target and its item; None between slices."""
@@ -321,6 +335,7 @@ class Scheduler:
 
     def _extend_and_wake(self, pairs: Sequence[Any]) -> None:
         if self._closed:
+            self.on_closed(pairs)
             return
         self._queue.extend(pairs)
         if not self._awake:

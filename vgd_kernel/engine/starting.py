@@ -13,6 +13,7 @@ from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.hosts import Hosts
 from vgd_kernel.engine.interception import Interception
 from vgd_kernel.engine.node_context import NodeContext
+from vgd_kernel.engine.part_ids import PartIds
 from vgd_kernel.engine.ports import Inbox, Target
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.sampling import Samples
@@ -62,6 +63,8 @@ class _Late:
 
     def __call__(self, item: Any) -> None:
         self._starter.start_late(self.node)
+        if self.node.part_ids is not None:
+            self.node.part_ids.begin(item)
         (self.node.target or ignore)(item)  # what is around it has seen the message
 
 
@@ -89,12 +92,14 @@ class Starter:
         """Take what the nodes share, the run's queue, and what shows messages to hooks."""
         world.commons.left_out = self.left_out
         world.commons.readiness = world.reports.readiness
+        world.custody.on_stable_ids = self._bind_part_makers
         self._interception = interception
         self._world = world
         self._scheduler = scheduler
         self.hosts = Hosts(world)
         self._services: Any = world.services
         self._judged: object = None
+        self._matching: tuple[object, bool] = None, False
         self._policy = TRUSTED
 
     def _take_policy(self) -> None:
@@ -209,8 +214,12 @@ class Starter:
 
     def _handler(self, node: RunningNode) -> Target:
         """Start a node; return what handles its messages."""
-        ctx = NodeContext(self._world, node)
         config = node.plan.config
+        parts = config.makes_parts() if config is not None else ""
+        if parts:
+            custody, is_stream = self._world.custody, parts == "stream"
+            node.part_ids = PartIds(node.id, custody, self._matches_ids, is_stream=is_stream)
+        ctx = NodeContext(self._world, node)
         if node.type == STATUS_TYPE:
             instance = self._world.nodes[node.plan.container]
             return subflow_status(NodeContext(self._world, instance))
@@ -266,8 +275,25 @@ class Starter:
             self._owners[id(bound)] = node
         node.inbox.bind(bound)
 
+    def _matches_ids(self) -> bool:
+        """Tell whether a node of the run recognizes the branches of a message by its id."""
+        plan = self._world.plan
+        if self._matching[0] is not plan:
+            configs = (node.config for node in plan.nodes.values())
+            self._matching = plan, any(getattr(each, "matches_ids", False) for each in configs)
+        return self._matching[1]
+
+    def _bind_part_makers(self) -> None:
+        for node in self._world.nodes.values():
+            if node.part_ids is not None and node.target is not None:
+                self.bind(node)
+
     def _bound(self, node: RunningNode) -> Target:
         target = node.target or ignore
+        if node.id in self.left_out:
+            target = partial(self._world.custody.refuse, node.id)
+        elif node.part_ids and node.part_ids.is_stream and self._world.custody.has_stable_ids:
+            target = node.part_ids.receiving(target)
         bound = tapped(node.taps, target) if node.taps else target
         if self.hooked:
             bound = self._interception.receiving(node, bound)
@@ -297,6 +323,8 @@ class Starter:
     async def stop(self, nodes: Collection[RunningNode]) -> None:
         """Stop nodes while the others go on; what is queued for them is dropped.
 
+        With `Custody` it is kept for their successors instead.
+
         Status nodes hear of those that close before them, as in Node-RED.
         """
         for node in nodes:
@@ -311,7 +339,7 @@ class Starter:
             self._world.reports.readiness.forget(node)
             node.disconnect(running)
             self._fanning.discard(node)
-            node.handler = node.target = node.fire = None
+            node.handler = node.target = node.fire = node.part_ids = None
             self.left_out.pop(node.id, None)
 
     def _drain(self, node: RunningNode) -> None:
@@ -319,15 +347,23 @@ class Starter:
         for target, item in self._scheduler.waiting():
             if target is node.inbox.target and node.handler is not None:
                 node.handler(item)
+        self._scheduler.discard((node.inbox.target,))
 
     def _silence(self, nodes: Collection[RunningNode]) -> None:
         """Drop what is queued for nodes, and what comes for them."""
+        custody = self._world.custody
+        if custody.is_on:
+            ids = {node.id for node in nodes}
+            queued = self._scheduler.waiting()
+            custody.park_queued(p for p in queued if (node := self.owner(p[0])) and node.id in ids)
         inboxes = [inbox for node in nodes for inbox in (node.inbox, node.fire) if inbox]
         targets = [inbox.release() for inbox in inboxes]
         targets += [self._former.pop(node) for node in nodes if node in self._former]
         for target in targets:
             self._owners.pop(id(target), None)
         self._scheduler.discard(targets)
+        for node in nodes if custody.is_on else ():
+            node.inbox.bind(custody.parking(node.id))
         self._world.timers.cancel_of({node.fire for node in nodes if node.fire})
 
     def fail(self, target: Target, item: Any, error: BaseException) -> None:

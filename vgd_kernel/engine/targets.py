@@ -8,6 +8,7 @@ import logging
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextvars import copy_context
+from functools import partial
 from time import perf_counter
 from types import FunctionType
 from typing import Any
@@ -86,12 +87,12 @@ def asynchronous(
     done: Callable[[Message], None] | None,
 ) -> Target:
     """Return a target that handles each message in a task of its own."""
-    spawn, reports = world.activity.spawn, world.reports
+    spawn, reports, custody = world.activity.spawn, world.reports, world.custody
     samples, load = node.measured(), world.limits.of(node.plan.container)
     samples.waits = True
     defers_done = getattr(node.plan.config, "defers_done", False)
 
-    async def handle(msg: Message) -> None:
+    async def handle(msg: Message, key: int | None) -> None:
         began_s = perf_counter()
         handling.set((node, msg))
         try:
@@ -107,15 +108,20 @@ def asynchronous(
             samples.times.add(perf_counter() - began_s)
             if reports.tracer is not None:
                 reports.tracer.finish(node, msg)
+        if key is not None:
+            custody.drop(key)  # in the same step as its results are sent
 
     def ended(task: object) -> None:
         load.end()
 
     def begin(msg: Message) -> None:
         if load.begin():
-            task = spawn(handle(msg), owner=node)
+            key = custody.take(node.id, msg) if custody.is_on else None
+            task = spawn(handle(msg, key), owner=node)
             if task is not None:
                 task.add_done_callback(ended)
+                if key is not None:
+                    task.add_done_callback(partial(custody.drop_after, key))
             else:
                 load.end()
 
@@ -126,7 +132,8 @@ def pipelined(
     node: RunningNode, pipeline: Pipeline, world: World, done: Callable[[Message], None] | None
 ) -> Target:
     """Return a target that does for each message what `targets.asynchronous` does."""
-    activity, reports = world.activity, world.reports
+    activity, reports, custody = world.activity, world.reports, world.custody
+    keys: dict[int, int] = {}  # of the messages in custody, by their identity
     samples, load = node.measured(), world.limits.of(node.plan.container)
     samples.waits = True
     filling: Batch | None = None
@@ -167,6 +174,8 @@ def pipelined(
         def finish(self, msg: Message, outcome: Any) -> None:
             if not self.open:
                 return
+            if keys and (key := keys.pop(id(msg), None)) is not None:
+                custody.drop(key)
             if isinstance(outcome, Exception):
                 reports.error(node, outcome, msg)
             elif done is not None:
@@ -185,6 +194,8 @@ def pipelined(
         nonlocal filling
         if activity.closed or not load.begin():
             return
+        if custody.is_on and id(msg) not in keys:
+            keys[id(msg)] = custody.take(node.id, msg)
         if (batch := filling) is None:
             batch = Batch()
             batch.open = 1
@@ -228,6 +239,7 @@ def in_turns(node: RunningNode, receive: Target, world: World, most: int) -> Tar
     """
     begin: Callable[[Message], Steps | None] = getattr(receive, "steps", receive)
     waiting: deque[Message] = deque()
+    world.custody.watch(node.id, lambda: waiting)
     load = world.limits.of(node.plan.container)
     steps: Steps | None = None
     busy = False

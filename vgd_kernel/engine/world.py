@@ -18,6 +18,7 @@ from vgd_kernel.engine.clock import Clock
 from vgd_kernel.engine.commons import Commons
 from vgd_kernel.engine.compile import Plan
 from vgd_kernel.engine.contexts import Contexts
+from vgd_kernel.engine.custody import Custody
 from vgd_kernel.engine.limits import Limits
 from vgd_kernel.engine.lineage import Ancestor
 from vgd_kernel.engine.links import Links
@@ -63,6 +64,7 @@ class World:
         run_name: Name of the run.
         closers: What nodes want called at stop, in order of registration.
         commons: What nodes share and offer.
+        custody: Of the messages that sources expect an acknowledgement for.
         witnesses: Id of a message to who waits for what becomes of it.
     """
 
@@ -89,6 +91,7 @@ class World:
     lineage: Callable[[str], Sequence[Ancestor]]
     run_name: str = ""
     closers: list[tuple[RunningNode, Closer]] = field(default_factory=list)
+    custody: Custody = field(init=False)
     commons: Commons = field(default_factory=Commons)
     witnesses: dict[str, Witness] = field(default_factory=dict)
 

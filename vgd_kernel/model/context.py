@@ -236,6 +236,7 @@ class Context(Cooperation, Protocol):
         Args:
             held: Gives what is held now, in pieces of plain data (a message, a group); called now
                 and then. A piece that cannot be kept is left out. Times are epoch seconds.
+                For long queues, `vgd_kernel.model.holding.Backlog` makes checkpoints cheaper.
 
         Returns:
             The pieces that were kept of this node; empty when there are none.

@@ -118,7 +118,13 @@ class MqttListener(Protocol):
 
 
 class MqttClient(Protocol):
-    """A connection that is made again whenever it is lost."""
+    """A connection that is made again whenever it is lost.
+
+    Attributes:
+        is_resumed: The broker knew the session when it accepted the latest connection.
+    """
+
+    is_resumed: bool
 
     def publish(self, message: MqttMessage, done: Done) -> None:
         """Send a message; QoS 1 and 2 wait for a broker that is away, QoS 0 is dropped then."""
@@ -143,6 +149,9 @@ class MqttClient(Protocol):
     def read(self, *, on: bool) -> None:
         """Read on, or leave what comes to the system, so that the broker feels it."""
 
+    def read_answers(self) -> None:
+        """Read the broker's acknowledgements on this connection even while messages wait."""
+
     async def close(self) -> None:
         """Disconnect for good."""
 
@@ -154,8 +163,8 @@ class MqttConnector(Protocol):
     def acknowledging(self, handle: Handle) -> MqttConnector:
         """Return one whose clients acknowledge what is handled, not what has come.
 
-        That counts for messages of QoS 1 and 2 in sessions that the broker keeps: it sends again
-        what a process had in its hands that ended.
+        That applies to messages of QoS 1 and 2. In a persistent session, the broker redelivers
+        what a process had not acknowledged when it ended.
         """
 
     def connect(self, options: MqttOptions, listener: MqttListener) -> MqttClient:

@@ -214,6 +214,7 @@ class Node(BaseModel):
     """What Node-RED takes for a field that an entry does not have, where a new node differs."""
 
     merges_sent_properties: ClassVar[bool] = False
+    matches_ids: ClassVar[bool] = False  # it recognizes the branches of a message by `_msgid`
     """The node builds its own message, and finds properties sent from outside under `GIVEN_KEY`."""
 
     name: str = Field(default="", title="Name")
@@ -329,6 +330,18 @@ class Node(BaseModel):
         for one for long. Asked only of a config without findings; no at first.
         """
         return False
+
+    def makes_parts(self) -> Literal["", "result", "stream"]:
+        """Tell how the node sends several messages with the id of one input, if it does.
+
+        ``result``: in one call of ``ctx.emit``. ``stream``: in several calls. Where sinks rely on
+        message ids, the engine gives each of them its own.
+        """
+        return ""
+
+    def holding_mode(self) -> str:
+        """Return what must stay the same for a changed node to take over what this one holds."""
+        return ""
 
     @property
     def only_reads(self) -> bool:

@@ -6,10 +6,11 @@ change with any release. Every context has them at run time.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any, Protocol, cast
 
 from vgd_kernel.model.context import Context, Send
+from vgd_kernel.model.holding import Deliveries, Release
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Node
 
@@ -82,6 +83,20 @@ class PlatformContext(Context, Protocol):
         For nodes that hand messages to something slower than the flow. Returns what ends that; to
         be called once.
         """
+
+    @property
+    def deliveries(self) -> Deliveries | None:
+        """What tracks the messages of sources that expect acknowledgements; None in tests."""
+
+    def hold(self, msg: Message) -> Release | None:
+        """Report that the node still works on a message after its handler has returned.
+
+        Until the result is called, a restart delivers the message again. The result is None in a
+        run whose sources expect no acknowledgements.
+        """
+
+    def watch_backlog(self, backlog: Callable[[], Collection[Message]]) -> None:
+        """Name the node's own queue of unhandled input, which a restart delivers again."""
 
     def source_id(self) -> str:
         """Return a fresh id for a message that no other one led to, for less than `new_id`."""

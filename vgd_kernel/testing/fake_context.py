@@ -260,6 +260,16 @@ class FakeContext(Cooperating):
         for call in self._room_listeners:
             call(room)
 
+    @property
+    def deliveries(self) -> None:
+        """None: there is no engine."""
+
+    def hold(self, msg: Message) -> None:
+        """Return None: no source expects an acknowledgement."""
+
+    def watch_backlog(self, backlog: Callable[[], Iterable[Message]]) -> None:
+        """Do nothing: the node is never restarted."""
+
     def press(self) -> Callable[[], None]:
         """Make the flow full until what this returns is called."""
         self.set_room(False)

@@ -1,9 +1,10 @@
 """Which failed messages a worker holds for setting aside, and in what form."""
 
 import datetime
+from collections import deque
 
 from vgd_kernel.engine.counters import NodeCounters
-from vgd_kernel.features.healing.failures import Failures
+from vgd_kernel.features.healing.failures import MOST_HELD, Failures
 from vgd_kernel.model.wires import PoisonError
 from vgd_kernel.services import exact
 from vgd_kernel.services.dead_letters import MOST_BYTES
@@ -14,22 +15,24 @@ def held(failures, received):
     return [message for batch in iter(failures.take, []) for message in batch]
 
 
-def test_failures_that_are_no_exception_are_counted_and_not_held():
+def test_every_uncaught_failure_is_held_until_the_server_has_stored_it():
     failures = Failures()
-    for _ in range(50):
-        failures.hear("n", "n", "no", {"payload": 1}, False)
-    assert held(failures, received=100) == []
-    errors = failures.report({})["errors"]["n"]
-    assert (errors["all"], errors["uncaught"], errors["text"]) == (50, 50, "no")
+    for number in range(50):
+        failures.hear("n", "n", "no", {"payload": number}, False)
+    report = failures.report({"n": NodeCounters(100, (), 0)})
+    assert (report["errors"]["n"]["uncaught"], report["poison"]) == (50, None), "they are not rare"
+    first = failures.letters(most=30)
+    assert failures.letters(most=30) == first
+    rest = failures.letters([letter["key"] for letter in first])
+    assert [letter["msg"]["payload"] for letter in first + rest] == list(range(50))
 
 
-def test_a_node_that_has_recovered_has_its_rare_failures_held_again():
-    failures = Failures()
-    for _ in range(50):
+def test_a_failure_beyond_the_limit_is_reported_as_lost():
+    lost = []
+    failures = Failures(deque([{"bytes": 1}] * (MOST_HELD - 1)), lambda: lost.append(1))
+    for _ in range(3):
         failures.hear("n", "n", "no", {}, False)
-    assert held(failures, received=50) == held(failures, received=60) == []
-    failures.hear("n", "n", "no", {}, False)
-    assert len(held(failures, received=80)) == 1
+    assert len(lost) == 2
 
 
 def test_a_message_that_ended_workers_is_held_for_its_wire_also_when_it_was_caught():

@@ -241,7 +241,8 @@ class Deployments:
                 origin says when absent.
 
         Returns:
-            The deployment as JSON, with ``folder_note`` if this revision changes its folder.
+            The deployment as JSON, with ``folder_note`` if this revision changes its folder, and
+            ``warnings`` if it shares an MQTT client id.
 
         Raises:
             DeploymentStateError: A rollout is in progress.
@@ -286,6 +287,7 @@ class Deployments:
             changed = await self._changed(name, "nodes" if name in self._catalogue.splits else kind)
             if is_changed and name in self._catalogue.splits:
                 await self._restart(name)
+            changed = self._with_warnings(name, changed)
             if note:
                 self.journal(name).note(note, level="warn")
                 return {**changed, "folder_note": note}
@@ -327,6 +329,12 @@ class Deployments:
             self.journal(name).note("Restarting because its sandbox has changed.")
             for copy in list(item.wanted()):
                 await self.controller.post(Restart(copy.id)).wait()
+
+    def _with_warnings(self, name: str, deployment: dict[str, Any]) -> dict[str, Any]:
+        warnings = self._catalogue.warnings(name) if name in self._catalogue else []
+        for text in warnings:
+            self.journal(name).note(text, level="warn")
+        return {**deployment, "warnings": warnings} if warnings else deployment
 
     async def origin_of(self, source: str | None, folder: str | None) -> Origin | None:
         """Return the origin for `put` of the paths in a request; None when it has neither.
@@ -411,7 +419,8 @@ class Deployments:
                 "running" if running else "stopped",
                 now=self._clock(),
             )
-            return await self._changed(name)
+            changed = await self._changed(name)
+            return self._with_warnings(name, changed) if running else changed
 
     async def stop_for(self, name: str, reason: str) -> None:
         """Stop a deployment that nobody has asked to stop; its log and its ``reason`` say why."""
@@ -445,7 +454,7 @@ class Deployments:
             await asyncio.to_thread(
                 self._store[DeploymentTable].set_replicas, name, wanted, now=self._clock()
             )
-            return await self._changed(name)
+            return self._with_warnings(name, await self._changed(name))
 
     async def drain(self, worker: str, *, on: bool) -> dict[str, Any]:
         """Empty a worker, say before it is taken away, or use it again; return it as JSON.

@@ -5,18 +5,24 @@ tells the version that it has kept, and gets everything when that is not the las
 
 For a flow with the store ``replicated`` the server confirms each version that it has committed. It
 commits none behind one that it has missed, so a confirmation holds for all before it, too.
+
+It also confirms the checkpoints of a flow whose sources wait for them. A replica that is saved on
+its worker's disk needs no confirmation, and waits for one only while the server answers promptly.
 """
 
 from __future__ import annotations
 
 import asyncio
 import base64
+import contextlib
 import logging
 import sqlite3
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
+from vgd_kernel.engine.custody import RECEIPTS
+from vgd_kernel.engine.ledger import LOGS
 from vgd_kernel.features.deployments.store.state import StateChanges, StateKey, StateTable
 from vgd_kernel.services.contexts.keeping import StateKeeper
 
@@ -24,6 +30,9 @@ logger = logging.getLogger(__name__)
 
 FRAME_BYTES = 1024 * 1024
 """Values that go into one frame: writing it takes milliseconds, and flows have a turn then."""
+
+CONFIRM_LIMIT_S = 1.0
+"""Longest wait for a server to confirm a checkpoint."""
 
 Push = Callable[[dict[str, Any]], Awaitable[None]]
 """Hands a frame to a server, and returns when that has taken most of what was sent."""
@@ -62,6 +71,7 @@ class HostedState:
         snapshot: Mapping[str, Any] | None = None,
         first_version: int = 0,
         mirror: Callable[..., Awaitable[None]] | None = None,
+        is_on_disk: Callable[[], bool] = lambda: False,
     ) -> None:
         """Begin with what the server has kept.
 
@@ -73,17 +83,21 @@ class HostedState:
             snapshot: See `StateKeeper`.
             first_version: Above 0 when the values are not the server's: it gets all of them then.
             mirror: Gets each batch, ``whole`` and ``is_sent``, before the servers do.
+            is_on_disk: Tells whether the worker's disk has all that ``mirror`` got.
         """
         self.keeper = StateKeeper(
             kept,
             self._write,
             committed=self._committed,
+            stored=self._stored,
+            can_store=lambda: is_on_disk() or bool(self._followers),
             interval_s=interval_s,
             volatile=volatile,
             tell=tell,
             snapshot=snapshot,
         )
-        self._mirror = mirror
+        self._mirror, self._is_on_disk = mirror, is_on_disk
+        self._checkpoint = self._given_up = -1  # versions: the last one, and one that timed out
         self._version = first_version
         self._is_whole = False  # what is written next is all that there is
         self._followers: dict[object, Push | None] = {}  # None: between two writes, soon
@@ -113,14 +127,35 @@ class HostedState:
         confirmation.set()
 
     async def _committed(self) -> None:
-        version = self._awaited = self._version
+        self._awaited = self._version
+        await self._wait_for(self._version)
+
+    async def _wait_for(self, version: int) -> None:
         while self._confirmed < version:
             await self._confirmation.wait()
+
+    async def _stored(self) -> bool:
+        """Tell whether the last checkpoint is where the replica would restart from."""
+        version = self._checkpoint
+        if self._confirmed < version and self._mirror is not None and not self._is_on_disk():
+            await self._mirror({}, whole=False, is_sent=False)  # it writes what it had refused
+        is_prompt = bool(self._followers) and self._confirmed >= self._given_up
+        if self._confirmed < version and (is_prompt or not self._is_on_disk()):
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(self._wait_for(version), CONFIRM_LIMIT_S)
+            if self._confirmed < version:
+                self._given_up = version
+        return self._confirmed >= version or self._is_on_disk()
 
     async def _write(self, batch: Mapping[StateKey, bytes | None]) -> None:
         if self._mirror is not None:
             await self._mirror(batch, whole=self._is_whole, is_sent=bool(self._followers))
         pieces = list(parts(batch))
+        has_checkpoints = self.keeper.has_checkpoints
+        if has_checkpoints and batch:
+            if len(pieces) > 1:  # a server that gets only the first frames must lose nothing
+                pieces = list(parts(dict(sorted(batch.items(), key=_is_final))))
+            self._checkpoint = self._awaited = self._version + len(pieces)
         for part in pieces:
             self._version += 1
             whole, self._is_whole = self._is_whole, False
@@ -128,12 +163,16 @@ class HostedState:
                 "version": self._version,
                 "whole": whole,
                 "last": part is pieces[-1],
-                "confirm": self.keeper.commits,
+                "confirm": self.keeper.commits or has_checkpoints,
                 "values": to_rows(part),
             }
             for push in tuple(filter(None, self._followers.values())):
                 await push(frame)
             await asyncio.sleep(0)
+
+
+def _is_final(item: tuple[StateKey, bytes | None]) -> bool:
+    return item[1] is None or item[0][:2] == (LOGS, RECEIPTS)
 
 
 def parts(

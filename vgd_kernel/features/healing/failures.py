@@ -1,11 +1,14 @@
-"""Counts the errors of a run that nobody catches, and holds their messages for setting aside."""
+"""Counts the errors of a run that nobody catches, and holds their messages as dead letters."""
 
 from __future__ import annotations
 
+import json
+import secrets
 import textwrap
 import time
-from collections import Counter
-from collections.abc import Mapping
+from collections import Counter, deque
+from collections.abc import Callable, Collection, Mapping
+from itertools import accumulate, islice
 from typing import Any
 
 from vgd_kernel.engine.counters import NodeCounters
@@ -18,10 +21,10 @@ from vgd_kernel.services.dead_letters import dead_letter
 
 Json = dict[str, Any]
 
-MOST_HELD, MOST_PER_NODE = 100, 20
-"""Messages that wait for the server, which comes every 5 s; those that ended workers always fit."""
+MOST_HELD, MOST_HELD_BYTES = 10_000, 64_000_000
+"""Limits of the dead letters that wait on a worker; the server fetches them every 5 s."""
 
-TAKEN_AT_ONCE = 8
+TAKEN_AT_ONCE, TAKEN_BYTES = 500, 4_000_000
 
 RARE = 0.1
 """A node that fails on a larger share of its messages is at fault itself, or does so on purpose."""
@@ -33,18 +36,21 @@ FIRST_FAILURES = 20
 class Failures:
     """Those of one run."""
 
-    def __init__(self) -> None:
-        """Begin with none."""
+    def __init__(
+        self, letters: deque[Json] | None = None, on_lost: Callable[[], None] = lambda: None
+    ) -> None:
+        """Add dead letters to a list; ``on_lost`` hears of each one that does not fit."""
+        self._letters: deque[Json] = deque() if letters is None else letters
+        self._bytes = sum(letter["bytes"] for letter in self._letters)
+        self._on_lost = on_lost
         self._all: Counter[str] = Counter()
         self._uncaught: Counter[str] = Counter()
         self._reported: dict[str, tuple[int, int]] = {}
         self._last: dict[str, str] = {}
         self._causes: dict[str, Cause] = {}
         self._last_s: dict[str, float] = {}
-        self._poison: list[Json] = []
-        self._failed: dict[str, list[Json]] = {}
-        self._often: set[str] = set()  # their messages are not worth the time to write down
-        self._room = MOST_HELD
+        self._poison: list[str] | None = None  # node and error of a failure that is rare
+        self._failed: set[str] = set()  # since the last report
 
     def hear(
         self, node: str, author: str, error: str | BaseException, msg: Message, is_caught: bool
@@ -52,8 +58,8 @@ class Failures:
         """Take an error; see `vgd_kernel.engine.reports.OnError`."""
         self._all[author] += 1
         if isinstance(error, PoisonError):
-            if len(self._poison) < MOST_HELD:
-                self._poison.append(dead_letter(node, author, error, msg) | {"ends_workers": True})
+            self._poison = [author, _line(redact(error_text(error)))]
+            self._hold(node, author, error, msg, ends_workers=True)
             return
         if is_caught:
             return
@@ -62,36 +68,53 @@ class Failures:
         if author not in self._failed:
             self._causes[author] = cause_of(error)
             self._last[author] = _line(redact(error_text(error)))
-        failed = self._failed.setdefault(author, [])
-        if len(failed) < MOST_PER_NODE and self._room > 0 and author not in self._often:
-            self._room -= 1
-            failed.append(dead_letter(node, author, error, msg))
+        self._failed.add(author)
+        self._hold(node, author, error, msg)
+
+    def _hold(
+        self, node: str, author: str, error: str | BaseException, msg: Message, **more: bool
+    ) -> None:
+        if len(self._letters) >= MOST_HELD or self._bytes >= MOST_HELD_BYTES:
+            self._on_lost()
+            return
+        letter = dead_letter(node, author, error, msg) | more
+        letter |= {"key": secrets.token_hex(8), "bytes": len(json.dumps(letter))}
+        self._letters.append(letter)
+        self._bytes += letter["bytes"]
 
     def report(self, counters: Mapping[str, NodeCounters]) -> Json:
         """Return the counts since the start, and node and error of a message to set aside."""
-        failed, self._failed, self._room = self._failed, {}, MOST_HELD
+        failed, self._failed = self._failed, set()
         for node, uncaught in self._uncaught.items():
             received = counters[node].received if node in counters else 0
             uncaught_before, received_before = self._reported.get(node, (0, 0))
             self._reported[node] = uncaught, received
             was_rare = uncaught <= max(FIRST_FAILURES, RARE * received)
-            if was_rare or uncaught - uncaught_before <= RARE * (received - received_before):
-                self._often.discard(node)
-                self._poison += failed.get(node, [])[: max(0, MOST_HELD // 2 - len(self._poison))]
-            else:
-                self._often.add(node)
+            is_rare = uncaught - uncaught_before <= RARE * (received - received_before)
+            if node in failed and (was_rare or is_rare):
+                self._poison = self._poison or [node, self._last[node]]
         errors: dict[str, Json] = {
             node: {"all": count, "uncaught": self._uncaught[node], "text": self._last.get(node, "")}
             for node, count in self._all.items()
         }
         for node, last_s in self._last_s.items():
             errors[node] |= {"cause": self._causes[node], "age_s": time.monotonic() - last_s}
-        poison = [[held["author"], _line(held["reason"])] for held in self._poison[:1]]
-        return {"errors": errors, "poison": next(iter(poison), None)}
+        poison, self._poison = self._poison, None
+        return {"errors": errors, "poison": poison}
+
+    def letters(self, stored: Collection[str] = (), most: int = TAKEN_AT_ONCE) -> list[Json]:
+        """Forget the dead letters with the keys ``stored``, and return the next ones."""
+        keys = set(stored)
+        while self._letters and self._letters[0]["key"] in keys:
+            self._bytes -= self._letters.popleft()["bytes"]
+        oldest = list(islice(self._letters, min(most, TAKEN_AT_ONCE)))
+        sizes = accumulate(letter["bytes"] for letter in oldest)
+        return oldest[: max(1, sum(size <= TAKEN_BYTES for size in sizes))]
 
     def take(self) -> list[Json]:
-        """Return some of the messages that are worth setting aside, and forget them."""
-        taken, self._poison = self._poison[:TAKEN_AT_ONCE], self._poison[TAKEN_AT_ONCE:]
+        """Return some dead letters and forget them, for a server that confirms none."""
+        taken = self.letters()
+        self.letters([letter["key"] for letter in taken])
         return taken
 
 

@@ -1,22 +1,24 @@
-"""The messages that were set aside: fetched from the workers, stored, mended and sent again."""
+"""The dead-letter queues: failed messages are fetched from the workers, stored, and sent again."""
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from collections import defaultdict
+from functools import partial
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
 from vgd_kernel.features.healing.incidents import Json
-from vgd_kernel.features.healing.monitor import ask_copy
+from vgd_kernel.features.healing.monitor import ANSWER_LIMIT_S, ask_copy
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, VgdError
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.service import Deployments
     from vgd_kernel.features.healing.store import HealingTables
 
-MOST_MESSAGES = 100
-"""Of one deployment; as many again may follow that have ended workers."""
+MOST_MESSAGES = 10_000
+"""In the dead-letter queue of one deployment."""
 
 
 MOST_UNDELIVERED = 10_000
@@ -36,7 +38,6 @@ class Quarantine:
         self._tables = tables
         self.counts: dict[str, int] = {}
         self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
-        self._unwritten: defaultdict[str, list[Json]] = defaultdict(list)
         self._full: set[str] = set()
         deployments.controller.backlogs.dead_letters = self.add
 
@@ -45,39 +46,40 @@ class Quarantine:
         self.counts = await asyncio.to_thread(self._tables.counts)
 
     async def collect(self, flow: str) -> None:
-        """Fetch what the running copies of a deployment hold, and store it.
+        """Store the dead letters of a deployment's running replicas, which then forget them.
 
         Raises:
             sqlite3.Error: The store cannot be written; the messages wait for the next call.
         """
         async with self._locks[flow]:
             for copy in self._copies(flow):
-                while messages := await self._take(copy):
-                    self._unwritten[flow] += [m | {"copy": copy} for m in messages]
-                    await self._write(flow)
-            await self._write(flow)
+                stored: list[str] = []
+                while letters := await self._fetch(flow, copy, stored):
+                    stored = [letter.pop("key", "") for letter in letters]
+                    rows = [letter | {"copy": copy} for letter in letters]
+                    await asyncio.to_thread(self._tables.add_messages, flow, rows)
+                    await self.count()
+            self._warn_if_full(flow)
 
-    async def _take(self, copy: str) -> list[Json]:
-        try:
-            return list(await ask_copy(self._deployments, copy, "heal.take"))
-        except VgdError:
-            return []  # it has ended meanwhile
+    async def _fetch(self, flow: str, copy: str, stored: list[str]) -> list[Json]:
+        ask = partial(ask_copy, self._deployments, copy)
+        room = max(0, MOST_MESSAGES - self.counts.get(flow, 0))
+        with contextlib.suppress(VgdError, TimeoutError):  # it has ended, or is busy
+            async with asyncio.timeout(ANSWER_LIMIT_S):
+                try:
+                    return list(await ask("heal.letters", stored=stored, most=room))
+                except FlowError:  # a worker of the previous release
+                    return list(await ask("heal.take")) if room else []
+        return []
 
-    async def _write(self, flow: str) -> None:
-        fitting: list[Json] = []
-        for message in self._unwritten[flow]:
-            most = MOST_MESSAGES * (2 if message.get("ends_workers") else 1)
-            if self.counts.get(flow, 0) + len(fitting) < most:
-                fitting.append(message)
-        if fitting:
-            await asyncio.to_thread(self._tables.add_messages, flow, fitting)
-            await self.count()
+    def _warn_if_full(self, flow: str) -> None:
+        if self.counts.get(flow, 0) < MOST_MESSAGES:
             self._full.discard(flow)
-        if len(self._unwritten.pop(flow)) > len(fitting) and flow not in self._full:
+        elif flow not in self._full:
             self._full.add(flow)
             self._deployments.journal(flow).note(
-                f"{self.counts.get(flow, 0)} messages are set aside, and no more are kept; "
-                "expected somebody to look at them. Send them again or drop them.",
+                f"The dead-letter queue is full ({self.counts[flow]:,} messages). Further failed "
+                "messages wait on the workers, up to the same number. Resend or drop some.",
                 level="warn",
             )
 

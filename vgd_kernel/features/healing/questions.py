@@ -27,8 +27,9 @@ class RunRepairs:
 
     def prepare(self, run: Run) -> None:
         """Hear the errors of a run from its start."""
-        self._failures = Failures()
-        run.repairs.on_error(self._failures.hear)
+        if run.custody.is_available:  # nobody heals or fetches anything of other runs
+            self._failures = Failures(run.custody.dead_letters, run.custody.count_lost)
+            run.repairs.on_error(self._failures.hear)
 
     def questions(self) -> Mapping[str, Ask]:
         """Return the questions by name."""
@@ -36,6 +37,7 @@ class RunRepairs:
         return {
             "heal.report": self._report,
             "heal.take": lambda: self._failures.take(),
+            "heal.letters": lambda stored, most: self._failures.letters(stored, most),
             "heal.send": self._send,
             "heal.circuit": self._switch,
             "heal.restart": lambda node: run().repairs.restart(node),

@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
-from vgd_kernel.features.healing import machine
+from vgd_kernel.features.healing import machine, steps
 from vgd_kernel.features.healing.analysis import Analysis
 from vgd_kernel.features.healing.assessing import Assessment
 from vgd_kernel.features.healing.by_hand import choose
@@ -115,6 +115,8 @@ class Healing:
         self._deployments.remarks["healing"] = self._teller.remark
         if self._settings.healing != "off":
             self._collector.subscribe(self.look)
+        else:
+            self._collector.subscribe(self._set_aside)
 
     async def close(self) -> None:
         """Give up what is being carried out; call it when the collector has ended."""
@@ -133,7 +135,7 @@ class Healing:
         await Assessment(self._deployments, self._states, seen).complete(findings)
         self._post(machine.Round(findings, snapshot.time_s, snapshot.elapsed_s))
         await self._save()
-        await self._set_aside(seen)
+        await self._set_aside(snapshot)
 
     async def _look_ahead(self, snapshot: Snapshot) -> None:
         now, last, self._last_time = snapshot.time_s, self._last_time, snapshot.time_s
@@ -151,18 +153,19 @@ class Healing:
             except (sqlite3.Error, VgdError) as error:
                 logger.warning("no forecasts, as the time series cannot be read: %s", error)
 
-    async def _set_aside(self, seen: Observation) -> None:
-        """Go on fetching failed messages for as long as the incident lasts that began that."""
-        for key, incident in tuple(self._healer.open.items()):
-            flow = seen.flows.get(key.subject.flow)
-            is_on = key.kind == "poison" and any(a.state == "done" for a in incident.actions)
-            if not is_on or flow is None or not any(copy.poison for copy in flow.copies):
-                continue
-            if self._healer.mode_of(flow.name, incident.actions[0].step) != "forbid":
-                try:
-                    await self.quarantine.collect(flow.name)
-                except (sqlite3.Error, VgdError) as error:
-                    logger.warning("messages of %s cannot be set aside: %s", flow.name, error)
+    async def _set_aside(self, snapshot: Snapshot) -> None:
+        """Fetch the dead letters of all deployments, unless a rule disables that."""
+
+        async def collect(flow: str) -> None:
+            try:
+                await self.quarantine.collect(flow)
+            except (sqlite3.Error, VgdError) as error:
+                logger.warning("the dead letters of %s cannot be stored: %s", flow, error)
+
+        flows, step = self._deployments.controller.machine.items, steps.set_aside()
+        await asyncio.gather(
+            *(collect(flow) for flow in flows if self._healer.mode_of(flow, step) != "forbid")
+        )
         if not self.quarantine.counts.keys() <= self._deployments.controller.machine.items.keys():
             await self.quarantine.count()  # a deployment was removed, and its list with it
 

@@ -48,14 +48,14 @@ class ConfinedConnection:
             writable=(str(Path(database.file).parent),) if database.file else (),  # for journals
         )
 
-    async def run(self, sql: str, values: Sequence[Any]) -> list[Result]:
+    async def run(self, sql: str, values: Sequence[Any], ids: Sequence[str] = ()) -> list[Result]:
         """See `Connection`."""
         database = self._database
         async with self._turn:
             rows = await asyncio.to_thread(
                 lambda: list(map(parse_script(sql, database.engine).rows_of, values))
             )
-            packed = await self._rounds(sql, rows)
+            packed = await self._rounds(sql, rows, ids)
         return await asyncio.to_thread(
             lambda: [Fetched.unpacked(*each).result(database) for each in packed]
         )
@@ -69,10 +69,12 @@ class ConfinedConnection:
         """See `Connection`."""
         await self._place.close()
 
-    async def _rounds(self, sql: str | None, rows: Sequence[Rows]) -> list[Any]:
+    async def _rounds(
+        self, sql: str | None, rows: Sequence[Rows], ids: Sequence[str] = ()
+    ) -> list[Any]:
         answers: list[Any] = []
         for _ in range(MOST_ROUNDS):
-            reply = await self._place.call(serve, sql, rows, answers)
+            reply = await self._place.call(serve, sql, rows, answers, list(ids))
             if "error" in reply:
                 kind = reply["kind"]
                 raise SandboxError(reply["error"], kind) if kind else SqlError(*reply["error"])
@@ -114,7 +116,11 @@ def open_session(database: Mapping[str, Any]) -> Session:
 
 
 def serve(
-    session: Session, sql: str | None, rows: Sequence[Rows], answers: Sequence[Sequence[Any]]
+    session: Session,
+    sql: str | None,
+    rows: Sequence[Rows],
+    answers: Sequence[Sequence[Any]],
+    ids: Sequence[str] = (),
 ) -> dict[str, Any]:
     """Run a script in a worker, or list the tables when there is none; errors keep their codes."""
     database = session.database
@@ -122,7 +128,9 @@ def serve(
         if sql is None:
             session.functions.begin(answers)
         results = (
-            session.tables() if sql is None else session.run(sql, rows, Fetched.packed, answers)
+            session.tables()
+            if sql is None
+            else session.run(sql, rows, Fetched.packed, answers, ids)
         )
     except SandboxError as error:
         return {"error": str(error), "kind": error.kind}

@@ -108,6 +108,7 @@ class Result:
         count: How many these are.
         changed: Rows that were inserted, updated or deleted.
         is_cut: A preview has left rows out.
+        is_repeat: The message was written before, so the script did not run.
     """
 
     columns: Sequence[str]
@@ -115,13 +116,18 @@ class Result:
     count: int
     changed: int
     is_cut: bool = False
+    is_repeat: bool = False
 
 
 class Connection(Protocol):
     """An open database. Calls take turns beside the loop, and raise `FlowError`."""
 
-    async def run(self, sql: str, values: Sequence[Any]) -> list[Result]:
-        """Run a script with the values of each message, all in one transaction."""
+    async def run(self, sql: str, values: Sequence[Any], ids: Sequence[str] = ()) -> list[Result]:
+        """Run a script with the values of each message, all in one transaction.
+
+        ``ids``, one for each message, are recorded in that transaction; a message whose id is
+        recorded already is skipped.
+        """
 
     async def tables(self) -> list[dict[str, Any]]:
         """Return tables and views: ``name``, and ``columns`` as pairs of name and type."""

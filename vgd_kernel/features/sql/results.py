@@ -20,11 +20,13 @@ class Fetched:
     Attributes:
         rows: Sequences of values, or an Arrow table.
         changed: Rows that it inserted, updated or deleted.
+        is_repeat: It did not run, because its message was written before.
     """
 
     columns: Sequence[str] = ()
     rows: Any = field(default_factory=list)
     changed: int = 0
+    is_repeat: bool = False
 
     def extend(self, other: Fetched) -> None:
         """Add the rows of another run of the same statement."""
@@ -40,7 +42,7 @@ class Fetched:
     def packed(self) -> list[Any]:
         """Return it as plain data, to leave a confined worker."""
         if isinstance(self.rows, list):
-            return [list(self.columns), _plain_rows(self.rows), self.changed]
+            return [list(self.columns), _plain_rows(self.rows), self.changed, self.is_repeat]
         import pyarrow
 
         sink = pyarrow.BufferOutputStream()
@@ -49,14 +51,16 @@ class Fetched:
         return [list(self.columns), sink.getvalue().to_pybytes(), self.changed]
 
     @classmethod
-    def unpacked(cls, columns: Sequence[str], rows: Any, changed: int) -> Fetched:
+    def unpacked(
+        cls, columns: Sequence[str], rows: Any, changed: int, is_repeat: bool = False
+    ) -> Fetched:
         """Return what `packed` was made of."""
         if isinstance(rows, bytes):
             import pyarrow
 
             rows = pyarrow.ipc.open_stream(rows).read_all()
             rows.validate(full=True)
-        return cls(columns, rows, changed)
+        return cls(columns, rows, changed, bool(is_repeat))
 
     def result(self, database: Database) -> Result:
         """Return it in the shape that the node asks for."""
@@ -71,7 +75,7 @@ class Fetched:
             shaped = _arrow(columns, rows) if isinstance(rows, list) else rows
         else:
             shaped = _frame(columns, rows)
-        return Result(columns, shaped, len(rows), self.changed, is_cut)
+        return Result(columns, shaped, len(rows), self.changed, is_cut, self.is_repeat)
 
 
 def plain(value: Any) -> Any:

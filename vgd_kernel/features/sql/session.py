@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Sequence
 from functools import lru_cache
-from itertools import takewhile
+from itertools import takewhile, zip_longest
 from typing import Any, Protocol, TypeVar
 
 from vgd_kernel.features.sql.functions import Fetch, ModelFunctions
@@ -20,6 +20,17 @@ Rows = Sequence[Sequence[Any]]
 """The values of one message; see `Script.rows_of`."""
 
 MOST_TABLES = 500
+
+IDS_KEPT_S = 30 * 86_400
+"""How long the id of a written message is remembered."""
+
+TIDY_EVERY_S = 3600.0
+
+_CREATE_IDS = (
+    "CREATE TABLE IF NOT EXISTS vgd_message_ids (id VARCHAR(32) PRIMARY KEY, written_at BIGINT)"
+)
+_ADD_ID = "INSERT INTO vgd_message_ids VALUES (?, ?) ON CONFLICT DO NOTHING"
+_DELETE_IDS = "DELETE FROM vgd_message_ids WHERE written_at < ?"
 
 _OUTSIDE_TRANSACTIONS = frozenset({"attach", "checkpoint", "detach", "pragma", "vacuum"})
 _IRREVERSIBLE = _OUTSIDE_TRANSACTIONS | {"call", "copy", "export", "force", "import", "install"}
@@ -69,7 +80,7 @@ class Session:
         """
         self.database = database
         self.functions = ModelFunctions(fetch)
-        self.deadline_s = 0.0
+        self.deadline_s = self._tidy_at_s = 0.0
         self._is_open = self._is_set_up = False
         try:
             self._driver = self._load()
@@ -101,15 +112,17 @@ class Session:
         messages: Sequence[Rows],
         shape: Callable[[Fetched], ResultT],
         answers: Sequence[Sequence[Any]] = (),
+        ids: Sequence[str] = (),
     ) -> list[ResultT]:
         """Run a script for each message in one transaction, which commits when all is shaped.
 
         When the functions miss something afterwards, nothing has changed and nothing is returned.
+        See `Connection.run` for ``ids``.
         """
         script = self.script(sql)
         self._check(script)
         self.functions.begin(answers)
-        return self._guarded(lambda: self._transact(script, messages, shape)) or []
+        return self._guarded(lambda: self._transact(script, messages, shape, ids)) or []
 
     def tables(self) -> list[dict[str, Any]]:
         """See `Connection.tables`."""
@@ -150,6 +163,8 @@ class Session:
             if self.functions.missing:
                 return None  # a stand-in may be the cause
             cause = self.functions.failure or error
+            if "vgd_message_ids" in str(cause):
+                self._tidy_at_s = 0.0  # the table may have been dropped
             explained = cause if isinstance(cause, VgdError) else self._driver.explain(cause)
             if self._is_late() and getattr(explained, "code", "") == "sql":
                 explained = too_slow(self.database.timeout_s)
@@ -173,6 +188,8 @@ class Session:
             driver.close()
             raise
         self._is_open = self._is_set_up = True
+        if is_in_memory:
+            self._tidy_at_s = 0.0  # it is a new database
 
     def _dry_run(self, setup: Script) -> None:
         """Run the setup as far as it can be rolled back, and roll it back."""
@@ -202,18 +219,57 @@ class Session:
             driver.end(commit=commit)
 
     def _transact(
-        self, script: Script, messages: Sequence[Rows], shape: Callable[[Fetched], ResultT]
+        self,
+        script: Script,
+        messages: Sequence[Rows],
+        shape: Callable[[Fetched], ResultT],
+        ids: Sequence[str],
     ) -> list[ResultT]:
+        if ids and time.monotonic() >= self._tidy_at_s:
+            self._prepare_ids()
         driver, first, commit = self._driver, script.statements[0], False
         stands_alone = len(script.statements) == 1 and first.verb in _OUTSIDE_TRANSACTIONS
         try:
-            if self.database.read_only or not stands_alone:
-                driver.begin(only_reads=all(each.is_query for each in script.statements))
-            results = [shape(self._for_message(script, rows)) for rows in messages]
+            if self.database.read_only or ids or not stands_alone:
+                driver.begin(
+                    only_reads=not ids and all(each.is_query for each in script.statements)
+                )
+            results = [
+                shape(
+                    self._for_message(script, rows) if self._is_new(id) else Fetched(is_repeat=True)
+                )
+                for rows, id in zip_longest(messages, ids)
+            ]
             commit = not (self.database.read_only or self.functions.missing)
         finally:
             driver.end(commit=commit)
         return results
+
+    def _is_new(self, id: str | None) -> bool:
+        """Record a message id in the open transaction; False if it is there already."""
+        return id is None or self._execute(_ADD_ID, id, int(time.time())).changed > 0
+
+    def _prepare_ids(self) -> None:
+        """Create the table of message ids, and delete the old ones."""
+        for is_last in (False, True):  # two nodes may create it at the same time
+            commit = False
+            try:
+                self._driver.begin(only_reads=False)
+                try:
+                    self._execute(_CREATE_IDS)
+                    self._execute(_DELETE_IDS, int(time.time() - IDS_KEPT_S))
+                    commit = True
+                finally:
+                    self._driver.end(commit=commit)
+                break
+            except Exception:
+                if is_last:
+                    raise
+                time.sleep(0.2)
+        self._tidy_at_s = time.monotonic() + TIDY_EVERY_S
+
+    def _execute(self, sql: str, *values: Any) -> Fetched:
+        return self._driver.execute(self.script(sql).statements[0], values, 1)
 
     def _for_message(self, script: Script, rows: Rows) -> Fetched:
         total, most = Fetched(), self.database.max_rows

@@ -45,12 +45,12 @@ class ThreadedConnection:
         self._interrupting = threading.Lock()
         self._last: asyncio.Future[Any] | None = None
 
-    async def run(self, sql: str, values: Sequence[Any]) -> list[Result]:
+    async def run(self, sql: str, values: Sequence[Any], ids: Sequence[str] = ()) -> list[Result]:
         """See `Connection`."""
 
         def work(session: Session) -> list[Result]:
             rows = [session.script(sql).rows_of(each) for each in values]
-            return session.run(sql, rows, lambda fetched: fetched.result(self._database))
+            return session.run(sql, rows, lambda fetched: fetched.result(self._database), ids=ids)
 
         return await self._call(work)
 

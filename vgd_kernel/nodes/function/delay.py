@@ -26,6 +26,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.fields import AnyChoice, NumberText, checked, has_environment, number
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.holding import Backlog
 from vgd_kernel.model.js.values import parse_float
 from vgd_kernel.model.services import limits_of
 from vgd_kernel.nodes.function._delay_timing import (
@@ -174,6 +175,12 @@ class Delay(Node):
                 raise ValueError(f"{name} is {text}; a number of at least 0")
         return self
 
+    def holding_mode(self) -> str:
+        """Return what must stay the same for a changed node to take over the held messages."""
+        if self.pauseType in ("delay", "delayv", "random"):
+            return "pause"
+        return f"{self.pauseType} {self.drop} {self.interval_s()}"
+
     def start(self, ctx: Context) -> Receive | None:
         """Choose the way of waiting; with none that is known, messages end here."""
         if self.pauseType in _KINDS:
@@ -249,14 +256,15 @@ class Pause:
         self._variable = variable
         self._waiting: dict[int, tuple[Message, Timer, float]] = {}
         self._next = 0
-        kept = ctx.keep(self._held)
+        kept = ctx.keep(Backlog(lambda: self._waiting.values(), self._to_piece))
         for piece in kept:
             self._hold(piece["msg"], piece["due"] - ctx.time())
         if kept and shows:
             self._show()
 
-    def _held(self) -> Iterator[dict[str, Any]]:
-        return ({"msg": msg, "due": due} for msg, _, due in self._waiting.values())
+    @staticmethod
+    def _to_piece(item: tuple[Message, Timer, float]) -> dict[str, Any]:
+        return {"msg": item[0], "due": item[2]}
 
     def _hold(self, msg: Message, wait_s: float) -> None:
         key = self._next
@@ -326,9 +334,9 @@ class QueueRate:
         self._limits = limits_of(ctx.service)
         self._rate_s = config.interval_s()
         self._depth = DepthReport(ctx, lambda: len(self._queue))
-        for piece in ctx.keep(self._held):
-            self._rate_s = piece["rate"]
+        for piece in ctx.keep(Backlog(lambda: self._queue, self._to_piece, self._head)):
             if not self._interval.running:
+                self._rate_s = piece["rate"]
                 self._interval.start(self._rate_s, piece["due"] - ctx.time())
             if "held" in piece:
                 self._queue.append((piece["held"], piece["came"]))
@@ -336,11 +344,14 @@ class QueueRate:
             self._interval.set_busy(True)
             self._depth.later()
 
-    def _held(self) -> Iterator[dict[str, Any]]:
-        if self._interval.running:
-            pace = {"rate": self._rate_s, "due": self._interval.due_time}
-            yield pace
-            yield from ({**pace, "held": held, "came": came} for held, came in self._queue)
+    def _pace(self) -> dict[str, Any]:
+        return {"rate": self._rate_s, "due": self._interval.due_time}
+
+    def _head(self) -> list[dict[str, Any]]:
+        return [self._pace()] if self._interval.running else []
+
+    def _to_piece(self, item: tuple[Message, Message]) -> dict[str, Any]:
+        return {**self._pace(), "held": item[0], "came": item[1]}
 
     def receive(self, msg: Message) -> None:
         """Take a message, or a command to flush or reset."""

@@ -176,6 +176,10 @@ class Function(Node):
         """Whether its code certainly does nothing but to change its message and hand it on."""
         return self.language == "javascript" and sees_only_message(self)
 
+    def makes_parts(self) -> Literal["result", "stream"]:
+        """Tell whether it can only return several messages, or may send them one by one."""
+        return "stream" if "send" in self.func or "yield" in self.func else "result"
+
     def start(self, ctx: Context) -> Receive:
         """Load the JavaScript, or compile the Python."""
         with field(ctx, "func"):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Self
+from typing import Literal, Self
 
 from pydantic import Field, ValidationInfo, field_validator, model_validator
 
@@ -124,6 +124,10 @@ class Python(Node):
     def starts_late(self) -> bool:
         """Tell whether it does nothing before the first message."""
         return is_body(self.code) and self.run_in == "loop"
+
+    def makes_parts(self) -> Literal["result", "stream"]:
+        """Tell whether it can only return several messages, or may send them one by one."""
+        return "stream" if "send" in self.code or "yield" in self.code else "result"
 
     def start(self, ctx: Context) -> Receive:
         """Compile the code once and load it."""

@@ -15,6 +15,7 @@ from vgd_kernel.model import Context, Message, Timer
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.events import StatusFill, StatusShape
 from vgd_kernel.model.guard import guard_of
+from vgd_kernel.model.holding import derived_id
 from vgd_kernel.model.js.values import to_number
 from vgd_kernel.model.mqtt import (
     Done,
@@ -27,8 +28,11 @@ from vgd_kernel.model.mqtt import (
 )
 from vgd_kernel.model.mqtt_topics import matcher
 from vgd_kernel.model.network import NetworkTimes
+from vgd_kernel.model.people import LASTING
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.tls import as_usual
+from vgd_kernel.nodes.network._mqtt_ids import KEY as IDS_KEY
+from vgd_kernel.nodes.network._mqtt_ids import DeliveryIds
 from vgd_kernel.nodes.network._mqtt_values import (
     properties_of,
     put_number,
@@ -49,6 +53,15 @@ BIRTH_S = 0.001
 
 CLOSE_MESSAGE_LIMIT_S = 1.0
 """Longest wait for the broker's word that it has the close message; a stop must not hang."""
+
+MOST_IDENTIFIER = 268_435_455
+"""The highest subscription identifier of MQTT 5 (3.8.2.1.2)."""
+
+_TOPICS_KEY = f"{LASTING}mqtt-topics"
+"""In the state: the topics that a persistent session is subscribed to."""
+
+_RESTARTING = ""
+"""Among the nodes that cannot take messages: one that a deploy is restarting."""
 
 _CONNECTED: _Shown = ("green", "dot", "node-red:common.status.connected")
 _CONNECTING: _Shown = ("yellow", "ring", "node-red:common.status.connecting")
@@ -100,6 +113,12 @@ class Broker:
         self._sources: dict[str, tuple[Context, str]] = {}
         self._answers: dict[str, str] = {}  # by topic: why the broker refused it, empty if not
         self._failure = ""
+        deliveries = platform(ctx).deliveries
+        self._deliveries = deliveries if deliveries and deliveries.is_available else None
+        self._ids = DeliveryIds(ctx.state)
+        self._topics: list[str] = list(ctx.state.get(_TOPICS_KEY, ()))
+        self.delivery_id = ""
+        """Of the message that is being handed to nodes; empty if it is never redelivered."""
         self.is_connected = False
         self.properties: Mapping[str, Any] = {}
         ctx.on_close(self.disconnect)
@@ -109,6 +128,11 @@ class Broker:
     def is_local(self) -> bool:
         """The broker is on this machine, by its name."""
         return self._values.get("broker") in ("localhost", "127.0.0.1")
+
+    @property
+    def is_durable(self) -> bool:
+        """The session is persistent, and belongs to a deployment, which resumes it."""
+        return self._deliveries is not None and is_persistent(self._values)
 
     @property
     def can_connect(self) -> bool:
@@ -164,6 +188,14 @@ class Broker:
 
     def _leave(self, ctx: Context) -> None:
         self._sources.pop(ctx.id, None)
+        topics = [topic for topic, node in self._wanted if node == ctx.id]
+        if topics and self._deliveries is not None and not self._deliveries.is_removed(ctx.id):
+            # The subscriptions stay, and messages wait for the node's successor.
+            self.hold(_RESTARTING, room=False)
+            self._deliveries.after_restart(self._end_restart)
+            for topic in topics:
+                del self._wanted[topic, ctx.id]
+                self._asked.pop(topic, None)
         self.hold(ctx.id, room=True)
         if ctx.id in self._pressed:
             self._pressed.pop(ctx.id)()
@@ -172,6 +204,22 @@ class Broker:
             for topic, node in list(self._wanted):
                 if node == ctx.id:
                     self.unsubscribe(topic, node)
+
+    def _end_restart(self) -> None:
+        self._unsubscribe_unused()
+        self.hold(_RESTARTING, room=True)
+
+    def _unsubscribe_unused(self) -> None:
+        """End the subscriptions of earlier revisions that no node has any more."""
+        for topic in tuple(self._topics):
+            if not any(known == topic for known, _ in self._wanted):
+                self.unsubscribe(topic, "")
+
+    def _note_topic(self, topic: str, *, is_subscribed: bool) -> None:
+        if self._deliveries is not None and is_subscribed != (topic in self._topics):
+            (self._topics.append if is_subscribed else self._topics.remove)(topic)
+            if self.is_durable:
+                self._ctx.state[_TOPICS_KEY] = list(self._topics)
 
     def _look(self) -> None:
         """Show the state once more when all nodes have started: before it can be another one."""
@@ -219,6 +267,8 @@ class Broker:
         client = self._client
         if client is None:
             return
+        if self._full:
+            client.read_answers()
         message = message_of(self._values, "close")
         if self.is_connected and message is not None:
             said: asyncio.Future[None] = asyncio.get_running_loop().create_future()
@@ -265,6 +315,11 @@ class Broker:
         )
         self._ctx.log(f"Connected to broker: {self._name()}")
         self._show(_CONNECTED)
+        if self.is_durable and self._client is not None:
+            if self._ids.connect(self._ctx.new_id, is_resumed=self._client.is_resumed):
+                self._ctx.spawn(self._ctx.persist(IDS_KEY))
+            if _RESTARTING not in self._full:
+                self._unsubscribe_unused()
         self._announce()
         self._report()
         calls, self._on_connect = self._on_connect, []
@@ -292,9 +347,15 @@ class Broker:
         self, subscription: MqttSubscription, node: str, take: Take, refused: Refused
     ) -> None:
         """Subscribe for a node; again after each connection, and so is it told of a refusal."""
-        number = self._identifiers.setdefault(subscription.topic, len(self._identifiers) + 1)
+        topic = subscription.topic
+        number = self._identifiers.setdefault(topic, len(self._identifiers) + 1)
+        if self.is_durable:  # queued messages carry the identifiers of an earlier revision
+            number = int(derived_id(topic), 16) % MOST_IDENTIFIER + 1
         subscription = replace(subscription, identifier=number)
         key = (subscription.topic, node)
+        if self._deliveries is not None and subscription.qos:
+            self._deliveries.enable()
+        self._note_topic(subscription.topic, is_subscribed=True)
         self._wanted[key] = _Wanted(subscription, take, matcher(subscription.topic), refused)
         self._send_subscription(subscription)
 
@@ -323,10 +384,20 @@ class Broker:
             self._answers.pop(topic, None)
         if not others and self._client is not None and self.is_connected:
             self._client.unsubscribe(topic)
+            self._note_topic(topic, is_subscribed=False)
 
     def received(self, message: MqttMessage) -> None:
         """Hand a message to the nodes that want it."""
+        self.delivery_id = ""
+        if message.qos and self._deliveries is not None and self.is_durable:
+            self.delivery_id = self._ids.of(message)
+            if self._deliveries.is_repeat(self.delivery_id) and message.again:
+                return
         numbers = message.properties.get("subscriptionIdentifier") if self._identified else None
+        if numbers and self.is_durable:
+            known = {wanted.subscription.identifier for wanted in self._wanted.values()}
+            if known.isdisjoint(numbers if isinstance(numbers, list) else (numbers,)):
+                numbers = None  # it was queued for a topic filter of an earlier revision
         for wanted in tuple(self._wanted.values()):
             if numbers:
                 number = wanted.subscription.identifier
@@ -387,6 +458,11 @@ def _is_true(value: Any) -> bool:
     return value is True or value == "true"
 
 
+def is_persistent(values: Mapping[str, Any]) -> bool:
+    """Tell whether the broker keeps the session while the client is away."""
+    return bool(values.get("clientid")) and values.get("cleansession") in (False, "false")
+
+
 def version_of(values: Mapping[str, Any]) -> Version:
     """Return the protocol level."""
     level = to_number(values.get("protocolVersion") or 4)
@@ -422,7 +498,7 @@ def options_of(values: Mapping[str, Any], ctx: Context) -> MqttOptions:
     version = version_of(values)
     is_socket = parts.scheme in ("ws", "wss")
     name = str(values.get("clientid") or "")
-    is_clean = not (name and values.get("cleansession") in (False, "false"))
+    is_clean = not is_persistent(values)
     properties: dict[str, Any] = {}
     if version == 5:
         properties = {"requestResponseInformation": True, "requestProblemInformation": True}

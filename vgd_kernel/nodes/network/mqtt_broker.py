@@ -45,6 +45,13 @@ class MqttBroker(NodeWithCredentials):
     - **Birth**, **close** and **last will**: messages sent when the connection begins, is closed,
       or is lost
 
+    **In a deployment**, messages with QoS 1 and 2 are acknowledged once they are handled or stored.
+    Restarts and deploys keep the subscriptions of a persistent session, except for topics that the
+    flow no longer has. A message that the broker redelivers in that session has the same `_msgid`,
+    provided that it has the same packet id and the DUP flag, as MQTT requires. One that its
+    publisher sends twice is a new message. With a broker that reuses packet ids instead of counting
+    up, a crash can give a message the id of an earlier one with the same topic and payload.
+
     A lost connection is re-established. Until then, messages with QoS 1 and 2 wait (up to 1000),
     and those with QoS 0 are dropped. Username and password are credentials.
 
@@ -77,7 +84,7 @@ class MqttBroker(NodeWithCredentials):
             "autoUnsubscribe": hint(
                 "Unsubscribe before disconnecting",
                 "Off: with clean session off the broker also keeps what comes while the flow is "
-                "stopped.",
+                "stopped. A deployment always does so.",
             ),
             "sessionExpiry": hint(when=_VERSION_5),
             "userProps": hint(when=_VERSION_5),

@@ -23,6 +23,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text, number
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.holding import derived_id
 from vgd_kernel.model.js.values import parse_float
 from vgd_kernel.model.mqtt import MqttMessage, MqttSubscription
 from vgd_kernel.model.mqtt_topics import can_subscribe
@@ -137,7 +138,7 @@ class MqttIn(Node):
             return None
         broker.register(ctx)
         ctx.on_room(lambda room: broker.hold(ctx.id, room=room))
-        subscriptions = Subscriptions(ctx, broker, self._taker)
+        subscriptions = Subscriptions(ctx, broker, self._taker, are_kept=bool(self.inputs))
         if not self.inputs:
             qos = int(number(self.qos, 2))
             given = {"qos": qos if qos in (0, 1, 2) else 2, "nl": self.nl, "rap": self.rap}
@@ -170,7 +171,8 @@ class MqttIn(Node):
                 add_properties(msg, message)
             if broker.is_local:
                 msg["_topic"] = message.topic
-            msg["_msgid"] = ctx.new_id()
+            id = broker.delivery_id
+            msg["_msgid"] = derived_id(id, ctx.id) if id else ctx.new_id()
             send(msg)
             if not ctx.has_room:
                 broker.hold(ctx.id, room=False)
@@ -216,13 +218,23 @@ class Subscriptions:
     """The subscriptions of one node that messages made."""
 
     def __init__(
-        self, ctx: Context, broker: Broker, taker: Callable[[Context, Broker, str], Take]
+        self,
+        ctx: Context,
+        broker: Broker,
+        taker: Callable[[Context, Broker, str], Take],
+        *,
+        are_kept: bool,
     ) -> None:
         """Take the node, its broker, and what makes the function that takes messages."""
         self._ctx = ctx
         self._broker = broker
         self._taker = taker
         self._known: dict[str, dict[str, Any]] = {}
+        if (
+            are_kept and broker.is_durable
+        ):  # the broker has kept these subscriptions, and their messages
+            for item in ctx.keep(self._known.values):
+                self._subscribe(item, {})
 
     def act(self, msg: Message) -> None:
         """Do what ``msg.action`` says."""

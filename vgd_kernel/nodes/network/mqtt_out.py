@@ -19,6 +19,7 @@ from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.values import parse_float, truthy
 from vgd_kernel.model.mqtt import MqttMessage
+from vgd_kernel.model.platform_context import platform
 from vgd_kernel.nodes.network._mqtt_broker import Broker, act
 from vgd_kernel.nodes.network._mqtt_values import (
     QOS_LABELS,
@@ -120,7 +121,14 @@ class MqttOut(Node):
             ctx.log("Invalid topic specified", level="warn", msg=msg)
             return
 
+        release = platform(ctx).hold(msg) if message.qos else None
+
         def done(error: BaseException | None) -> None:
+            if release is not None:
+                deliveries = platform(ctx).deliveries
+                if error is not None and deliveries and deliveries.is_stopping(ctx.id):
+                    return  # it stays pending, and is published after the restart
+                release()
             if error is None:
                 ctx.done(msg)
             else:

@@ -142,6 +142,10 @@ class Csv(Node):
         names = LegacyNames(options.template)
         return LegacyReader(options, names), LegacyWriter(options, self.hdrout, warn, names)
 
+    def makes_parts(self) -> Literal["stream"]:
+        """Tell that it may send a message for each row."""
+        return "stream"
+
     def start(self, ctx: Context) -> Receive | None:
         """Choose the parser; with column names that cannot be read the node does nothing."""
         rfc, options = self.rules == "rfc", self._options()

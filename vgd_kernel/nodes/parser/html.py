@@ -95,6 +95,10 @@ class Html(Node):
         """Fill what older entries leave empty."""
         return {key: value for key, value in raw.items() if value}
 
+    def makes_parts(self) -> Literal["stream"]:
+        """Tell that it may send a message for each element."""
+        return "stream"
+
     def start(self, ctx: Context) -> Receive:
         """Read the paths."""
         get = compile_input(self.property, "msg", ctx)

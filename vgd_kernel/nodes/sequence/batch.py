@@ -21,6 +21,7 @@ from vgd_kernel.model.fields import (
     number,
 )
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.holding import Backlog
 from vgd_kernel.model.js.values import to_number, to_text, type_name
 from vgd_kernel.model.services import limits_of
 from vgd_kernel.nodes.function._delay_timing import Interval
@@ -106,6 +107,10 @@ class Batch(Node):
             )
         return self
 
+    def holding_mode(self) -> str:
+        """Return what must stay the same for a changed node to take over the held messages."""
+        return f"{self.mode} {self.count} {self.topics}"
+
     def start(self, ctx: Context) -> Receive | None:
         """Choose the way of grouping."""
         if self.mode not in ("count", "interval", "concat"):
@@ -167,7 +172,7 @@ class ByCount:
         self._count = count
         self._overlap = overlap
         self._honours_parts = honours_parts
-        self._pending: list[Message] = ctx.keep(lambda: self._pending)
+        self._pending: list[Message] = ctx.keep(Backlog(lambda: self._pending))
         self._limits = limits_of(ctx.service)
 
     def receive(self, msg: Message) -> None:
@@ -197,15 +202,15 @@ class ByTime:
         self._ctx = ctx
         self._interval_s = interval_s
         self._allows_empty = allows_empty
-        kept = ctx.keep(self._held)
+        kept = ctx.keep(Backlog(lambda: self._pending, self._to_piece))
         self._pending: list[Message] = [piece["msg"] for piece in kept]
         self._limits = limits_of(ctx.service)
         self._interval = Interval(ctx, self._tick)
         self._restart(kept[0]["due"] - ctx.time() if kept else None)
         self._interval.set_busy(bool(kept))
 
-    def _held(self) -> Iterator[dict[str, Any]]:
-        return ({"msg": msg, "due": self._interval.due_time} for msg in self._pending)
+    def _to_piece(self, msg: Message) -> dict[str, Any]:
+        return {"msg": msg, "due": self._interval.due_time}
 
     def _restart(self, first_s: float | None = None) -> None:
         if self._interval_s > 0:

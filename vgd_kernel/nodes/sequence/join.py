@@ -175,6 +175,10 @@ class Join(Node):
             return to_buffer(data)
         return unescape(self.joiner)
 
+    def holding_mode(self) -> str:
+        """Return what must stay the same for a changed node to take over the held messages."""
+        return self.mode
+
     def start(self, ctx: Context) -> Receive | None:
         """Choose between folding and collecting."""
         if self.mode == "reduce":

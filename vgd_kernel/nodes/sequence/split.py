@@ -27,6 +27,7 @@ from vgd_kernel.model.js.order import in_order
 from vgd_kernel.model.js.text import code_units, from_code_units
 from vgd_kernel.model.js.values import parse_float, type_name
 from vgd_kernel.model.message import clone_value
+from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.table_values import own_list
 from vgd_kernel.model.typed import compile_input, compile_target, parse_json, to_buffer
 from vgd_kernel.nodes.sequence._parts import unescape
@@ -123,6 +124,10 @@ class Split(Node):
             raise ThrownError(f"invalid array split length: {self.arraySplt}")
         return int(items)
 
+    def makes_parts(self) -> Literal["stream"]:
+        """Tell that it may send a message for each part."""
+        return "stream"
+
     def start(self, ctx: Context) -> Receive | None:
         """Compile the separator and the property."""
         get, name = compile_input(self.property, "msg", ctx), self.property.removeprefix("msg.")
@@ -132,6 +137,7 @@ class Split(Node):
             ctx.error(f"Invalid split property: {error.named}")
             return None
         put_key = compile_target(self.addname, "msg", ctx) if self.addname else None
+        deliveries = platform(ctx).deliveries
         splitter = Splitter(
             ctx,
             compile_target(self.property, "msg", ctx),
@@ -150,7 +156,8 @@ class Split(Node):
             msg["parts"]["id"] = ctx.new_id()
             if self.property != "payload":
                 msg["parts"]["property"] = self.property
-            msg.pop("_msgid", None)
+            if deliveries is None or not deliveries.has_stable_ids:
+                msg.pop("_msgid", None)  # else the engine derives the ids of the parts from it
             if isinstance(value, str):
                 splitter.text(msg, value)
             elif isinstance(value, (bytes, bytearray)):
@@ -208,6 +215,13 @@ class Splitter:
         self._rest_text = ""
         self._rest_bytes = b""
         self._waiting: list[Message] = []
+        for piece in ctx.keep(self._held) if stream else ():
+            self._index, self._rest_text, self._rest_bytes = piece
+
+    def _held(self) -> list[list[Any]]:
+        """Return the position in the stream, and what follows its last separator."""
+        has_rest = self._rest_text or self._rest_bytes
+        return [[self._index, self._rest_text, self._rest_bytes]] if has_rest else []
 
     def _send(self, msg: Message, pieces: Sequence[Any]) -> None:
         """Send pieces with the next indices; the message keeps the last of them."""

@@ -30,7 +30,9 @@ from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.holding import Release
 from vgd_kernel.model.js.values import to_json_text, to_text, type_name
+from vgd_kernel.model.platform_context import platform
 from vgd_kernel.nodes.storage._files import (
     ENCODING_HINT,
     FILENAME_TYPES,
@@ -209,16 +211,16 @@ class FileQueue:
             stays_open: The file is always the same one.
         """
         self._stays_open = stays_open
-        self._ctx = ctx
+        self._ctx = platform(ctx)
         self._prepare = prepare
-        self._waiting: deque[Message] = deque()
+        self._waiting: deque[tuple[Message, Release | None]] = deque()
         self._running = False
         self._at_work: asyncio.Future[None] | None = None
         ctx.on_close(self._finish)
 
     def receive(self, msg: Message) -> None:
         """Take a message."""
-        self._waiting.append(msg)
+        self._waiting.append((msg, self._ctx.hold(msg)))
         if not self._running:
             self._running = True
             self._ctx.spawn(self._drain())
@@ -226,7 +228,10 @@ class FileQueue:
     async def _drain(self) -> None:
         try:
             while self._waiting:
-                await self._do(self._waiting.popleft())
+                msg, release = self._waiting.popleft()
+                await self._do(msg)
+                if release is not None:
+                    release()
         finally:
             self._running = False
 

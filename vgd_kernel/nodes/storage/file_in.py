@@ -111,6 +111,10 @@ class FileIn(Node):
         """Return its file."""
         return inputs_named(self.filename) if self.filenameType == "str" else ()
 
+    def makes_parts(self) -> Literal["stream"]:
+        """Tell that it may send a message for each line or chunk."""
+        return "stream"
+
     def start(self, ctx: Context) -> Receive:
         """Read each message's file in a task of its own."""
         place = _files.located(ctx)

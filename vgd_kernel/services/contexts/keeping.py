@@ -1,11 +1,14 @@
 """Keeps the states and contexts of a run: what changed is written every interval.
 
 A killed process loses what changed since the last write; a run that stops loses nothing.
+In a run whose sources expect acknowledgements, each write is a checkpoint, and sources are
+acknowledged after it (`vgd_kernel.engine.custody`).
 """
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import sqlite3
 import time
@@ -16,6 +19,7 @@ from typing import Any
 
 from vgd_kernel.engine.committed import CommittedStore
 from vgd_kernel.engine.contexts import Contexts
+from vgd_kernel.engine.custody import Custody
 from vgd_kernel.engine.ledger import MOST_BYTES, Key, Ledger, OversizeError, to_snapshot
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.replicated import REPLICATED
@@ -23,11 +27,24 @@ from vgd_kernel.services.contexts.encoding import decode, encode
 from vgd_kernel.services.contexts.value_file import ValueFile
 from vgd_kernel.services.contexts.write_behind import LONGEST_TURN_S, told
 from vgd_kernel.system.sqlite import lock
+from vgd_kernel.system.tasks import cancel_and_wait
 
 logger = logging.getLogger(__name__)
 
 IDLE_SHARE = 20
 """A look waits this many times as long as the last one took: at most 5 % of a core."""
+
+QUIET_TURNS = 20
+"""Turns of the loop that a checkpoint waits for an empty queue, which it need not store."""
+
+SENT_LIMIT_S = 2.0
+"""Longest wait until messages to other workers are safe; the checkpoint is then tried again."""
+
+LAST_CONFIRMATION_S = 0.05
+"""A run that has stopped waits only this long to acknowledge its last checkpoint."""
+
+RETRY_S = 0.5
+"""Pause after a checkpoint that could not be written."""
 
 CLEARLY = 2
 """A value that is this many times too long is not encoded to its end to learn how long it is."""
@@ -69,6 +86,8 @@ class StateKeeper:
         tell: Callable[[str], object] = _warn,
         snapshot: Mapping[str, Any] | None = None,
         committed: Callable[[], Awaitable[None]] | None = None,
+        stored: Callable[[], Awaitable[bool]] | None = None,
+        can_store: Callable[[], bool] = lambda: True,
     ) -> None:
         """Begin with what is kept.
 
@@ -81,10 +100,18 @@ class StateKeeper:
             tell: Gets a sentence for each value that cannot be kept.
             snapshot: What `read_kept` made of the values, where that was done before.
             committed: Waits until all that was written is safe, where ``write`` does not.
+            stored: Tells, after a short wait at most, whether all that was written survives a
+                crash; needed where ``write`` does not ensure that.
+            can_store: Tells whether a write could be made safe now.
         """
         self._kept = kept
         self._write = write
         self._committed = committed
+        self._stored, self._can_store = stored, can_store
+        self._custody: Custody | None = None
+        self._checkpoints: asyncio.Future[None] | None = None
+        self._is_due = self._is_stateful = False
+        self._covered = 0  # calls of `Custody.accept` that the written state covers
         self._store: CommittedStore | None = None
         self._interval_s = interval_s
         self._volatile = tuple(volatile)
@@ -102,11 +129,18 @@ class StateKeeper:
         """Whether the run has the store ``replicated``, whose writers wait for us."""
         return self._store is not None
 
+    @property
+    def has_checkpoints(self) -> bool:
+        """Whether sources wait for what is written."""
+        return self._custody is not None and self._custody.is_on
+
     def begin(self, contexts: Contexts) -> None:
         """Look at these from now on."""
         self._contexts = contexts
         self._ledger = self._open(contexts, self._kept)
         self._kept = {}
+        if (custody := contexts.custody) is not None:
+            self._custody, custody.checkpoint = custody, self._checkpoint_soon
         store = contexts.stores.get(REPLICATED)
         if isinstance(store, CommittedStore) and store.backend is None:
             store.save, self._store = self._commit, store
@@ -126,6 +160,59 @@ class StateKeeper:
         if self._timer is not None:
             self._later(max(self._interval_s, IDLE_SHARE * took_s))
 
+    def _checkpoint_soon(self) -> None:
+        self._is_due = True
+        if self._timer is not None and (self._checkpoints is None or self._checkpoints.done()):
+            self._checkpoints = asyncio.ensure_future(self._checkpoint_while_due())
+
+    async def _checkpoint_while_due(self) -> None:
+        assert self._custody is not None
+        while self._is_due and self._timer is not None:
+            for _ in range(QUIET_TURNS if self._is_stateful else 0):
+                if not self._custody.is_busy:
+                    break
+                await asyncio.sleep(0)
+            self._is_due = False
+            took_s = await asyncio.shield(self.flush())  # a write is never left half done
+            if self._failing or not await self._acknowledge():
+                await asyncio.sleep(RETRY_S)
+            elif took_s > LONGEST_TURN_S:  # a large state leaves half of the time to the flow
+                await asyncio.sleep(took_s)
+
+    async def _acknowledge(self) -> bool:
+        """Acknowledge what the written state covers; False if that state is not safe yet."""
+        covered = self._covered
+        if covered and self._custody is not None:
+            if self._stored is not None and not await self._stored():
+                return False
+            self._covered -= covered
+            self._custody.acknowledge(covered)
+        return True
+
+    async def _look(self, ledger: Ledger, *, whole: bool) -> tuple[Batch, float, int]:
+        """Return what changed, the seconds that this took, and how many acceptances it covers."""
+        custody = self._custody
+        if custody is None or not custody.is_on:
+            return *await _changes(ledger, whole=whole), 0
+        begun_s = time.perf_counter()
+        batch, covered = dict(ledger.changes(whole=whole)), custody.count_handled()
+        self._is_stateful = bool(batch or ledger.has_pending or custody.hides_messages)
+        if self._is_stateful or whole or (custody.is_overdue and self._can_store()):
+            in_flight, is_complete = ledger.in_flight()
+            batch |= in_flight
+            covered = custody.unacknowledged if is_complete else covered
+        return batch, time.perf_counter() - begun_s, covered
+
+    async def _is_sent(self) -> bool:
+        """Wait until the results of what a checkpoint counts as handled are safe."""
+        assert self._custody is not None
+        is_sent = asyncio.Event()
+        self._custody.when_sent(is_sent.set)
+        if not is_sent.is_set():
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(is_sent.wait(), SENT_LIMIT_S)
+        return is_sent.is_set()
+
     async def flush(self, *, whole: bool = False) -> float:
         """Write what changed; return the seconds that finding it took of the loop.
 
@@ -135,9 +222,14 @@ class StateKeeper:
         async with self._lock:
             if self._ledger is None:
                 return 0.0
-            batch, took_s = await _changes(self._ledger, whole=whole)
+            batch, took_s, covered = await self._look(self._ledger, whole=whole)
+            if batch and self.has_checkpoints and not await self._is_sent():
+                self._ledger.undo(batch)
+                return took_s
             if batch:
                 await self._keep(self._ledger, batch)
+            if not (batch and self._failing):
+                self._covered = max(self._covered, covered)
             return took_s
 
     async def flush_state(self, node: str, names: Iterable[str]) -> None:
@@ -174,7 +266,9 @@ class StateKeeper:
         async with self._lock:
             if is_needed() and self._contexts is not None:
                 self._ledger = self._open(self._contexts, {})
-                batch, _ = await _changes(self._ledger, whole=True)
+                batch, _, _ = await self._look(self._ledger, whole=True)
+                if self.has_checkpoints:
+                    await self._is_sent()
                 await self._keep(self._ledger, batch)
 
     async def unsaved(self) -> list[Key]:
@@ -187,7 +281,7 @@ class StateKeeper:
         async with self._lock:
             if self._contexts is None:
                 return {}
-            batch, _ = await _changes(self._open(self._contexts, {}), whole=True)
+            batch, _, _ = await self._look(self._open(self._contexts, {}), whole=True)
             return {key: data for key, data in batch.items() if data is not None}
 
     async def _keep(self, ledger: Ledger, batch: Batch) -> None:
@@ -213,9 +307,14 @@ class StateKeeper:
             self._timer = None
         if self._writing is not None:
             await self._writing
+        if self._checkpoints is not None:
+            await cancel_and_wait(self._checkpoints)
         await self.flush(whole=True)
         if self._failing:
             logger.error("the state: what changed since it was last kept is lost")
+        elif self._covered:  # else the stored receipts drop what is delivered again
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(self._acknowledge(), LAST_CONFIRMATION_S)
 
 
 async def _changes(ledger: Ledger, *, whole: bool) -> tuple[dict[Key, bytes | None], float]:

@@ -48,7 +48,7 @@ class OwnMqttConnector:
 
     def connect(self, options: MqttOptions, listener: MqttListener) -> ReconnectingClient:
         """Begin to connect."""
-        return ReconnectingClient(options, listener, None if options.clean else self._handle)
+        return ReconnectingClient(options, listener, self._handle)
 
 
 class _InOrder:
@@ -84,7 +84,7 @@ class ReconnectingClient:
         self._listener = listener
         self._session = Session(options.version)
         self._link: Link | None = None
-        self._closing = False
+        self._closing = self.is_resumed = False
         self._reads = True
         self._takes_more = True
         self._room_changed: Callable[[bool], None] = lambda room: None
@@ -136,6 +136,11 @@ class ReconnectingClient:
         if self._link is not None:
             self._link.read(on=on)
 
+    def read_answers(self) -> None:
+        """Read the broker's acknowledgements on this connection even while messages wait."""
+        if self._link is not None:
+            self._link.need(acknowledgements=True)
+
     async def close(self) -> None:
         """Disconnect for good."""
         if self._closing:
@@ -177,6 +182,7 @@ class ReconnectingClient:
     async def _open(self) -> tuple[Link, bool]:
         options = self._options
         link = Link(options.version, self._take, self._look)
+        link.hold_back()
         await _connect(link, options)
         try:
             link.write(packets.connect_packet(options))
@@ -189,7 +195,7 @@ class ReconnectingClient:
     async def _serve(self, link: Link, *, resumed: bool) -> None:
         keepalive_s = link.properties.get("serverKeepAlive", self._options.keepalive_s)
         limits = BrokerLimits.of(link.properties)
-        self._link = link
+        self._link, self.is_resumed = link, resumed
         try:
             link.keep_alive(keepalive_s)
             # all of it now: what connected() sends comes after it
@@ -209,6 +215,8 @@ class ReconnectingClient:
         self._listener.disconnected(reason)
 
     def _take(self, link: Link, packet: packets.Packet) -> None:
+        if self._closing and packet.kind == packets.PUBLISH:
+            return  # nobody listens any more: it must not be acknowledged
         step = self._session.take(packet)
         if not self._takes_more:
             self._look()
@@ -217,7 +225,10 @@ class ReconnectingClient:
             for packet in step.reply:
                 link.write(packet)
 
-        if step.message is None:
+        if step.message is None and packet.kind == packets.PUBLISH and self._handle is not None:
+            # QoS 2, delivered before: the first delivery may not be handled yet
+            self._handle(lambda: None, self._acknowledgements.plan(reply))
+        elif step.message is None:
             reply()
         elif self._handle is None or not step.reply:
             self._hand_on(step.message)

@@ -110,9 +110,13 @@ class Link(asyncio.Protocol):
             self._reason = str(error)
             self.abort()
 
+    def hold_back(self) -> None:
+        """Keep messages until `read`; they can arrive together with the broker's CONNACK."""
+        self._reads = False
+
     def read(self, *, on: bool) -> None:
         """Hand on messages, or leave what comes to the system; what is read already is kept."""
-        if on is self._reads or self._transport is None:
+        if (on and self._reads) or self._transport is None:
             return
         self._reads = on
         self._throttle()

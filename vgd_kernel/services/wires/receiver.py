@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from functools import partial
 from typing import assert_never
 
@@ -28,6 +29,18 @@ logger = logging.getLogger(__name__)
 
 TakeBatch = Callable[[list[Message], Callable[[], None]], None]
 """Takes messages, and what to call when all that came of them is handled."""
+
+
+@dataclass(frozen=True, slots=True)
+class Delivery:
+    """Acknowledges a batch when it is called; ``take`` has the batch's position in its lane."""
+
+    take: Take
+    tell: Callable[[Event], None]
+
+    def __call__(self) -> None:
+        """Report that the batch is handled or stored."""
+        self.tell(Handled(self.take))
 
 
 class Receiver:
@@ -71,7 +84,7 @@ class Receiver:
                     assert_never(effect)
 
     def _hand_on(self, take: Take, more: Sequence[bytes]) -> None:
-        done = partial(self._tell, Handled(take))
+        done = Delivery(take, self._tell)
         try:
             messages = self._unpacker.unpack(more[0], more[1:], partial(self._borrow, take))
         except Exception:
@@ -114,4 +127,4 @@ class Receiver:
         self._closed()
 
 
-__all__ = ("Receiver", "TakeBatch")
+__all__ = ("Delivery", "Receiver", "TakeBatch")

@@ -16,14 +16,13 @@ other messages that left meanwhile, so these are waited for, too. Nothing waits 
 A source that can wait is told so, too (`RunWires.beside`): an MQTT broker keeps a message of QoS 1
 or 2 until then, in sessions that it keeps (*clean session* off, a client id).
 
-What a node keeps of a message (delay, join, batch) counts as handled; its state is kept by the
-snapshots of the deployment. Asynchronous handlers count while they run, for 30 s at most.
+Messages that a node holds (delay, join, batch), or is slow with, are acknowledged once a checkpoint
+has stored them; see `vgd_kernel.engine.custody`.
 """
 
 from __future__ import annotations
 
 import asyncio
-import logging
 import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
@@ -36,7 +35,7 @@ from vgd_kernel.engine.load import Load
 from vgd_kernel.model.context import Send
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.faults import Fault
-from vgd_kernel.model.message import Message, clone
+from vgd_kernel.model.message import SENDER, Message, clone
 from vgd_kernel.model.mqtt import MqttConnector
 from vgd_kernel.model.partitions import Crossing
 from vgd_kernel.model.trace_context import TRACE_KEY
@@ -45,7 +44,7 @@ from vgd_kernel.services.wires.exchange import Exchange, channel_to
 from vgd_kernel.services.wires.lane import when_all
 from vgd_kernel.services.wires.link import Peer
 from vgd_kernel.services.wires.outlet_events import Lost
-from vgd_kernel.services.wires.receiver import Receiver
+from vgd_kernel.services.wires.receiver import Delivery, Receiver
 from vgd_kernel.services.wires.shift import RECALLED, Shift
 from vgd_kernel.services.wires.wire import Wire
 
@@ -54,8 +53,6 @@ LOSS_LOGGED_S = 10.0
 
 LOSS_SHOWN_S = 600.0
 """A replica is degraded for so long after it has lost messages."""
-
-logger = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,6 +111,8 @@ class RunWires:
     def prepare(self, run: Run) -> None:
         """Take the run before its nodes start; for `RunOptions.prepare`."""
         self._run = run
+        run.custody.is_available = True
+        run.custody.when_sent = self._when_forwarded
 
     # out
 
@@ -146,6 +145,8 @@ class RunWires:
         if wire is None:
             way = self._ways.get(id, _Way())
             load = self._run.load(id)
+            if id not in self._aims:  # a sink on another worker may rely on the ids
+                self._run.custody.use_stable_ids()
             ease: list[Callable[[], None]] = []
 
             def press(full: bool) -> None:
@@ -267,6 +268,7 @@ class RunWires:
         """
         id, load = crossing.id, self._run.load(crossing.targets[0])
         self._ends[id] = crossing
+        self._run.custody.enable()
         if id in self._receivers and self._receivers[id].load is load:
             return  # what comes from now on goes to the new targets
         self.leave(id)
@@ -287,6 +289,11 @@ class RunWires:
         self._receivers[id] = _End(receiver, load, load.listen(go_on))
 
     def _hand_on(self, id: str, messages: list[Message], done: Callable[[], None]) -> None:
+        if isinstance(done, Delivery):  # a checkpoint may have them, though they were sent again
+            take, custody = done.take, self._run.custody
+            size = len(messages)
+            if repeats := custody.count_repeats(f"{id}/{take.lane}", take.sender, take.last, size):
+                messages = messages[repeats:]
         self.handle(partial(self._deliver, messages, self._ends[id]), done)
 
     def handle(self, send: Callable[[], None], done: Callable[[], None]) -> None:
@@ -296,23 +303,29 @@ class RunWires:
             send: Queues them, at once.
             done: Called once; never when the run stops before.
         """
-        self._run.after_handled(partial(self._when_forwarded, done), send)
+        self._run.custody.accept(send, partial(self._when_forwarded, done))
 
     def _deliver(self, messages: list[Message], crossing: Crossing) -> None:
         running = [id for id in crossing.targets if self._run.plan_of(id) is not None]
         if any(TRACE_KEY in msg for msg in messages):
             self._run.tracer.wake()
-        if len(running) == 1:
+        plans = {id: self._run.plan_of(id) for id in running}
+        signed = {
+            id
+            for id, plan in plans.items()
+            if plan and hasattr(plan.config, "knows_remote_senders")
+        }
+        if len(running) == 1 and not signed:
             self._run.send_all(running[0], messages)
             return
         if not running:
-            logger.warning(
-                "%s messages came over %s, whose targets no longer run; expected %s",
-                len(messages), crossing.id, " or ".join(crossing.targets),
-            )  # fmt: skip
+            for msg in messages:
+                self._run.custody.give_up(crossing.targets[0], msg, "it was removed or disabled")
         for msg in messages:
             copies = [msg, *(clone(msg) for _ in running[1:])]
             for target, copied in zip(running, copies, strict=False):
+                if target in signed:
+                    copied[SENDER] = crossing.source
                 self._run.send_all(target, (copied,))  # `send` would sample it anew
 
     def when_safe(self, call: Callable[[], None]) -> None:

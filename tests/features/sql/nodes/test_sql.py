@@ -340,3 +340,19 @@ def test_the_body_of_a_trigger_is_not_cut():
 def test_a_policy_allows_only_the_servers_that_it_names(url, is_allowed):
     policy = Policy(confined=True, network=("*.example.org:5432",))
     assert bool(Database("server", url=url).oversteps(policy)) != is_allowed
+
+
+@pytest.mark.parametrize("transaction", ["message", "batch"])
+def test_exactly_once_skips_a_written_id_and_not_one_that_failed(desk, transaction):
+    insert = "INSERT INTO @ SELECT coalesce(max(id), 0) + 1, :name FROM @"
+    config = {"exactly_once": True, "transaction": transaction, "batch_size": 1}
+    a, b = f"{desk.table}a", f"{desk.table}b"
+    sent = [(a, {"name": "x"}), (b, {}), (a, {"name": "x"}), (b, {"name": "x"})]
+    live = desk.start(insert, **config)
+    got = send_all(live, [{"_msgid": id, "payload": payload} for id, payload in sent])
+    assert [msg["sql"]["repeat"] for msg in got if "error" not in msg] == [False, True, False]
+    assert not any("_sender" in msg for msg in got)
+    live.stop()
+    (again,) = send_all(desk.start(insert, **config), [{"_msgid": b, "payload": {"name": "x"}}])
+    assert (again["sql"]["repeat"], again["payload"]) == (True, [])
+    assert len(desk.rows()) == 2

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import ClassVar
 
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.errors import FlowError
@@ -33,6 +34,7 @@ class ChatOut(Node):
         align_right=True,
         tags=("chat output", "reply", "respond", "conversation"),
     )
+    matches_ids: ClassVar[bool] = True
 
     def start(self, ctx: Context) -> Receive:
         """Return the handler."""

@@ -107,6 +107,8 @@ def report(client: Client, deployment: dict[str, Any], arguments: argparse.Names
     name, number, rollout = deployment["name"], deployment["revision"], deployment["rollout"]
     if note := deployment.get("folder_note"):
         say(f"vgd: warning: {note}", error=True)
+    for warning in deployment.get("warnings", ()):
+        say(f"vgd: warning: {warning}", error=True)
     if rollout is not None and rollout["note"]:
         say(f"vgd: {rollout['note']}", error=True)
     if rollout is not None and not arguments.detach:

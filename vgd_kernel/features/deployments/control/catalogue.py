@@ -7,6 +7,12 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from vgd_kernel.features.deployments.control.client_ids import (
+    MqttClient,
+    clients_of,
+    conflicts,
+    names_client,
+)
 from vgd_kernel.features.deployments.copies import Part
 from vgd_kernel.features.deployments.errors import UnknownDeploymentError
 from vgd_kernel.features.deployments.modules import needed_modules
@@ -33,6 +39,7 @@ class Known:
             both revisions.
         flows: The entries of each partition while there is a canary.
         origin: The source file and folder of the newest revision.
+        mqtt_clients: Its MQTT connections that have a client id.
         sandbox: The access of the newest revision, as JSON.
     """
 
@@ -44,6 +51,7 @@ class Known:
     split: Split | None = None
     flows: Mapping[str, list[Entry]] = field(default_factory=dict)
     origin: Origin = field(default_factory=Origin)
+    mqtt_clients: tuple[MqttClient, ...] = ()
     sandbox: Mapping[str, Any] = field(default_factory=dict)
 
 
@@ -95,7 +103,17 @@ class Catalogue:
         known = (
             _with_canary(row, stable, revision, split) if split and stable else shape(row, revision)
         )
-        return replace(known, origin=revision.origin, sandbox=self.describe_sandbox(revision))
+        clients, sandbox = _mqtt_clients(known, revision), self.describe_sandbox(revision)
+        return replace(known, origin=revision.origin, mqtt_clients=clients, sandbox=sandbox)
+
+    def warnings(self, name: str) -> list[str]:
+        """Return the conflicts of a deployment with itself and with the others that are to run."""
+        clients = {
+            other: known.mqtt_clients
+            for other, known in self._known.items()
+            if other == name or known.row.desired == "running"
+        }
+        return conflicts(name, clients)
 
     def partition(self, revision: Revision, name: str) -> tuple[list[Entry], tuple[Crossing, ...]]:
         """Return the flow of a partition of a revision, and all crossings; from any thread.
@@ -187,6 +205,21 @@ def _shape(row: Deployment, placement: Placement, found: Cut) -> Known:
                 if entry["id"] not in hidden:
                     homes[entry["id"]] = (*homes.get(entry["id"], ()), part.name)
     return Known(row, placement, parts, found.crossings, homes)
+
+
+def _mqtt_clients(known: Known, revision: Revision) -> tuple[MqttClient, ...]:
+    if not names_client(revision.flow):
+        return ()
+    flows = known.flows or {
+        part.name: part.entries for part in cut(revision.flow, revision.placement).partitions
+    }
+    return tuple(
+        client
+        for part in known.parts
+        for client in clients_of(
+            flows[part.name], revision.environment, part.name, part.placement.replicas
+        )
+    )
 
 
 def check_placing(flow: list[Entry], placement: Placement, replicas: Mapping[str, int]) -> int:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 from collections.abc import Callable, Iterable
 from typing import Any, Protocol
@@ -98,8 +99,13 @@ class Orders:
 
     def confirm(self, name: str, epoch: int, version: int) -> None:
         """Tell the worker of a copy that its state is committed up to a version."""
+
+        async def send(link: Link) -> None:
+            with contextlib.suppress(VgdError):  # the replica has stopped meanwhile
+                await link.request("committed", name=name, epoch=epoch, version=version)
+
         if (link := self._link_of(name, epoch)) is not None:
-            self._tasks.spawn(self._ask(link, "committed", name=name, epoch=epoch, version=version))
+            self._tasks.spawn(send(link))
 
     def follow_again(self, name: str, epoch: int) -> None:
         """Have the whole state of a copy sent in a while, since a part could not be written."""

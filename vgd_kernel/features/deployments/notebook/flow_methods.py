@@ -162,7 +162,7 @@ class FlowDeployments(BaseFlow):
             name, entries, placement, environment, strict=strict, kind=kind, rollout=rollout,
             sandbox=sandbox, grants=grants, **({} if space else self._origin()),
         )  # fmt: skip
-        if note := deployed.get("folder_note"):
+        for note in filter(None, (deployed.get("folder_note"), *deployed.get("warnings", ()))):
             logging.getLogger(__name__).warning('Deployment "%s": %s', name, note)
         if self._desk is not None and isinstance(self._desk.hosting, Hosting):
             self._desk.hosting.deployed(name, space)

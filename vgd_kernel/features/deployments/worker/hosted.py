@@ -74,6 +74,7 @@ class HostedFlow:
             snapshot=snapshot,
             first_version=order.first_number,
             mirror=None if saved is None else saved.mirror,
+            is_on_disk=(lambda: False) if saved is None else saved.is_current,
         )
         self._is_held = False
         self._watchers: dict[object, PushFrame] = {}
@@ -129,6 +130,7 @@ class HostedFlow:
         return hosted
 
     def _prepare(self, run: Run) -> None:
+        run.custody.is_available = True
         self.inspection.prepare(run)
         if self.wires is not None:
             self.wires.wires.prepare(run)

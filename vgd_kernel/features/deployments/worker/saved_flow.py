@@ -99,6 +99,10 @@ class SavedFlow:
         self._keys.update(batch)
         await self.flush()
 
+    def is_current(self) -> bool:
+        """Tell whether the disk has the flow, and took the last write."""
+        return self.is_saving and not self._refusal
+
     @property
     def is_behind(self) -> bool:
         """Whether a server got changes of the state that the disk refused."""

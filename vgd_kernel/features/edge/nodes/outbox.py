@@ -83,6 +83,7 @@ class Outbox(Node):
             "timeout_s": hint(section="Delivery"),
         },
     )
+    matches_ids: ClassVar[bool] = True
     defers_done: ClassVar[bool] = True
 
     size_mib: float = Field(default=256, gt=0, le=1 << 20, title="Size (MiB)")

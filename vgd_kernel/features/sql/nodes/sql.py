@@ -56,7 +56,10 @@ from vgd_kernel.model.fields import checked
 from vgd_kernel.model.folders import Input, absolute_file, folder_of, inputs_named
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.guard import Reach, guard_of
+from vgd_kernel.model.holding import derived_id
+from vgd_kernel.model.message import SENDER
 from vgd_kernel.model.node import FindService
+from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.services import ConfigNodes
 from vgd_kernel.model.type_names import builtin_type
 
@@ -107,6 +110,12 @@ class Sql(NodeWithCredentials):
     wait) or for a whole sequence. Messages leave once it is committed. When it fails, nothing of
     it is written and each of its messages goes to *catch*. More rows or time than the limits allow
     are such failures, with `msg.error.code` `sql-rows` or `sql-time`.
+
+    **Exactly once**: a deployment may deliver a message again after a crash. With this option the
+    node records each `_msgid` in the table `vgd_message_ids`, in the message's own transaction, for
+    30 days. A repeat is not written; it leaves without rows and with `msg.sql.repeat`. This works
+    in SQLite, DuckDB and PostgreSQL. Copies of a message have the same id, so wire each branch
+    directly to this node.
 
     **At the start** SQLite and DuckDB are checked, with a dry run of the setup. If that fails, a
     deployment is degraded until a message succeeds. A server is first contacted by a message.
@@ -171,6 +180,9 @@ class Sql(NodeWithCredentials):
                 },
                 section="Transactions",
             ),
+            "exactly_once": hint(
+                description="Skips a message whose id was written before.", section="Transactions"
+            ),
             "batch_size": hint(when={"transaction": ["batch"]}, section="Transactions", half=True),
             "wait_s": hint(
                 when={"transaction": ["batch", "sequence"]}, section="Transactions", half=True
@@ -187,6 +199,8 @@ class Sql(NodeWithCredentials):
         },
     )
     credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"url": "password"}
+    knows_senders: ClassVar[bool] = True
+    knows_remote_senders: ClassVar[bool] = True
 
     engine: Engine = Field(default="sqlite", title="Database")
     file: str = text_field(title="File")
@@ -198,6 +212,7 @@ class Sql(NodeWithCredentials):
     transaction: Literal["message", "batch", "sequence"] = Field(
         default="message", title="One transaction for"
     )
+    exactly_once: bool = Field(default=False, title="Write each message exactly once")
     batch_size: int = Field(default=100, ge=1, le=MOST_MESSAGES, title="Messages")
     wait_s: float = Field(default=1, gt=0, le=3600, title="Longest wait (s)")
     max_rows: int = Field(default=100_000, ge=1, le=100_000_000, title="Row limit")
@@ -214,6 +229,8 @@ class Sql(NodeWithCredentials):
                 raise ValueError("an SQL statement")
         except FlowError as error:
             raise ValueError(str(error)) from None
+        if self.exactly_once and self.read_only:
+            raise ValueError("either Read-only or Exactly once, which writes message ids")
         return self
 
     def database(self) -> Database:
@@ -280,6 +297,11 @@ def handler(node: Sql, ctx: Context) -> Receive:
 
     policy = policy_of(ctx, node.sandbox)
     database = _guarded(node, _located(node.database(), ctx.service), policy, ctx.service)
+    if node.exactly_once:
+        if database.engine == "server" and not database.url.startswith("postgres"):
+            raise FlowError("Exactly once needs SQLite, DuckDB or a PostgreSQL server.")
+        if (deliveries := platform(ctx).deliveries) is not None:
+            deliveries.use_stable_ids()
     choice = ctx.shared(node.embeddings) if node.embeddings else EmbeddingChoice()
     models = SqlModels(ctx.service, choice, complete)
     connect = partial(_open, policy=policy, service=ctx.service)
@@ -313,9 +335,10 @@ def handler(node: Sql, ctx: Context) -> Receive:
     async def transact(msgs: Sequence[Message]) -> list[Result]:
         nonlocal has_failed
         values = [msg["params"] if "params" in msg else msg.get("payload") for msg in msgs]
+        ids = [write_id(ctx, msg) for msg in msgs] if node.exactly_once else []
         if circuits is None:
             await is_checked.wait()
-            results = await connection.run(node.query, values)
+            results = await connection.run(node.query, values, ids)
             if has_failed:
                 has_failed = False
                 ctx.status()
@@ -323,7 +346,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
             return results
         with circuits.attempt(database.address) as attempt:
             try:
-                results = await connection.run(node.query, values)
+                results = await connection.run(node.query, values, ids)
             except SqlError as error:
                 attempt.is_alive = error.code != "sql-unreachable"
                 if not attempt.is_alive:
@@ -339,14 +362,24 @@ def handler(node: Sql, ctx: Context) -> Receive:
     batches = Batches(ctx, transact, size, node.wait_s)
 
     async def work(msg: Message) -> Message:
+        if not node.exactly_once:
+            msg.pop(SENDER, None)
         is_alone = node.transaction == "message"
         result = (await transact([msg]))[0] if is_alone else await batches.join(msg)
         msg["payload"] = result.rows
         msg["sql"] = {"columns": result.columns, "count": result.count, "changed": result.changed}
+        if node.exactly_once:
+            msg["sql"]["repeat"] = result.is_repeat
         return msg
 
     at_once = {"message": 1, "batch": 2 * node.batch_size, "sequence": 2 * MOST_MESSAGES}
     return ctx.parallel(work, at_once=at_once[node.transaction])
+
+
+def write_id(ctx: Context, msg: Message) -> str:
+    """Return what identifies a write: the node, the wire that the message came by, and its id."""
+    parts = ctx.id, msg.pop(SENDER, ""), msg.get("_msgid") or ctx.new_id()
+    return derived_id(*parts) + derived_id(*reversed(parts))
 
 
 async def shown_in_form(node: Sql, field: str, service: FindService) -> str:

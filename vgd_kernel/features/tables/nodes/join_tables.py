@@ -90,6 +90,7 @@ class JoinTables(TableStep):
             "many": hint(when={"how": ["left", "inner", "right", "outer"]}),
         },
     )
+    matches_ids: ClassVar[bool] = True
     knows_senders: ClassVar[bool] = True
 
     right: Text = text_field("", title="Second table", description="Its sender, or its msg.topic.")

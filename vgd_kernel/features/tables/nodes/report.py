@@ -91,6 +91,7 @@ class Report(Node):
         },
         tags=("page", "html", "pdf", "dashboard", "mail", "export", "print", "document"),
     )
+    matches_ids: ClassVar[bool] = True
     knows_senders: ClassVar[bool] = True
 
     title: Text = text_field(title="Title")

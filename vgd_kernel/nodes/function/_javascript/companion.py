@@ -209,6 +209,8 @@ class CompanionFunction(JavaScriptFunction):
             self._tell_idle_loss(self._loss(reason, sequel))
         while self._timers:
             self._timers.popitem()[1].cancel()
+        for key in tuple(self._awaited):
+            self._settle(key)
         self._tell_again()
         self._known = None
         if is_start_fatal:  # it would end the next process too

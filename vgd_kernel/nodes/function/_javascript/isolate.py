@@ -14,6 +14,7 @@ from __future__ import annotations
 import json
 import math
 from collections.abc import Awaitable, Callable, Mapping
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import UNDEFINED, Context, Message, Receive, Timer
@@ -27,6 +28,7 @@ from vgd_kernel.model.errors import (
     VgdError,
 )
 from vgd_kernel.model.folders import folder_of
+from vgd_kernel.model.holding import Release
 from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.js.moments import MomentLibrary
 from vgd_kernel.model.platform_context import platform
@@ -73,6 +75,22 @@ Answer = Callable[[int, bool, Any], None]
 """Told of the end of a call: its number in the code, whether it went well, message or reason."""
 
 
+class _Work:
+    """Inputs that stay pending while the code runs for them, or has timers and promises open."""
+
+    def __init__(self, holds: list[Release]) -> None:
+        self._holds, self._users = holds, 1
+
+    def retain(self) -> _Work:
+        self._users += 1
+        return self
+
+    def release(self) -> None:
+        self._users -= 1
+        for release in () if self._users else self._holds:
+            release()
+
+
 class JavaScriptFunction:
     """One function node in the isolate of its flow."""
 
@@ -117,6 +135,10 @@ class JavaScriptFunction:
         self._failed, self._last_error = False, ""
         self._tokens: dict[int, Message] = {}
         self._timers: dict[int, Timer] = {}
+        self._outlasts = self._waits or self._asks_for_contexts or "setTimeout" in self._source
+        self._work: _Work | None = None  # the inputs that the running code works for
+        self._awaited: dict[int | str, _Work] = {}  # by token, and by "t" and the id of a timer
+        self._ctx.watch_backlog(lambda: self._queue)
         self._links = LinkCalls(ctx, lambda *answer: self._enter({"answer": list(answer)}))
         self._cleared = True
         self._after: JavaScriptFunction | None = None
@@ -193,7 +215,11 @@ class JavaScriptFunction:
         if self._twin is not None:
             self._twin(msg)
             return
-        if self._failed or (self._ahead is not None and self._was_ahead(msg)):
+        if self._failed:
+            if (deliveries := self._ctx.deliveries) is not None:
+                deliveries.refuse(self._ctx.id, msg)
+            return
+        if self._ahead is not None and self._was_ahead(msg):
             return
         self._queue.append(msg)
         if self._ready:
@@ -233,8 +259,27 @@ class JavaScriptFunction:
             for node in run:
                 node._tell_again()
             self._hand_over(batch, self._twin_of)
+        elif self._outlasts and (holds := [*filter(None, map(self._ctx.hold, batch))]):
+            work = _Work(holds)
+            for token in tokens if self._waits else ():
+                self._awaited[token] = work.retain()
+            self._for(work, partial(self._call, run, text))
         else:
             self._call(run, text)
+
+    def _for(self, work: _Work | None, call: Callable[[], None]) -> None:
+        """Run code whose timers keep some inputs pending."""
+        self._work = work
+        try:
+            call()
+        finally:
+            self._work = None
+            if work is not None:
+                work.release()
+
+    def _settle(self, key: int | str) -> None:
+        if self._awaited and (work := self._awaited.pop(key, None)) is not None:
+            work.release()
 
     def _is_alone(self) -> bool:
         """Tell whether others have their turn before the functions behind this one."""
@@ -389,6 +434,10 @@ class JavaScriptFunction:
             self._ctx.report_fault(f"its On Start code failed: {self._last_error}")
         if self._queue and good:
             self._ctx.next(self._flush)
+        elif self._queue and (deliveries := self._ctx.deliveries) is not None:
+            refused, self._queue = self._queue, []
+            for msg in refused:
+                deliveries.refuse(self._ctx.id, msg)
 
     def _close(self) -> Awaitable[None] | None:
         try:
@@ -460,9 +509,11 @@ class JavaScriptFunction:
                 msg = self._tokens.pop(rest[0], None)
                 if handled := rest[1] or msg:
                     self._ctx.done(handled)
+                self._settle(rest[0])
             case "f":
                 msg = self._tokens.pop(rest[0], {})
                 self._ctx.error(JavaScriptError(rest[1]), msg if rest[2] is None else rest[2])
+                self._settle(rest[0])
             case "e":
                 error = JavaScriptError(rest[1])
                 self._last_error = str(error)
@@ -470,6 +521,7 @@ class JavaScriptFunction:
             case "n":
                 self._env[rest[1]] = self._ctx.env(rest[1])
                 self._env_asked = True
+                self._settle(rest[0])
                 self.receive(self._tokens.pop(rest[0]))
             case "l":
                 self._ctx.log(rest[1], level=rest[0])
@@ -489,6 +541,7 @@ class JavaScriptFunction:
             case "x":
                 if timer := self._timers.pop(rest[0], None):
                     timer.cancel()
+                self._settle(f"t{rest[0]}")
             case "p":
                 self._ctx.count_sent(0, rest[0])
             case "y":
@@ -505,11 +558,13 @@ class JavaScriptFunction:
     def _start_timer(self, id: int, delay_ms: float, repeat: bool) -> None:
         begin: Callable[..., Timer] = self._ctx.every if repeat else self._ctx.after
         self._timers[id] = begin(delay_ms / 1000, self._fire, id, repeat)
+        if self._work is not None and not repeat:
+            self._awaited[f"t{id}"] = self._work.retain()
 
     def _fire(self, id: int, repeat: bool) -> None:
         if not repeat:
             self._timers.pop(id, None)
-        self._enter({"fire": id})
+        self._for(self._awaited.pop(f"t{id}", None), partial(self._enter, {"fire": id}))
 
     def _sync(self) -> None:
         self._syncs = False

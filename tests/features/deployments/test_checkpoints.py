@@ -1,0 +1,356 @@
+"""A source is acknowledged only for messages that are handled, stored or dead letters."""
+
+import asyncio
+from dataclasses import replace
+from functools import partial
+from typing import ClassVar
+
+import pytest
+import pytest_asyncio
+import zmq
+from ports import free_port
+from waiting import until
+
+from vgd_kernel.equipment import runtime_services
+from vgd_kernel.features.deployments.worker.home import Home
+from vgd_kernel.features.deployments.worker.host import FlowHost
+from vgd_kernel.features.deployments.worker.order import Order
+from vgd_kernel.model import Node, NodeSpec, Registry, installed
+from vgd_kernel.model.mqtt import MqttMessage, MqttOptions
+from vgd_kernel.services import exact
+from vgd_kernel.services.contexts.value_file import ValueFile
+from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
+from vgd_kernel.services.security.curve import CurveKeys
+from vgd_kernel.services.wires import Exchange
+from vgd_kernel.testing.nodered.fixtures import Broker
+
+pytestmark = pytest.mark.asyncio
+
+
+class Slow(Node):
+    """Changes its message, and passes it on when the gate is open."""
+
+    spec = NodeSpec(type="slow", category="test", color="#DDDDDD", icon="unknown")
+    gate: ClassVar[asyncio.Event]
+
+    def start(self, ctx):
+        async def receive(msg):
+            msg["visits"] = msg.get("visits", 0) + 1
+            await Slow.gate.wait()
+            ctx.send(msg)
+
+        return receive
+
+
+class Sink(Node):
+    """Collects the messages of all runs."""
+
+    spec = NodeSpec(type="sink", category="test", color="#DDDDDD", icon="unknown")
+    got: ClassVar[list]
+
+    def start(self, ctx):
+        return Sink.got.append
+
+
+def chain(*nodes):
+    """Return a flow of the nodes n0, n1, … and a sink; each is a type with its fields."""
+    rows = [*nodes, ("sink", {"id": "sink"})]
+    ids = [fields.get("id", f"n{index}") for index, (_, fields) in enumerate(rows)]
+    return [{"id": "t", "type": "tab"}] + [
+        {"id": ids[index], "type": type, "z": "t", "wires": [ids[index + 1 : index + 2]], **fields}
+        for index, (type, fields) in enumerate(rows)
+    ]
+
+
+def payloads():
+    return [msg["payload"] for msg in Sink.got]
+
+
+class Worker:
+    """A flow host with a data directory, and a source that waits for acknowledgements."""
+
+    def __init__(self, folder):
+        self.folder, self.acknowledged, self.boots = folder, [], 0
+        self.order = Order("f", 0, 0, [], {}, when_alone="here")
+        self._boot()
+
+    def _boot(self):
+        self.home = Home.open(self.folder / f"home{self.boots}", self.folder / "key")
+        registry = Registry({**installed().classes, "slow": Slow, "sink": Sink})
+        keys = CurveKeys(*zmq.curve_keypair())
+        exchange = partial(Exchange, keys, "127.0.0.1", folder=self.folder / "wires")
+        self.host = FlowHost(registry, runtime_services(), {}, exchange, home=self.home)
+
+    @property
+    def run(self):
+        return self.host.get("f").run
+
+    async def deploy(self, flow, kind="nodes"):
+        number = self.order.epoch + 1
+        self.order = replace(self.order, epoch=number, revision=number, flow=flow)
+        await self.host.start(self.order, kind=kind)
+
+    async def send(self, *payloads, **more):
+        """Deliver messages to n0, and wait until they are acknowledged."""
+        goal = len(self.acknowledged) + len(payloads)
+        for payload in payloads:
+            msg = {"_msgid": f"id-{payload}", "payload": payload, **more}
+            acknowledge = partial(self.acknowledged.append, payload)
+            self.run.custody.accept(partial(self.run.send, "n0", msg), acknowledge)
+        await until(lambda: len(self.acknowledged) == goal)
+
+    def on_disk(self):
+        file = ValueFile(next(self.home.folder.glob("*.sqlite")))
+        try:
+            return file.load()
+        finally:
+            file.close()
+
+    async def restart(self, *, crash):
+        """Start another host from what the disk has now, or after an orderly stop."""
+        state = self.on_disk()
+        await self.close()
+        self.order = replace(self.order, state=state if crash else self.on_disk())
+        self.boots += 1
+        self._boot()
+        await self.deploy(self.order.flow)
+
+    async def dead_letters(self):
+        letters = self.run.custody.dead_letters
+        return [(exact.read(letter["msg"])["payload"], letter["reason"]) for letter in letters]
+
+    async def close(self):
+        await self.host.close()
+        self.home.close()
+
+
+@pytest_asyncio.fixture
+async def worker(tmp_path):
+    Slow.gate, Sink.got = asyncio.Event(), []
+    worker = Worker(tmp_path)
+    yield worker
+    await worker.close()
+
+
+SENDS_LATER = "import asyncio\nfor _ in range(3):\n    await asyncio.sleep(0)\n    node.send(msg)"
+HOUR = {"timeout": "1", "timeoutUnits": "hours"}
+HOLDERS = {
+    "delay": ("delay", {"pauseType": "delay", **HOUR}),
+    "random": ("delay", {"pauseType": "random", "randomUnits": "hours"}),
+    "rate": ("delay", {"pauseType": "rate", "rate": "1", "rateUnits": "hour"}),
+}
+
+
+@pytest.mark.parametrize("kind", HOLDERS)
+@pytest.mark.parametrize("event", ["crash", "restart", "change"])
+async def test_a_delay_keeps_its_messages(worker, kind, event):
+    type, fields = HOLDERS[kind]
+    await worker.deploy(chain((type, fields)))
+    await worker.send(1, 2, 3)
+    await worker.send(4)
+    if event == "change":
+        await worker.deploy(chain((type, {**fields, "name": "other"})))
+    else:
+        await worker.restart(crash=event == "crash")
+    worker.run.send("n0", {"flush": True})
+    await until(lambda: len(Sink.got) == 4)
+    assert payloads() == [1, 2, 3, 4]
+
+
+@pytest.mark.parametrize(
+    ("node", "expected"),
+    [
+        (("batch", {"mode": "count", "count": 3, "overlap": 0}), [2, 1, 3]),
+        (("join", {"mode": "custom", "build": "array", "count": "3"}), [[2, 1, 3]]),
+        (("sort", {"targetType": "seq", "seqKey": "payload", "as_num": True}), [1, 2, 3]),
+    ],
+)
+async def test_an_incomplete_group_survives_a_crash(worker, node, expected):
+    await worker.deploy(chain(node))
+    for index, payload in enumerate((2, 1, 3)):
+        await worker.send(payload, parts={"id": "s", "index": index, "count": 3})
+        if index < 2:
+            await worker.restart(crash=True)
+    await until(lambda: len(Sink.got) == len(expected))
+    assert payloads() == expected
+
+
+@pytest.mark.parametrize("event", ["crash", "restart", "nodes", "full", "healing"])
+async def test_a_slow_node_gets_its_messages_again_unchanged_and_in_order(worker, event):
+    await worker.deploy(chain(("delay", {"pauseType": "delay", "timeout": "0"}), ("slow", {})))
+    await worker.send(*range(30))
+    await until(lambda: len(worker.run.custody.pending()[0]) == 30)
+    await worker.send(30)  # this checkpoint has the others no longer in the delay
+    if event == "healing":
+        await worker.run.repairs.restart("n1")
+    elif event in ("nodes", "full"):
+        *others, slow, sink = worker.order.flow
+        await worker.deploy([*others, {**slow, "name": "other"}, sink], event)
+    else:
+        await worker.restart(crash=event == "crash")
+    Slow.gate.set()
+    await until(lambda: len(Sink.got) == 31)
+    assert [(msg["payload"], msg["visits"]) for msg in Sink.got] == [(n, 1) for n in range(31)]
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "setTimeout(() => node.send(msg), WAIT);",
+        "await new Promise(done => setTimeout(done, WAIT)); return msg;",
+    ],
+)
+async def test_javascript_that_waits_gets_its_messages_again(worker, code):
+    await worker.deploy(chain(("function", {"func": code.replace("WAIT", "3600000")})))
+    await worker.send(1, 2)
+    await worker.restart(crash=True)
+    await worker.deploy(chain(("function", {"func": code.replace("WAIT", "1")})))
+    await until(lambda: len(Sink.got) == 2 and not worker.run.custody.pending()[0])
+    assert payloads() == [1, 2]
+
+
+async def test_a_total_has_every_acknowledged_message(worker):
+    code = "state['sum'] = state.get('sum', 0) + msg['payload']\nreturn {'payload': state['sum']}"
+    await worker.deploy(chain(("python", {"code": code})))
+    await worker.send(1, 2, 3)
+    await worker.restart(crash=True)
+    await worker.send(4)
+    assert payloads()[-1] == 10
+
+
+async def test_a_checkpoint_writes_only_what_changed(worker):
+    await worker.deploy(chain(("junction", {})))
+    await worker.send(*range(10))
+    assert worker.on_disk() == {}
+    await worker.deploy(chain(HOLDERS["delay"]))
+    await worker.send(*range(200))
+    await until(lambda: not worker.run.queued)
+    await worker.host.get("f").state.keeper.flush()
+    before = worker.on_disk()
+    await worker.send(200)
+    assert len(worker.on_disk().items() - before.items()) == 1
+
+
+async def test_nothing_is_acknowledged_that_the_disk_refuses(worker, monkeypatch):
+    await worker.deploy(chain(HOLDERS["delay"]))
+    refusals = []
+
+    def refuse(file, batch):
+        refusals.append(batch)
+        raise OSError("No space left on device")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(ValueFile, "write", refuse)
+        sending = asyncio.ensure_future(worker.send(1))
+        await until(lambda: len(refusals) > 1)
+        assert worker.acknowledged == []
+    await sending
+    assert any(key[:2] == (":log", "n0") for key in worker.on_disk())
+
+
+async def test_failed_and_orphaned_messages_are_dead_letters_that_survive_a_crash(worker):
+    divide = "python", {"code": "1 / msg['payload']\nreturn msg"}
+    await worker.deploy(chain(divide, HOLDERS["delay"]))
+    await worker.send(1)
+    await worker.deploy(chain(divide))
+    await worker.send(0)
+    await worker.restart(crash=True)
+    (held, why_held), (failed, why_failed) = await worker.dead_letters()
+    assert (held, failed) == (1, 0)
+    assert "removed" in why_held
+    assert "ZeroDivisionError" in why_failed
+
+
+async def test_a_message_that_is_in_work_at_each_crash_becomes_a_dead_letter(worker):
+    await worker.deploy(chain(("slow", {})))
+    await worker.send(1)
+    for number in (2, 3, 4):
+        await worker.restart(crash=True)
+        await worker.send(number)
+    ((payload, reason),) = await worker.dead_letters()
+    assert payload == 1
+    assert "crashed 3 times" in reason
+
+
+@pytest.mark.parametrize(
+    "node",
+    [
+        ("split", {}),
+        ("python", {"code": "return [[{'payload': n} for n in msg['payload']]]"}),
+        ("python", {"code": "for n in msg['payload']:\n    node.send({'payload': n})"}),
+        ("python", {"code": SENDS_LATER}),
+        ("function", {"func": "return [msg.payload.map(n => ({payload: n}))];"}),
+        ("function", {"func": "node.send(msg); node.send(msg); return msg;"}),
+    ],
+)
+async def test_parts_have_distinct_ids_that_a_redelivery_repeats(worker, node):
+    await worker.deploy(chain(node, ("function", {"func": "return msg;"})))
+    await worker.send([7, 7, 7], [7, 7, 7])
+    await worker.restart(crash=True)
+    await worker.send([7, 7, 7])
+    await until(lambda: len(Sink.got) == 9)
+    ids = [msg["_msgid"] for msg in Sink.got]
+    assert len(set(ids)) == 3
+    assert [ids.count(id) for id in set(ids)] == [3, 3, 3]
+
+
+class Publisher:
+    """A listener that ignores everything, with its client."""
+
+    def __init__(self, port):
+        options = MqttOptions("127.0.0.1", port, client_id="publisher")
+        self.client = OwnMqttConnector().connect(options, self)
+
+    def __getattr__(self, name):
+        return lambda *_: None
+
+    async def send(self, topic, *payloads):
+        for payload in payloads:
+            done = asyncio.get_running_loop().create_future()
+            self.client.publish(MqttMessage(topic, str(payload).encode(), 1), done.set_result)
+            assert await done is None
+
+
+@pytest.mark.parametrize("version", ["4", "5"])
+async def test_a_persistent_session_keeps_the_topics_that_the_flow_has(worker, tmp_path, version):
+    port = free_port()
+    broker = {
+        "id": "b", "type": "mqtt-broker", "broker": "127.0.0.1", "port": port,
+        "clientid": "plant", "cleansession": False, "protocolVersion": version,
+    }  # fmt: skip
+
+    def flow(topic, **more):
+        fields = {"broker": "b", "topic": topic, "qos": "1", "datatype": "auto-detect", **more}
+        return [broker, *chain(("mqtt in", fields))]
+
+    async def ready():
+        await until(lambda: not worker.run.faults())
+
+    async with Broker(port, tmp_path):
+        publisher = Publisher(port)
+        await worker.deploy(flow("a"))
+        await ready()
+        await publisher.send("a", 0)
+        await until(payloads)
+        await worker.host.stop_all()
+        worker.order = replace(worker.order, state=worker.on_disk())
+        await publisher.send("a", 1, 1)
+        await worker.deploy(flow("a"))
+        sending = asyncio.ensure_future(publisher.send("a", *range(2, 100)))
+        for number, kind in enumerate(("nodes", "full", "nodes", "full")):
+            await worker.deploy(flow("a", name=str(number)), kind)
+            await ready()
+        await sending
+        await until(lambda: 99 in payloads())
+        assert payloads() == [0, 1, *range(1, 100)]
+        assert len({msg["_msgid"] for msg in Sink.got}) == 101
+
+        await worker.deploy(flow("b"), "full")
+        await ready()
+        await worker.host.stop_all()
+        await publisher.send("a", "unsubscribed")
+        await publisher.send("b", 100)
+        await worker.deploy(flow("#"))
+        await until(lambda: 100 in payloads())
+        assert "unsubscribed" not in payloads()
+        await publisher.client.close()

@@ -1,0 +1,277 @@
+"""The delivery guarantee, checked by an independent ledger in seeded random histories.
+
+Numbered messages go into a mosquitto with its defaults. An edge worker subscribes, and a central
+worker writes rows. The server and the workers have the product's default settings. The ledger
+knows only what the broker acknowledged, the rows, and the dead-letter queue.
+"""
+
+import asyncio
+import contextlib
+import logging
+import random
+import resource
+import signal
+import sqlite3
+import struct
+from itertools import count
+
+import psutil
+import pytest
+from faults.cables import Cables
+from patience import PATIENCE_S
+from ports import free_port
+from processes import Processes
+from servers import start_platform
+from waiting import until
+
+from vgd_kernel.testing.nodered.fixtures import Broker
+
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.asyncio,
+    pytest.mark.defaults,
+    pytest.mark.usefixtures("no_leak"),
+]
+
+logger = logging.getLogger(__name__)
+
+SITES = ("edge", "central")
+TABLES = ("direct", "once", "joined")
+PER_FAULT = 120
+"""Messages around one fault. Those of a history fit into the broker's queue of 1,000."""
+
+BAD_EVERY = 97
+"""These messages make a node throw."""
+
+METER = f"""
+import ctypes, os
+if os.path.exists(FOLDER + '/long-call'):
+    os.remove(FOLDER + '/long-call')
+    ctypes.PyDLL(None).sleep(6)  # holds the interpreter lock
+if msg['payload'] % {BAD_EVERY} == 0:
+    raise ValueError('bad reading')
+flow.set('total', (flow.get('total') or 0) + 1)
+return {{'payload': {{'n': msg['payload'], 'total': flow.get('total')}}}}
+"""
+
+
+def flow(folder, port, names):
+    """Return the flow; ``names`` has the names of the nodes that deploys have changed."""
+
+    def node(id, site, type, *targets, **fields):
+        place = {"placement": {"labels": {"site": site}}}
+        entry = {"id": id, "type": type, "z": "t", "name": names.get(id, id), "vgd": place}
+        return {**entry, "wires": [list(targets)], **fields}
+
+    def sql(table, **fields):
+        return node(
+            table, "central", "sql", file=f"{folder}/{table}.db", **fields,
+            setup="CREATE TABLE IF NOT EXISTS r (n INT, total INT)",
+            query="INSERT INTO r VALUES (:n, :total)",
+        )  # fmt: skip
+
+    mqtt = {"broker": "broker", "qos": "1", "datatype": "json"}
+    return [
+        {"id": "t", "type": "tab"},
+        {"id": "broker", "type": "mqtt-broker", "name": names.get("broker", ""),
+         "broker": "127.0.0.1", "port": port, "clientid": "edge", "cleansession": False},
+        node("even", "edge", "mqtt in", "meter", topic="plant/0", **mqtt),
+        node("odd", "edge", "mqtt in", "pause", topic="plant/1", **mqtt),
+        node("pause", "edge", "delay", "meter", pauseType="delay", timeout="0.3"),
+        node("meter", "central", "python", "direct", "delay", "join",
+             code=METER.replace("FOLDER", repr(str(folder)))),
+        sql("direct"),
+        node("delay", "central", "delay", "batch", pauseType="delay", timeout="1"),
+        node("batch", "central", "batch", "once", mode="interval", interval="0.5"),
+        sql("once", exactly_once=True, transaction="batch", wait_s=0.2),
+        node("join", "central", "join", "split", mode="custom", build="array",
+             count="5", timeout="1"),
+        node("split", "central", "split", "sort"),
+        node("sort", "central", "sort", "joined", targetType="seq",
+             seqKey="payload.total", as_num=True),
+        sql("joined", transaction="batch", wait_s=0.2),
+    ]  # fmt: skip
+
+
+class Plant:
+    """A broker, two workers and a server, and the faults that can happen to them."""
+
+    def __init__(self, folder):
+        self.folder, self.cables = folder, Cables()
+        self.processes = Processes(folder)
+        self.broker_port, self.scheduler_port = free_port(), free_port()
+        self.workers, self.names, self.sent = {}, {}, []
+        self.edits = count()
+
+    @contextlib.asynccontextmanager
+    async def running(self):
+        async with contextlib.AsyncExitStack() as stack:
+            await stack.enter_async_context(Broker(self.broker_port, self.folder))
+            stack.enter_context(self.cables.laid())
+            stack.push_async_callback(self.cables.close)
+            stack.callback(self.processes.end)
+            for site in SITES:
+                self.start(site)
+            cluster = {"workers": 0, "scheduler_port": self.scheduler_port}
+            self.platform = await start_platform(self.folder, cluster=cluster)
+            stack.push_async_callback(self.platform.stop)
+            await self.put()
+            await self.recover()
+            self.reader, self.writer = await asyncio.open_connection("127.0.0.1", self.broker_port)
+            stack.callback(self.writer.close)
+            await self.packet(0x10, b"\0\4MQTT\4\2\0\0\0\0")
+            yield
+
+    def start(self, site):
+        options = "--label", f"site={site}"
+        self.workers[site] = self.processes.worker(self.scheduler_port, site, *options)
+
+    async def put(self, kind="nodes"):
+        entries = flow(self.folder, self.broker_port, self.names)
+        await self.platform.deployments.put("plant", entries, kind=kind)
+
+    async def recover(self):
+        """Wait until both workers run the flow; start it again if it was given up."""
+        service = self.platform.deployments
+
+        async def is_running():
+            state = service.describe("plant")["state"]
+            if state == "failed":
+                await service.set_desired("plant", running=True)
+            pids = {worker["pid"] for worker in service.workers()["workers"]}
+            is_up = state == "running" or (state == "degraded" and self.sent)
+            return is_up and pids == {worker.pid for worker in self.workers.values()}
+
+        await until(is_running, "the deployment")
+
+    async def packet(self, kind, body):
+        self.writer.write(bytes([kind, len(body)]) + body)
+        await self.reader.readexactly(4)
+
+    async def publish(self, messages):
+        """Publish with QoS 1; a message counts once the broker has acknowledged it."""
+        for _ in range(messages):
+            number = len(self.sent) + 1
+            topic = f"plant/{number % 2}".encode()
+            await self.packet(0x32, struct.pack("!H", len(topic)) + topic + b"\0\1%d" % number)
+            self.sent.append(number)
+            await asyncio.sleep(0.02)
+
+    # faults
+
+    async def end_worker(self, site, number):
+        self.workers[site].send_signal(number)
+        await until(lambda: self.workers[site].poll() is not None)
+        self.start(site)
+
+    async def kill(self, rng):
+        await self.end_worker(rng.choice(SITES), signal.SIGKILL)
+
+    async def restart(self, rng):
+        await self.end_worker(rng.choice(SITES), signal.SIGTERM)
+
+    async def deploy(self, rng):
+        ids = [entry["id"] for entry in flow(self.folder, 0, {})[1:]]
+        self.names |= dict.fromkeys(rng.sample(ids, 4), f"edit {next(self.edits)}")
+        await self.put(rng.choice(("nodes", "flows", "full")))
+
+    async def cut(self, rng):
+        self.cables.cut()
+        await asyncio.sleep(rng.uniform(0.2, 2))
+        self.cables.mend()
+
+    async def full_disk(self, rng):
+        """Let every write of a worker fail for a while; it may be killed meanwhile."""
+        site = rng.choice(SITES)
+        process = psutil.Process(self.workers[site].pid)
+        limits = process.rlimit(resource.RLIMIT_FSIZE)
+        process.rlimit(resource.RLIMIT_FSIZE, (0, limits[1]))
+        await asyncio.sleep(rng.uniform(0.5, 2))
+        if rng.random() < 0.3:
+            await self.end_worker(site, signal.SIGKILL)
+        else:
+            process.rlimit(resource.RLIMIT_FSIZE, limits)
+
+    async def long_call(self, rng):
+        (self.folder / "long-call").touch()
+
+    async def play(self, seed, faults):
+        """Let faults happen in the seed's order, each while messages are on their way."""
+        rng = random.Random(seed)
+        for fault in faults or rng.choices(FAULTS, k=5):
+            logger.warning("seed %d: %s after message %d", seed, fault, len(self.sent))
+            publishing = asyncio.ensure_future(self.publish(PER_FAULT))
+            await asyncio.sleep(rng.uniform(0.5, 2))
+            await getattr(self, fault)(rng)
+            await publishing
+            await self.recover()
+
+    # the ledger
+
+    def rows(self, table):
+        """Return number and running total of each row, in the order of writing."""
+        file = sqlite3.connect(self.folder / f"{table}.db", PATIENCE_S)
+        with contextlib.closing(file), contextlib.suppress(sqlite3.OperationalError):  # no table
+            return file.execute("SELECT n, total FROM r ORDER BY rowid").fetchall()
+        return []
+
+    async def missing(self):
+        """Return for each table the numbers that are neither there nor dead letters."""
+        dead = {node: set() for node in ("meter", *TABLES)}
+        for letter in await self.platform.healing.quarantine.messages("plant"):
+            assert letter["reason"]
+            payload = letter["msg"]["payload"]
+            dead[letter["node"]].add(payload if letter["node"] == "meter" else payload["n"])
+        expected = set(self.sent) - {n for n in dead["meter"] if n % BAD_EVERY == 0}
+        gaps = {t: expected - dead[t] - {n for n, _ in self.rows(t)} for t in TABLES}
+        return {table: sorted(numbers) for table, numbers in gaps.items() if numbers}
+
+    async def check(self):
+        async def is_complete():
+            return not await self.missing()
+
+        with contextlib.suppress(AssertionError):
+            await until(is_complete, every_s=0.3)
+        assert await self.missing() == {}, self.platform.deployments.describe("plant")
+        for table in TABLES:
+            numbers = [n for n, _ in self.rows(table)]
+            firsts = list(dict.fromkeys(numbers))
+            logger.warning(
+                "%s: %d rows, %d repeats", table, len(numbers), len(numbers) - len(firsts)
+            )
+            for source in (0, 1):
+                own = [n for n in firsts if n % 2 == source]
+                assert own == sorted(own), f"the order in {table}"
+            assert table != "once" or numbers == firsts
+        good = sum(n % BAD_EVERY != 0 for n in self.sent)
+        total = max(total for table in TABLES for _, total in self.rows(table))
+        logger.warning("the running total is %d for %d messages", total, good)
+        assert total >= good - self.unwritten_tail(), "the running total has lost messages"
+
+    def unwritten_tail(self):
+        """Return how many of the last messages are in no table, because the disk was full."""
+        written = {n for table in TABLES for n, _ in self.rows(table)}
+        return sum(n not in written and n % BAD_EVERY != 0 for n in self.sent[-PER_FAULT:])
+
+
+FAULTS = ("kill", "kill", "restart", "deploy", "deploy", "cut", "full_disk", "long_call")
+
+
+@pytest.mark.timeout(900)
+async def test_no_message_is_lost_whatever_the_fault(tmp_path):
+    plant = Plant(tmp_path)
+    async with plant.running():
+        await plant.play(1, ("deploy", "kill", "cut"))
+        await plant.play(2, ("full_disk", "restart", "deploy"))
+        await plant.play(5, ("kill", "long_call"))
+        await plant.check()
+
+
+@pytest.mark.long
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("seed", range(200))
+async def test_no_message_is_lost_in_a_random_history(tmp_path, seed):
+    plant = Plant(tmp_path)
+    async with plant.running():
+        await plant.play(seed, ())
+        await plant.check()

@@ -1,0 +1,438 @@
+"""Responsibility for the messages that a run takes from sources that expect an acknowledgement.
+
+A source hands over messages with `Custody.accept`, and is acknowledged in order, after a
+*checkpoint*. That is one consistent snapshot of
+
+* the contexts and node states, and the messages that nodes hold (`Context.keep`),
+* the *pending* messages: those in the queue, and those that nodes are working on,
+* the *receipts*: what the sources have delivered, so that a redelivery is dropped.
+
+A checkpoint begins when a barrier reports that messages are handled, or after `OVERDUE_S` if a node
+is slow. It writes only what changed; a flow without state that keeps up writes nothing.
+
+Pending messages are delivered again, in order, when their node or the run restarts. What a node
+held goes to its successor. Messages that no node can take become *dead letters*.
+
+All this is off until a source calls `enable`, and stays on after a restart from a checkpoint.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from functools import partial
+from itertools import count, takewhile
+from typing import TYPE_CHECKING, Any
+
+from vgd_kernel.engine.lineage import handling
+from vgd_kernel.engine.streams import Stream
+from vgd_kernel.engine.timers import Soon
+from vgd_kernel.model.errors import MessageError
+from vgd_kernel.model.faults import Fault
+from vgd_kernel.model.holding import Release, message_in
+from vgd_kernel.model.message import Message, clone
+from vgd_kernel.model.network import HttpResponse
+
+if TYPE_CHECKING:
+    from vgd_kernel.engine.barrier import AfterHandled
+    from vgd_kernel.engine.ports import Target
+    from vgd_kernel.engine.running_node import RunningNode
+    from vgd_kernel.engine.world import World
+
+PENDING, RECEIPTS, DEAD_LETTERS = ":pending", ":receipts", ":dead-letters"
+"""Names of the run's own logs, beside those of the nodes."""
+
+OVERDUE_S = 0.05
+"""Messages that are not handled after this time are stored, so that their source can continue."""
+
+MOST_IDS = 128
+"""Ids of delivered messages that are remembered; a broker has 20 in flight by default."""
+
+LOSS_SHOWN_S = 600.0
+"""A run has a fault for this long after it has lost a failed message."""
+
+_NO_ROOM = "the dead-letter queue is full. Fix the cause, then resend or drop its messages."
+
+MOST_CRASHES = 3
+"""A message that a node was working on at this many crashes in a row is a dead letter."""
+
+
+@dataclass(slots=True)
+class _Ticket:
+    """One call of `accept`; it is handled when it waits for no barrier."""
+
+    acknowledge: Callable[[], None]
+    accepted_s: float
+    barriers: int = 1
+
+
+class Custody:
+    """The unacknowledged and the pending messages of a run. All calls on its loop.
+
+    Attributes:
+        is_on: A source expects acknowledgements.
+        is_available: The sources of this run may ask for that; set by who starts it.
+        has_stable_ids: See `vgd_kernel.engine.part_ids`.
+        on_stable_ids: Called when that is switched on.
+        positions: For each numbered source, the last message that it has delivered.
+        ids: The latest message ids of sources that have no numbers.
+        dead_letters: Records of failed messages, oldest first, until a server has stored them.
+        checkpoint: Starts a checkpoint soon; None if nothing stores the run's state.
+        when_sent: Calls back once all that was sent to other workers is safe.
+    """
+
+    def __init__(
+        self,
+        world: World,
+        owner: Callable[[Target], RunningNode | None],
+        after_handled: AfterHandled,
+    ) -> None:
+        """Continue from the logs that the run's contexts were restored with."""
+        self._world, self._owner, self._after_handled = world, owner, after_handled
+        logs = world.contexts.logs
+        receipts = next(iter(logs.pop(RECEIPTS, ())), None)
+        self.is_on = self.has_stable_ids = receipts is not None
+        self.is_available = False
+        self.on_stable_ids: Callable[[], None] = lambda: None
+        self.positions: dict[str, list[Any]] = receipts["positions"] if receipts else {}
+        self.ids: dict[str, None] = dict.fromkeys(receipts["ids"] if receipts else ())
+        self.dead_letters: deque[Any] = deque(logs.pop(DEAD_LETTERS, ()))
+        self.checkpoint: Callable[[], None] | None = None
+        self.when_sent: Callable[[Callable[[], None]], None] = lambda call: call()
+        self._tickets: deque[_Ticket] = deque()
+        self._timer: asyncio.TimerHandle | None = None
+        self._numbers = count()
+        self._in_hand: dict[int, tuple[str, Message, asyncio.Future[None] | None]] = {}
+        self._backlogs: dict[str, Callable[[], Collection[Message]]] = {}
+        self._unfinished: list[tuple[str, Message]] = []  # of nodes that restart
+        self._parked: list[tuple[str, Message]] = []  # what came for them meanwhile
+        self._last_held: Message | None = None
+        self._crashes: dict[tuple[str, Any], int] = {}
+        self._stopping: set[str] = set()
+        self._removed: Collection[str] = ()
+        self._after_restart: list[Callable[[], None]] = []
+        self._has_stopped = False
+        self._lost, self._lost_s = 0, 0.0
+        self._restored = logs.pop(PENDING, ())
+
+    # sources
+
+    def enable(self) -> None:
+        """Track messages from now on, because a source expects acknowledgements."""
+        self.is_on = True
+        self.use_stable_ids()
+
+    def use_stable_ids(self) -> None:
+        """Set `has_stable_ids`."""
+        if not self.has_stable_ids:
+            self.has_stable_ids = True
+            self.on_stable_ids()
+
+    def accept(self, send: Callable[[], None], acknowledge: Callable[[], None]) -> None:
+        """Queue messages with ``send``, and call ``acknowledge`` once they are safe."""
+        if self._has_stopped:
+            return
+        if not self.is_on:
+            self.enable()
+        loop = asyncio.get_running_loop()
+        ticket = _Ticket(acknowledge, loop.time(), 1 + bool(self._stopping))
+        self._tickets.append(ticket)
+        if self._timer is None and self.checkpoint is not None:
+            self._timer = loop.call_later(OVERDUE_S, self._on_timer)
+        self._after_handled(partial(self._pass, (ticket,)), send)
+
+    def is_repeat(self, id: str) -> bool:
+        """Tell whether a message id was delivered recently, and remember it."""
+        if id in self.ids or self._has_stopped:
+            return True
+        self.ids[id] = None
+        if len(self.ids) > MOST_IDS:
+            del self.ids[next(iter(self.ids))]
+        return False
+
+    def count_repeats(self, source: str, life: str, last: int, size: int) -> int:
+        """Return how many messages of a numbered batch were delivered before, and remember it."""
+        if self._has_stopped:
+            return size
+        known_life, known = self.positions.get(source, ("", 0))
+        known = known if known_life == life else 0
+        self.positions[source] = [life, max(last, known)]
+        return max(0, min(size, size - (last - known)))
+
+    def _pass(self, tickets: Iterable[_Ticket]) -> None:
+        for ticket in tickets:
+            ticket.barriers -= 1
+        if self.checkpoint is None:
+            self.acknowledge(self.count_handled())
+        elif self._tickets and not self._tickets[0].barriers:
+            self.checkpoint()
+
+    def _on_timer(self) -> None:
+        self._timer = None
+        if self._tickets and self.checkpoint is not None and not self._has_stopped:
+            self._timer = asyncio.get_running_loop().call_later(OVERDUE_S, self._on_timer)
+            self.checkpoint()
+
+    # checkpoints
+
+    @property
+    def unacknowledged(self) -> int:
+        """How many calls of `accept` wait."""
+        return len(self._tickets)
+
+    def count_handled(self) -> int:
+        """Return how many of the oldest calls of `accept` are handled."""
+        return sum(1 for _ in takewhile(lambda ticket: not ticket.barriers, self._tickets))
+
+    @property
+    def is_overdue(self) -> bool:
+        """Whether messages have waited for `OVERDUE_S` and are not handled."""
+        slow = next((ticket for ticket in self._tickets if ticket.barriers), None)
+        return slow is not None and asyncio.get_running_loop().time() - slow.accepted_s >= OVERDUE_S
+
+    @property
+    def hides_messages(self) -> bool:
+        """Whether there may be messages that no barrier sees."""
+        is_holding = bool(self._world.contexts.holders)
+        return is_holding or self._has_stopped or any(held() for held in self._backlogs.values())
+
+    @property
+    def is_busy(self) -> bool:
+        """Whether the queue has entries."""
+        return bool(self._world.queue.pending)
+
+    def acknowledge(self, number: int) -> None:
+        """Acknowledge the oldest calls of `accept`."""
+        for _ in range(number):
+            self._tickets.popleft().acknowledge()
+
+    def receipts(self) -> list[dict[str, Any]]:
+        """Return the one piece of the log `RECEIPTS`."""
+        return [{"positions": self.positions, "ids": list(self.ids)}]
+
+    def pending(self) -> tuple[list[dict[str, Any]], bool]:
+        """Return the pieces of the log `PENDING`, and whether they are all of the open work."""
+        queued = self._world.queue.waiting()
+        is_complete = not any(isinstance(item, Soon | Stream) for _, item in queued)
+        pairs = [
+            *self._unfinished,
+            *((id, msg) for id, msg, _ in self._in_hand.values()),
+            *((id, msg) for id, held in self._backlogs.items() for msg in held()),
+            *self._parked,
+            *self._messages(queued),
+        ]
+        crashes = self._crashes
+        pieces = [
+            {"node": id, "msg": msg, "crashes": crashes.get((id, _id_of(msg)), 0)}
+            for id, msg in pairs
+            if not _is_request(msg)
+        ]
+        if self._has_stopped:  # the next start follows no crash
+            pieces = [piece | {"crashes": -1} for piece in pieces]
+        return pieces, is_complete
+
+    def _messages(self, queued: Iterable[tuple[Target, Any]]) -> Iterator[tuple[str, Message]]:
+        for target, item in queued:
+            if isinstance(item, dict):
+                if isinstance(target, _Parking):
+                    yield target.node, item
+                elif (node := self._owner(target)) is not None:
+                    yield node.id, item
+
+    # nodes
+
+    def take(self, node: str, msg: Message) -> int:
+        """Note that an asynchronous handler works on a message; return the key for `drop`."""
+        key = next(self._numbers)
+        self._in_hand[key] = node, clone(msg), None
+        return key
+
+    def drop(self, key: int) -> None:
+        """Note that a message is no longer pending."""
+        _, _, waiter = self._in_hand.pop(key, ("", None, None))
+        if waiter is not None:
+            waiter.cancel()
+
+    def drop_after(self, key: int, task: asyncio.Future[None]) -> None:
+        """Take the end of a task that worked on a message; cancellation is not success."""
+        if not task.cancelled():
+            self.drop(key)
+        elif key in self._in_hand and not self.is_stopping(self._in_hand[key][0]):
+            node, msg, _ = self._in_hand.pop(key)
+            self.give_up(node, msg, "its handler was cancelled")
+
+    def hold(self, node: str, msg: Message) -> Release:
+        """Keep a message pending, and barriers waiting, until the result is called."""
+        key, self._last_held = next(self._numbers), (self._world.queue.current() or (0, None))[1]
+        self._in_hand[key] = node, clone(msg), self._world.activity.promise()
+        return partial(self.drop, key)
+
+    def input_id(self) -> Any:
+        """Return the id of the message that is being handled, if there is one."""
+        return (self._world.reports.handled() or {}).get("_msgid")
+
+    def task_mark(self, node: str) -> str:
+        """Return what tells apart the inputs of a node's asynchronous handler; else nothing."""
+        owner, msg = handling.get() or (None, None)
+        is_own = owner is not None and owner.id == node and self._world.queue.current() is None
+        return f"/{id(msg)}" if is_own else ""
+
+    def was_held(self, msg: Message) -> bool:
+        """Tell whether the latest `hold` was made while this message was handled."""
+        return msg is self._last_held
+
+    def watch(self, node: str, backlog: Callable[[], Collection[Message]]) -> None:
+        """Count the messages in a node's own input queue as pending."""
+        self._backlogs[node] = backlog
+
+    def is_stopping(self, node: str) -> bool:
+        """Tell whether a node is being stopped."""
+        return self._has_stopped or node in self._stopping
+
+    def is_removed(self, node: str) -> bool:
+        """Tell whether a deploy is stopping a node that the new revision does not have."""
+        return node in self._removed
+
+    def after_restart(self, call: Callable[[], None]) -> None:
+        """Call when the nodes that are being stopped have started again in this run."""
+        self._after_restart.append(call)
+
+    def refuse(self, node: str, msg: Message) -> None:
+        """Take a message for a node that did not start."""
+        if self.is_on:
+            self.give_up(node, msg, "it did not start")
+
+    def give_up(self, node: str, msg: Message, why: str) -> None:
+        """Make a message a dead letter; ``why`` completes "because"."""
+        text = f'Node "{node}" could not handle the message, because {why}.'
+        self._world.reports.log(self._world.nodes.get(node), "error", text, msg)
+        if (on_error := self._world.reports.on_error) is not None:
+            on_error(node, node, MessageError(text), msg, False)
+
+    def count_lost(self) -> None:
+        """Take note of a failed message for which `dead_letters` has no room."""
+        if not self.faults():
+            self._world.reports.log(None, "error", f"Failed messages are lost: {_NO_ROOM}")
+        self._lost, self._lost_s = self._lost + 1, self._world.clock.now()
+
+    def faults(self) -> list[Fault]:
+        """Return a fault if failed messages were lost recently."""
+        if not self._lost or self._world.clock.now() - self._lost_s > LOSS_SHOWN_S:
+            return []
+        return [
+            Fault(
+                "", "", "", "interrupted", f"{self._lost:,} failed messages were lost: {_NO_ROOM}"
+            )
+        ]
+
+    # restarts
+
+    def begin_restart(self, nodes: Iterable[str], removed: Collection[str]) -> None:
+        """Stop trusting barriers, because tasks will be cancelled and messages unqueued."""
+        self._stopping, self._removed = set(nodes), removed
+        for ticket in self._tickets:
+            ticket.barriers += 1
+
+    def parking(self, node: str) -> Target:
+        """Return what collects the input of a node while it restarts."""
+        return _Parking(self, node)
+
+    def park(self, node: str, msg: Message) -> None:
+        """Keep a message for a node that is not running now."""
+        self._parked.append((node, msg))
+
+    def park_queued(self, pairs: Iterable[tuple[Target, Any]]) -> None:
+        """Keep the messages among entries that leave the queue."""
+        self._parked += self._messages(pairs)
+
+    def end_restart(self) -> None:
+        """Deliver again what the restarted nodes had not finished; they have started."""
+        self._stopping, self._removed = set(), ()
+        if self.is_on:
+            self._parked += self._messages(self._world.queue.extract(_Parking))
+            parked, self._unfinished, self._parked = [*self._unfinished, *self._parked], [], []
+            self._deliver([*self._orphans(), *parked])
+            self._after_handled(partial(self._pass, tuple(self._tickets)))
+        calls, self._after_restart = self._after_restart, []
+        for call in calls:
+            call()
+
+    def collect(self, nodes: Collection[str]) -> None:
+        """Take over the unfinished messages of nodes that have closed."""
+        for key, (node, msg, _) in tuple(self._in_hand.items()):
+            if node in nodes:
+                self._unfinished.append((node, msg))
+                self.drop(key)
+        for node in nodes:
+            if (backlog := self._backlogs.pop(node, None)) is not None and self.is_on:
+                self._unfinished += [(node, msg) for msg in backlog()]
+
+    def _orphans(self) -> Iterator[tuple[str, Message]]:
+        """Yield the messages that nodes held and no successor has taken over."""
+        for node, pieces in self._world.contexts.take_orphans():
+            for piece in pieces:
+                if (msg := message_in(piece)) is not None:
+                    yield node, msg
+                elif isinstance(piece, dict) and "places" in piece:
+                    items = piece["values"] or [item for _, item in piece["items"]]
+                    why = "it was changed or removed while it held this incomplete group"
+                    self.give_up(node, {**piece["msg"], "payload": items}, why)
+
+    def _deliver(self, pairs: Iterable[tuple[str, Message]]) -> None:
+        entries: list[Any] = []
+        for id, msg in pairs:
+            if (node := self._world.nodes.get(id)) is None:
+                self.give_up(id, msg, "it was removed or disabled")
+            else:
+                entries += node.inbox.target, msg
+        self._world.queue.queue_all_first(entries)
+
+    def resume(self) -> None:
+        """Deliver the pending messages of the last checkpoint; the nodes have started."""
+        restored, self._restored = self._restored, ()
+        pairs, seen = list(self._orphans()), set()
+        for piece in restored:
+            id, msg = piece["node"], piece["msg"]
+            if id not in seen:  # the others waited behind it
+                seen.add(id)
+                crashes = self._crashes[id, _id_of(msg)] = piece["crashes"] + 1
+                if crashes >= MOST_CRASHES:
+                    self.give_up(id, msg, f"the worker crashed {crashes} times while it tried")
+                    continue
+            pairs.append((id, msg))
+        self._deliver(pairs)
+        if restored and self.checkpoint is not None:
+            self.accept(lambda: None, lambda: None)
+
+    def stop(self) -> None:
+        """Keep what is queued, and what is still sent, for the last checkpoint."""
+        if self.is_on and not self._has_stopped:
+            self._has_stopped = True
+            queue = self._world.queue
+            queue.unroll()
+            self.park_queued(queue.waiting())
+            queue.on_closed = lambda sent: self.park_queued(zip(sent[::2], sent[1::2], strict=True))
+
+
+class _Parking:
+    """The target of a node while it restarts."""
+
+    def __init__(self, custody: Custody, node: str) -> None:
+        self._custody, self.node = custody, node
+
+    def __call__(self, msg: Message) -> None:
+        self._custody.park(self.node, msg)
+
+
+def _id_of(msg: Mapping[str, Any]) -> str:
+    return str(msg.get("_msgid"))
+
+
+def _is_request(msg: Message) -> bool:
+    """Tell whether a message has an open HTTP request, which ends with the process."""
+    return isinstance(msg.get("res"), HttpResponse)
+
+
+__all__ = ("DEAD_LETTERS", "PENDING", "RECEIPTS", "Custody")

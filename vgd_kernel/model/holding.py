@@ -1,0 +1,89 @@
+"""What nodes use to hold messages that must survive a restart."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Callable, Collection, Iterable, Iterator
+from dataclasses import dataclass
+from typing import Any, Protocol
+
+from vgd_kernel.model.message import Message
+
+Release = Callable[[], None]
+"""Reports that a node has finished with a message; later calls do nothing."""
+
+
+class Deliveries(Protocol):
+    """What nodes see of `vgd_kernel.engine.custody`.
+
+    Attributes:
+        is_available: The run is a deployment's, whose sources can wait for acknowledgements.
+        has_stable_ids: The parts of a message get ids that a redelivery reproduces.
+    """
+
+    is_available: bool
+    has_stable_ids: bool
+
+    def enable(self) -> None:
+        """Track messages from now on, because a source expects acknowledgements."""
+
+    def use_stable_ids(self) -> None:
+        """Set `has_stable_ids`."""
+
+    def is_repeat(self, id: str) -> bool:
+        """Tell whether a message id was delivered recently, and remember it."""
+
+    def refuse(self, node: str, msg: Message) -> None:
+        """Take a message for a node that did not start."""
+
+    def is_stopping(self, node: str) -> bool:
+        """Tell whether a node is being stopped."""
+
+    def is_removed(self, node: str) -> bool:
+        """Tell whether a deploy is stopping a node that the new revision does not have."""
+
+    def after_restart(self, call: Callable[[], None]) -> None:
+        """Call when the nodes that are being stopped have started again in this run."""
+
+
+def derived_id(*parts: object) -> str:
+    """Return a message id of 16 hex digits that depends only on the arguments."""
+    return hashlib.blake2b(repr(parts).encode("utf-8", "replace"), digest_size=8).hexdigest()
+
+
+def _same(item: Any) -> Any:
+    return item
+
+
+@dataclass(frozen=True, slots=True)
+class Backlog:
+    """An argument of `Context.keep` for items that do not change while they are held.
+
+    A checkpoint encodes only the new items. If items are added at the end and removed at the front,
+    it does not look at the others either.
+
+    Attributes:
+        items: Returns the items, oldest first, in a reversible collection.
+        to_piece: Turns an item into plain data.
+        head: Returns a few pieces that come first and may change.
+    """
+
+    items: Callable[[], Collection[Any]]
+    to_piece: Callable[[Any], Any] = _same
+    head: Callable[[], Iterable[Any]] = tuple
+
+    def __call__(self) -> Iterator[Any]:
+        """Yield all pieces."""
+        yield from self.head()
+        yield from map(self.to_piece, self.items())
+
+
+def message_in(piece: Any) -> Message | None:
+    """Return the input message that a held piece stands for, if it is a single one."""
+    if not isinstance(piece, dict) or "places" in piece:  # a partial group of a join
+        return None
+    found = piece if "_msgid" in piece else piece.get("came", piece.get("msg"))
+    return found if isinstance(found, dict) else None
+
+
+__all__ = ("Backlog", "Deliveries", "Release", "derived_id", "message_in")
