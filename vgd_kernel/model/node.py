@@ -36,6 +36,7 @@ from vgd_kernel.model.config_problems import config_problems
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.form import Form
+from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.labels import Label
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.port_types import Shape
@@ -147,12 +148,16 @@ class NodeSpec:
             function have a field for it; a class hands its work to `HeavyWork` in `start`.
         tags: More words to find it by.
         form: How the form shows the fields, see `form`.
-        reaches: What a built-in type reaches outside a sandbox: ``nothing``, ``files``,
-            ``network``, or a phrase that completes "this node ...", such as ``starts commands``.
-            A confined flow refuses all but ``nothing``, also a type that declares nothing. A node
-            that connects only through a config node reaches nothing itself. A method
+        reaches: What a built-in type reaches outside a sandbox: ``nothing``; some of ``files``,
+            ``network`` and ``processes``, with commas; or a phrase that completes "this node ...",
+            which counts as all three. A confined flow refuses a type that declares nothing, and
+            one that reaches something unless it is ``guarded`` or allowed by name. A node that
+            connects only through a config node reaches nothing itself. A method
             ``oversteps(policy)`` takes precedence, and is the only way for a package's type.
-        reaches_if: Name of a field or property; while it is false, the node reaches nothing.
+        reaches_if: Name of a field or property; while it is false, the node reaches nothing but a
+            file of its own (`folders.own_file`).
+        guarded: A built-in type asks the `guard` about every path and host, so the policy's paths
+            and hosts decide instead of its name. `Node.reach` reports the exceptions.
         shares: What nodes of a built-in type share in memory beyond what their entries show, which
             decides whether ``vgd serve --processes`` may run them in another process: ``nothing``;
             ``settings``, for a config node of which each process can have a copy; ``sockets``, with
@@ -192,6 +197,7 @@ class NodeSpec:
     reaches_if: str = ""
     shares: Literal["nothing", "settings", "sockets", "anything"] = "anything"
     roles: tuple[Role, ...] = ()
+    guarded: bool = False
 
     def count_outputs(self, raw: Mapping[str, Any]) -> int:
         """Return the number of output ports of an entry of this type."""
@@ -208,6 +214,7 @@ class Node(BaseModel):
     """What Node-RED takes for a field that an entry does not have, where a new node differs."""
 
     merges_sent_properties: ClassVar[bool] = False
+    matches_ids: ClassVar[bool] = False  # it recognizes the branches of a message by `_msgid`
     """The node builds its own message, and finds properties sent from outside under `GIVEN_KEY`."""
 
     name: str = Field(default="", title="Name")
@@ -296,6 +303,14 @@ class Node(BaseModel):
         """Return the files that it names, so that a worker can check them at the start."""
         return ()
 
+    def reach(self) -> Reach:
+        """Return the paths and hosts that its fields name, for the checks before it starts."""
+        files = [each for each in self.input_files() if not each.is_module]
+        return Reach(
+            read=[each.name for each in files if each.access == "read"],
+            write=[each.name for each in files if each.access != "read"],
+        )
+
     def uses_folder(self) -> bool:
         """Tell whether it needs the flow's folder as the working directory of its thread.
 
@@ -315,6 +330,18 @@ class Node(BaseModel):
         for one for long. Asked only of a config without findings; no at first.
         """
         return False
+
+    def makes_parts(self) -> Literal["", "result", "stream"]:
+        """Tell how the node sends several messages with the id of one input, if it does.
+
+        ``result``: in one call of ``ctx.emit``. ``stream``: in several calls. Where sinks rely on
+        message ids, the engine gives each of them its own.
+        """
+        return ""
+
+    def holding_mode(self) -> str:
+        """Return what must stay the same for a changed node to take over what this one holds."""
+        return ""
 
     @property
     def only_reads(self) -> bool:

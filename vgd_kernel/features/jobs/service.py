@@ -90,7 +90,7 @@ class Schedule:
         self._clock = clock
         self._limits = Limits(settings.late_limit_s, settings.caught_up_runs, settings.waiting_runs)
         self.approvals = Approvals(store, self._checks.root, has_editors=has_editors)
-        self._calls = Calls(runner, self._checks, self.approvals)
+        self.calls = self._calls = Calls(runner, self._checks, self.approvals)
         self._notifier = Notifier(store[NoticeTable], settings, send, root)
         self.execution = self._execution = Execution(
             store,

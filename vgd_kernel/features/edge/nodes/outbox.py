@@ -16,6 +16,7 @@ from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Timer, t
 from vgd_kernel.model.errors import PlatformError, QueueFullError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.js.values import truthy
 from vgd_kernel.model.partitions import WIRE_OUT
 from vgd_kernel.model.platform_context import platform
@@ -67,6 +68,7 @@ class Outbox(Node):
         color="#DEB887",
         icon="envelope",
         reaches="files",
+        guarded=True,
         reaches_if="file",
         hears="receipt",
         tags=("store and forward", "offline", "queue", "buffer", "retry", "edge", "disk"),
@@ -81,6 +83,7 @@ class Outbox(Node):
             "timeout_s": hint(section="Delivery"),
         },
     )
+    matches_ids: ClassVar[bool] = True
     defers_done: ClassVar[bool] = True
 
     size_mib: float = Field(default=256, gt=0, le=1 << 20, title="Size (MiB)")
@@ -107,6 +110,10 @@ class Outbox(Node):
     file: Text = text_field(
         "", title="File", description="Stored as the folder FILE.log. Empty: in the state folder."
     )
+
+    def reach(self) -> Reach:
+        """Return its file."""
+        return Reach(write=[self.file] if self.file else [])
 
     def start(self, ctx: Context) -> Receive:
         """Open the file, and send what waits in it."""
