@@ -52,13 +52,13 @@ So it runs first, beside `make check` alone.
 GROUPS = (
     (CHANGES_NETWORK, 1),
     (SHARED_PAGE, 3),
-    ("tests/integration", 3),
-    ("tests/install", 1),
-    ("tests/integration/test_hub.py", 1),
+    ("tests/integration", 4),
     ("tests/integration/test_notebooks.py", 1),
-    ("tests", 5),
     ("tests/features", 3),
-    ("tests/e2e", 6),
+    ("tests/e2e", 3),
+    ("tests", 5),
+    ("tests/integration/test_hub.py", 1),
+    ("tests/install", 1),
 )
 """A path, and the number of parts for it; those with the longest parts come first.
 
@@ -167,6 +167,7 @@ def summary(title: str, result: Result) -> str:
 def run_all(commands: dict[str, Sequence[str]]) -> int:
     """Run commands, and print each by its title as soon as it ends; return 0 if all pass."""
     began_s, results = time.monotonic(), {}
+    psutil.cpu_percent()  # the next call tells the share since this one
     print(f"Running {len(commands)} parts, {AT_ONCE} at a time.", flush=True)
     with ThreadPoolExecutor(AT_ONCE) as threads:
         try:
@@ -191,6 +192,7 @@ def run_all(commands: dict[str, Sequence[str]]) -> int:
     )
     print(*(summary(title, results[title]) for title in commands), sep="\n")
     print(summary("total", total))
+    print(f"The processors were busy for {psutil.cpu_percent():.0f}% of the time.")
     if total.wall_s > BUDGET_S:
         print(f"WARNING: the run took longer than {minutes(BUDGET_S)} minutes; see {DURATIONS}.")
     return total.code

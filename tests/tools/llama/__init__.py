@@ -14,9 +14,7 @@ import os
 import shutil
 import subprocess
 import tempfile
-import time
-import urllib.request
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from functools import cache
 from pathlib import Path
 

@@ -41,7 +41,7 @@ export function LinkWires({ graph }: { graph: Graph }): JSX.Element | null {
             targetY: to.y + to.h / 2,
             targetPosition: Position.Left
           });
-          return <path key={`${source.id}/${target.id}`} d={path} data-testid="link-wire" />;
+          return <path key={`${entry.id}/${other.id}`} d={path} data-testid="link-wire" />;
         })}
       </svg>
       {away.map(({ entry, other }, index) => {
