@@ -92,8 +92,8 @@ def measure_parts(
     quick: bool,
     output: Path,
     readme: Path | None,
-) -> None:
-    """Measure some parts, print a table, write the file and the README's.
+) -> list[Row]:
+    """Measure some parts, print a table, write the file and the README's; return the misses.
 
     Args:
         named: All parts of this kind, by name.
@@ -111,6 +111,7 @@ def measure_parts(
     print(f"\nwritten to {output}")
     if readme is not None:
         put_table(readme, title.split()[-1], table(output, title, about))
+    return [row for row in rows if row.goal != NO_GOAL and row.value >= row.goal]
 
 
 def table(path: Path, title: str, about: str) -> str:

@@ -41,6 +41,7 @@ import streams.command
 import tables.command
 import vectors.command
 import wires.command
+import wires.durable
 from goals import measure_parts
 from nodered.command import Wanted, compare
 
@@ -54,6 +55,7 @@ ROWS = {
 GOALS = {
     "protocols and conformance": conformance.command,
     "the cluster": cluster.command,
+    "the crossing": wires.durable,
     "the mesh": mesh.command,
     "jobs": jobs.command,
     "operations": operations.command,
@@ -80,7 +82,7 @@ PARTS = (
 
 
 def main() -> int:
-    """Return 1 when something could not be measured."""
+    """Return 1 when something could not be measured, or the crossing has missed a goal."""
     parser = argparse.ArgumentParser(description="Measure.")
     parser.add_argument("--only", default="", help=f"parts, by commas: {', '.join(PARTS)}")
     parser.add_argument("--repetitions", type=int, default=0, help="5; 1 with --quick")
@@ -117,7 +119,7 @@ def main() -> int:
         )
     for title, kind in GOALS.items():
         if parts & set(kind.PARTS):
-            measure_parts(
+            missed = measure_parts(
                 kind.PARTS,
                 parts,
                 title=title,
@@ -127,6 +129,9 @@ def main() -> int:
                 output=folder / f"{title.split()[-1]}.json",
                 readme=readme,
             )
+            for row in missed if kind is wires.durable and not chosen.quick else ():
+                print(f"missed: {row.name}")
+                failed += 1
     return 1 if failed else 0
 
 

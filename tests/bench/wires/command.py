@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import statistics
 import subprocess
 import sys
@@ -31,32 +32,41 @@ class Pair:
 
     def send(self, size: int, count: int, rate: int = 0) -> float:
         """Return the seconds until all messages were acknowledged; ``rate`` 0: at once."""
-        seconds: float = _ask(self._sender, f"{size} {count} {rate}")["seconds"]
+        seconds: float = ask(self._sender, f"{size} {count} {rate}")["seconds"]
         return seconds
+
+    def measure(self, size: int, count: int) -> dict[str, float]:
+        """Send at once; return ``seconds`` and the sender's ``cpu_s``."""
+        return dict(ask(self._sender, f"{size} {count} 0"))
 
     def latencies(self, count: int) -> list[float]:
         """Return microseconds from the first node to the last one."""
-        _ask(self._receiver, "watch")
+        ask(self._receiver, "watch")
         self.send(200, count, RATE)
-        taken: list[float] = _ask(self._receiver, "rest")
+        taken: list[float] = ask(self._receiver, "rest")
         return taken
 
 
 @contextmanager
-def joined() -> Iterator[Pair]:
-    """Start two processes that are joined by a wire."""
-    with _worker("receive") as receiver:
+def joined(path: str = "") -> Iterator[Pair]:
+    """Start two processes that are joined by a wire; ``path`` has another release."""
+    with worker("receive", path=path) as receiver:
         assert receiver.stdout is not None
-        with _worker("send", *receiver.stdout.readline().split()) as sender:
+        with worker("send", *receiver.stdout.readline().split(), path=path) as sender:
             yield Pair(receiver, sender)
 
 
-def _worker(*arguments: str) -> subprocess.Popen[str]:
+def worker(*arguments: str, path: str = "") -> subprocess.Popen[str]:
+    """Start ``worker.py``, with a ``PYTHONPATH`` if one is given."""
+    env = {**os.environ, "PYTHONPATH": path} if path else None
     command = [sys.executable, str(Path(__file__).with_name("worker.py")), *arguments]
-    return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    return subprocess.Popen(
+        command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=env
+    )
 
 
-def _ask(process: subprocess.Popen[str], line: str) -> Any:
+def ask(process: subprocess.Popen[str], line: str) -> Any:
+    """Give a worker an order, and return its answer."""
     assert process.stdin is not None
     assert process.stdout is not None
     process.stdin.write(f"{line}\n")
@@ -80,4 +90,4 @@ def wire_rows(repetitions: int, scale: int) -> Iterator[Row]:
 
 PARTS: dict[str, Measure] = {"wires": wire_rows}
 
-__all__ = ("PARTS", "Pair", "joined", "wire_rows")
+__all__ = ("PARTS", "Pair", "ask", "joined", "wire_rows", "worker")

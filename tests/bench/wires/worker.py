@@ -2,8 +2,11 @@
 
     python worker.py receive            prints "ADDRESS KEY"; reads orders, answers in JSON
     python worker.py send ADDRESS KEY   reads orders "SIZE COUNT RATE", answers in JSON
+    python worker.py wait               the same, but the receiver is away
+    python worker.py local              the same for a flow that has no crossing
 
-Both run a flow: messages pass a node, cross, and pass another one.
+Both run a flow: messages pass a node, cross, and pass another one. The script also runs on the
+previous release, except for ``wait``.
 """
 
 from __future__ import annotations
@@ -14,9 +17,10 @@ import sys
 import tempfile
 from collections.abc import Callable
 from pathlib import Path
-from time import perf_counter, perf_counter_ns
+from time import perf_counter, perf_counter_ns, process_time
 from typing import Any
 
+import psutil
 import zmq
 
 from vgd_kernel.engine import Run, RunOptions, start
@@ -41,6 +45,21 @@ RECEIVING = [
     {"id": "b", "type": "junction", "z": "t", "wires": [["c"]]},
     {"id": "c", "type": "junction", "z": "t", "wires": [[]]},
 ]
+LOCAL = [
+    TAB,
+    {"id": "a", "type": "junction", "z": "t", "wires": [["n0"]]},
+    *(
+        {
+            "id": f"n{at}",
+            "type": "change",
+            "z": "t",
+            "rules": [{"t": "delete", "p": "x", "pt": "msg"}],
+            "wires": [[f"n{at + 1}"] if at < 9 else []],
+        }
+        for at in range(10)
+    ),
+]
+FOLDER = tempfile.TemporaryDirectory(prefix="vgd-wires-")
 
 
 async def run_part(
@@ -48,8 +67,7 @@ async def run_part(
 ) -> tuple[Run, RunWires, Exchange]:
     """Start one end."""
     keys = CurveKeys(*zmq.curve_keypair())
-    folder = Path(tempfile.mkdtemp(prefix="vgd-wires-"))
-    exchange = Exchange(keys, "127.0.0.1", lambda key: "bench", folder)
+    exchange = Exchange(keys, "127.0.0.1", lambda key: "bench", Path(FOLDER.name))
     wires = RunWires(exchange, "bench", epoch=1)
     wires.lead(CROSSING, peers)
     options = RunOptions(services={Wires: wires}, prepare=wires.prepare)
@@ -80,19 +98,25 @@ async def receive() -> None:
     await stop(run, wires, exchange)
 
 
-async def send(address: str, key: str) -> None:
+async def send(mode: str, address: str = "", key: str = "") -> None:
     """Send what each line of the input orders."""
-    run, wires, exchange = await run_part(SENDING, [Peer(address, key.encode())])
+    peers = [Peer(address, key.encode())] if address else []
+    run, wires, exchange = await run_part(LOCAL if mode == "local" else SENDING, peers)
     while line := await asyncio.to_thread(sys.stdin.readline):
         size, count, rate = map(int, line.split())
-        began = perf_counter()
+        began, began_cpu_s = perf_counter(), process_time()
         await (_at_rate(run, size, count, rate) if rate else _at_once(run, size, count))
         while run.queued:
             await asyncio.sleep(0)
-        settled = asyncio.Event()
-        if wires.all()[0].when_settled(settled.set):
-            await settled.wait()
-        print(json.dumps({"seconds": perf_counter() - began}), flush=True)
+        for wire in wires.all():
+            done = asyncio.Event()
+            if (wire.when_safe if mode == "wait" else wire.when_settled)(done.set):
+                await done.wait()
+        answer = {"seconds": perf_counter() - began, "cpu_s": process_time() - began_cpu_s}
+        if mode == "wait":
+            answer["memory_bytes"] = psutil.Process().memory_info().rss
+            answer["waiting"] = wires.all()[0].lanes[0].outlet.count
+        print(json.dumps(answer), flush=True)
     await stop(run, wires, exchange)
 
 
@@ -125,4 +149,5 @@ async def _at_rate(run: Run, size: int, count: int, rate: int) -> None:
 
 
 if __name__ == "__main__":
-    asyncio.run(receive() if sys.argv[1] == "receive" else send(*sys.argv[2:]))
+    with FOLDER:
+        asyncio.run(receive() if sys.argv[1] == "receive" else send(*sys.argv[1:]))

@@ -69,6 +69,18 @@ async def test_the_nodes_on_the_way_do_not_count_as_delivery_even_after_new_wire
         assert lines(log) == [1]
 
 
+async def test_every_attempt_has_the_id_that_the_message_came_with(plant, sink, log):
+    async with plant(outbox(), sink) as flow:
+        flow.collect("sink", arrived := [])
+        for number in (1, 2):
+            flow.run.send("box", {"payload": number, "_msgid": "same"})
+        await flow.shows("box", "2 waiting: failed")
+        log.parent.mkdir()
+        await flow.clock.advance(1)
+        await flow.shows("box", "empty")
+    assert [(msg["_msgid"], msg["payload"]) for msg in arrived] == [("same", n) for n in (1, 1, 2)]
+
+
 async def test_values_keep_their_types(plant):
     payload = {"at": datetime.datetime.now(datetime.UTC), "raw": bytes(20_000), "n": [1, 2.5]}
     async with plant(outbox("out")) as flow:

@@ -17,6 +17,7 @@ from vgd_kernel.model.errors import PlatformError, QueueFullError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.values import truthy
+from vgd_kernel.model.partitions import WIRE_OUT
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.receipts import Receipt, Route, route_behind
 from vgd_kernel.model.type_names import builtin_type
@@ -49,7 +50,7 @@ class Outbox(Node):
     **Input**: any message. `msg.reset` empties the outbox.
 
     **Output**: the messages in their order, each at least once. `msg.outbox` has its `number`, the
-    time when it was `stored` (ms) and the `attempt`. A receiver finds repetitions by the number.
+    time when it was `stored` (ms) and the `attempt`. Repeats have the same number and `_msgid`.
 
     A message is **delivered** when all nodes behind the outbox that talk to the outside (or else
     the last ones) have finished with it without an error. So switches and filters belong before
@@ -262,7 +263,7 @@ async def _wait(event: asyncio.Event) -> None:
 
 @dataclass(slots=True)
 class _Delivery:
-    """A message on its way; ``open`` has, by ``_msgid`` of each attempt, the ends that are due."""
+    """A message on its way; ``open`` has, by its ``_msgid``, the ends that are due."""
 
     item: Stored
     attempts: int = 0
@@ -303,7 +304,8 @@ class Forwarding:
         """Take the word of a node about a message."""
         msgid = str(receipt.msg.get("_msgid"))
         delivery = self._under_way.get(msgid)
-        if delivery is None:
+        mark = receipt.msg.get("outbox")
+        if delivery is None or (isinstance(mark, Mapping) and self._is_late(mark, delivery)):
             return
         status = self._status_of(receipt)
         if receipt.error is None and status < 400:
@@ -319,6 +321,10 @@ class Forwarding:
             delivery.is_hopeless = status in HOPELESS
         delivery.is_waiting = False
         self._storing.changed.set()
+
+    def _is_late(self, mark: Mapping[str, Any], delivery: _Delivery) -> bool:
+        """Tell whether a receipt is for an earlier message that had the same id."""
+        return mark.get("number") != delivery.item.number and mark.get("number") in self._finished
 
     def _status_of(self, receipt: Receipt) -> int:
         config = self._route.nodes.get(receipt.node)
@@ -364,7 +370,7 @@ class Forwarding:
     async def _forget(self) -> None:
         numbers, self._finished = self._finished, []
         if numbers:
-            if any(it is not None and it.spec.hidden for it in self._route.nodes.values()):
+            if any(it and it.spec.type == WIRE_OUT for it in self._route.nodes.values()):
                 is_safe = asyncio.Event()  # the log of a wire takes over from this one
                 self._ctx.service(Wires).when_safe(is_safe.set)  # type: ignore[type-abstract]
                 await is_safe.wait()
@@ -425,7 +431,9 @@ class Forwarding:
     def _send(self, delivery: _Delivery) -> None:
         delivery.attempts += 1
         msg = self._message(delivery)
-        msgid = msg["_msgid"] = self._ctx.new_id()
+        msgid = str(msg.get("_msgid") or "")
+        if not msgid or self._under_way.get(msgid, delivery) is not delivery:
+            msgid = msg["_msgid"] = self._ctx.new_id()  # receipts are matched by it
         ends = [self._route.nodes[id] for id in self._route.ends]
         if not msg.get("qos") and any(it and it.spec.type == "mqtt out" for it in ends):
             msg["qos"] = 1
