@@ -2,6 +2,8 @@
 
 import asyncio
 import datetime
+import shutil
+from functools import partial
 
 import numpy as np
 import pandas as pd
@@ -140,3 +142,26 @@ async def test_without_a_usable_disk_messages_are_safe_when_the_receiver_has_the
     (tmp_path / "edge").unlink()
     await send_safely(wire, [2])
     assert not wire.lanes[0].outlet.obstacle
+
+
+async def test_a_message_that_kills_the_worker_of_both_ends_is_set_aside(exchanges, tmp_path):
+    """A copy of the folder, made while the receiver has the message, is what a kill leaves."""
+    first, handled, losses, deaths = exchanges(machine="0"), set(), [], []
+    await send_safely(first.connect("w"), range(50))
+    await first.close()
+
+    def take(life, messages, done):
+        payloads = [msg["payload"] for msg in messages]
+        if life == len(deaths) and 17 in payloads:
+            deaths.append(shutil.copytree(tmp_path / str(life), tmp_path / str(life + 1)))
+        elif life == len(deaths):
+            handled.update(payloads)
+            done()
+
+    for life in range(4):
+        worker = exchanges(machine=str(life))
+        worker.receive("w", partial(take, life))
+        worker.connect("w", [exchanges.peer(worker)], lost=losses.append)
+        await until(lambda life=life: len(deaths) > life or 49 in handled)
+    assert (len(deaths), handled) == (3, set(range(50)) - {17})
+    assert [worker.read(lost.parcels[0]) for lost in losses] == [{"payload": 17}]

@@ -75,6 +75,7 @@ class Lane:
         self.number = number
         self.log = log
         self.outlet = Outlet(bounds, "wait", log.state())
+        self.outlet.recover(*log.read_in_hand())
         self.owner: Owner
         self.channel = ""
         self.taken = 0
@@ -188,6 +189,8 @@ class Lane:
         for effect in self.outlet.handle(event):
             match effect:
                 case Send(batch):
+                    if self._link is not None and self._link.is_to_self:
+                        self.log.note_in_hand(self.outlet.in_hand())
                     parcels: Sequence[Parcel] = batch.parcels
                     if batch.first <= self._last_with_arrow and not self.arrow:
                         parcels = [self._plain(parcel) for parcel in parcels]

@@ -130,6 +130,7 @@ class Link:
             unused: Told when the last lane has left.
             open_detour: Asked when the direct connection is missing.
         """
+        self.is_to_self = peer.public_key == keys.public
         self._peer = peer
         self._answered = answered
         self._unused = unused

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import hashlib
 import json
 import logging
 import secrets
+import struct
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Executor, Future
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Any, Self
+from typing import Any, BinaryIO, Self
 
 import msgspec
 
@@ -22,6 +24,7 @@ from vgd_kernel.system.durable_log import SEGMENT_BYTES, DurableLog, Record
 
 logger = logging.getLogger(__name__)
 
+_IN_HAND = struct.Struct("<QQQ")
 _decode = msgspec.msgpack.Decoder(list[tuple[bytes, ...]]).decode
 
 
@@ -72,6 +75,7 @@ class MessageLog:
         self._threads = threads
         self._loop = asyncio.get_running_loop()
         self._work: Future[None] | None = None
+        self._in_hand: BinaryIO | None = None
 
     @classmethod
     def new(cls, root: Path, label: Label, bounds: Bounds, threads: Executor) -> Self:
@@ -93,6 +97,19 @@ class MessageLog:
     def state(self) -> Synced:
         """Return what it holds; not while a `sync` is under way."""
         return Synced(self._log.last, self._log.released, self._log.size_bytes)
+
+    def note_in_hand(self, numbers: tuple[int, int, int]) -> None:
+        """Write `Outlet.in_hand` where it survives this process, though not a power failure."""
+        with contextlib.suppress(OSError):
+            self._in_hand = self._in_hand or (self._log.folder / "in-hand").open("wb", 0)
+            self._in_hand.seek(0)
+            self._in_hand.write(_IN_HAND.pack(*numbers))
+
+    def read_in_hand(self) -> tuple[int, ...]:
+        """Return what a process noted last if it did not close the log; else zeros."""
+        with contextlib.suppress(OSError, struct.error):
+            return _IN_HAND.unpack((self._log.folder / "in-hand").read_bytes())
+        return 0, 0, 0
 
     def sync(self, sync: Sync, tell: Callable[[Synced], None]) -> None:
         """Do some work in a thread; ``tell`` gets the result on the loop."""
@@ -134,6 +151,10 @@ class MessageLog:
     def close(self, sync: Sync) -> asyncio.Future[None]:
         """Do the last work, and close the log; an empty one is deleted."""
         before = self._work
+        if self._in_hand is not None:
+            self._in_hand.close()
+            with contextlib.suppress(OSError):
+                (self._log.folder / "in-hand").unlink()
 
         def work() -> None:
             if before is not None:

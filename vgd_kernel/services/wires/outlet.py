@@ -22,6 +22,7 @@ them. They are sent while they are written. Only the middle of the line is also 
   was in its hands. One of these messages may be the culprit. They are sent again in groups, one
   group at a time; a group in whose hands it dies again is sent in smaller ones, in the end one by
   one. A message that was alone in its hands at the last of `Bounds.tries` deaths is set aside.
+  A sender on the receiver's worker dies with it, and learns of that from its log (`recover`).
 
 It does not know whether a receiver died for another reason; a message is only set aside when that
 happened every time, the last time with nothing else in its hands.
@@ -219,6 +220,17 @@ class Outlet:
             return None
         return self._waiting.head(self.settled + count, self._bounds.group_bytes)
 
+    def in_hand(self) -> tuple[int, int, int]:
+        """Return `settled`, the last message that is sent, and how many deaths these have seen."""
+        deaths = self._suspects[-1].deaths if self._suspects else 0
+        return self.settled, self._sent.batches[-1].last if self._sent.batches else 0, deaths
+
+    def recover(self, settled: int, last: int, deaths: int) -> None:
+        """Take the `in_hand` of a process that was its own receiver, and has died."""
+        self._settle(min(settled, self.last))
+        if self.settled < min(last, self.last):
+            self._suspect(min(last, self.last), deaths)
+
     def last_sync(self) -> Sync:
         """Return what remains to be written when the process ends."""
         return Sync(self.settled, tuple(self._unwritten.batches))
@@ -334,7 +346,7 @@ class Outlet:
         self._state = "open"
         taken = welcome.taken if welcome.life == self._life else 0
         if self._life not in ("", welcome.life) and self._sent.batches and not self._left:
-            self._suspect(self._sent.batches[-1].last)
+            self._suspect(*self.in_hand()[1:])
         self._life, self._left = welcome.life, False
         self._rewind(taken)
 
@@ -346,10 +358,10 @@ class Outlet:
             self._waiting.batches.appendleft(batch)
             self._waiting.bytes += batch.bytes
 
-    def _suspect(self, last: int) -> None:
+    def _suspect(self, last: int, deaths_before: int) -> None:
         """Take note that the receiver died with the messages up to a number in its hands."""
         tries, count = self._bounds.tries, last - self.settled
-        deaths = 1 + (self._suspects[-1].deaths if self._suspects else 0)
+        deaths = deaths_before + 1
         group = math.ceil(count ** (max(0, tries - 1 - deaths) / (tries - 1)))
         is_culprit = count == 1 and deaths >= tries
         self._suspects.append(_Suspects(last, deaths, 0 if is_culprit else group))
