@@ -70,7 +70,7 @@ async def _restart_server(trial: Trial, rng: Random) -> float:
 async def _cut_cables(trial: Trial, rng: Random) -> float:
     with trial.wish("bulky"):
         trial.cables.cut()
-        await until(lambda: any(trial.folder.glob("scratch/vgd-wires-*/*")))
+        await until(lambda: trial.logged_bytes > 16_000_000)
     trial.cables.mend()
     return await trial.goes_on()
 
@@ -96,7 +96,7 @@ async def _delay_packets(trial: Trial, rng: Random) -> float:
 
 async def _slow_down(trial: Trial, rng: Random) -> float:
     with trial.wish("bulky", "slow"):
-        await until(lambda: trial.stands_still)
+        await until(lambda: trial.logged_bytes > 48_000_000)
     return await trial.goes_on()
 
 

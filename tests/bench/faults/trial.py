@@ -110,7 +110,7 @@ class Trial:
                 if name not in self._workers or self._workers[name].poll() is not None:
                     scratch = self.folder / "scratch"
                     self._workers[name] = self._processes.worker(
-                        self._port, name, "--scratch", str(scratch)
+                        self._port, name, "--ephemeral", "--scratch", str(scratch)
                     )
             await asyncio.sleep(0.1)
 
@@ -207,6 +207,13 @@ class Trial:
             id = int(path.name.removeprefix("life-"))
             found.append(Life(id, int(sent), float(began_s), float(ended_s), killed))
         return sorted(found, key=lambda life: life.id)
+
+    @property
+    def logged_bytes(self) -> int:
+        """The size of the logs of wires."""
+        with suppress(FileNotFoundError):
+            return sum(it.stat().st_size for it in self.folder.glob("scratch/wires/*/*.segment"))
+        return 0
 
     @property
     def stands_still(self) -> bool:

@@ -131,6 +131,21 @@ async def test_a_disk_that_is_away_is_named_and_delivered_by_whoever_has_it_late
     assert sorted(await plant.arrived()) == list(range(10))
 
 
+async def test_a_neighbor_of_a_lost_worker_sends_its_log_before_the_new_messages(
+    plant, monkeypatch
+):
+    monkeypatch.setattr(backlogs, "UNCLAIMED_S", 3600)
+    await plant.join("neighbor", "nowhere", machine="a")
+    await plant.join("b", "other")
+    await plant.end("a")
+    await plant.service.set_desired("line", running=False)  # or it waits for the lease
+    await plant.deploy(source_site="other")
+    await plant.service.set_desired("line", running=True)
+    await plant.send(5, worker="b")
+    await plant.join("c", "center")
+    assert await plant.arrived() == list(range(10))
+
+
 async def test_the_status_names_a_worker_that_is_gone_with_messages(plant):
     await plant.end("a")
     await plant.shows("5 messages wait on the disk of the worker a")

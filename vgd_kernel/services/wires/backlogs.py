@@ -185,13 +185,13 @@ class Backlogs:
             closing = self._closing[name] = backlog.lane.close()
             closing.add_done_callback(lambda _: self._closing.pop(name))
 
-    def search(self) -> None:
+    def search(self, *, at_once: bool = False) -> None:
         """Adopt the logs that nobody has had open for `UNCLAIMED_S`; call it now and then."""
         now_s = time.monotonic()
         unused = (name for name in self._foreign() if not is_in_use(self._folder / name))
         self._unused_since = {name: self._unused_since.get(name, now_s) for name in unused}
         for name, since_s in self._unused_since.items():
-            if now_s - since_s >= UNCLAIMED_S and not self._is_closed:
+            if (at_once or now_s - since_s >= UNCLAIMED_S) and not self._is_closed:
                 self._open(name)
 
     def lead(self, name: str, channel: str, peers: Sequence[Peer | None]) -> None:

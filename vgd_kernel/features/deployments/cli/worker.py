@@ -71,7 +71,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="SECONDS",
         help="stop after this long without contact to a server",
     )
-    parser.add_argument("--scratch", type=Path, metavar="FOLDER", help="folder for Dask's files")
+    parser.add_argument(
+        "--scratch",
+        type=Path,
+        metavar="FOLDER",
+        help="folder for Dask's files, and with --ephemeral for the logs of wires",
+    )
     parser.add_argument(
         "--ephemeral", action="store_true",
         help="keep no flows on this machine's disk: after a restart it waits for a server",

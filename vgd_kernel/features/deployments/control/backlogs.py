@@ -10,11 +10,12 @@ that this server has never known are left alone, because its store may yet be re
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import sqlite3
 import time
 from collections import Counter, defaultdict
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
@@ -41,6 +42,9 @@ BUSY_LOOK_S = 0.05
 
 ADOPTION_S = 10.0
 """Time for the other workers of a machine to adopt the logs of one that has ended."""
+
+NEIGHBOR_LIMIT_S = 0.5
+"""A replica that starts waits so long for their answer; they may be busy."""
 
 logger = logging.getLogger(__name__)
 
@@ -101,6 +105,7 @@ class BacklogBook:
         self._on_show = on_show
         self._logs: dict[str, _Log] = {}
         self._disks: dict[str, str] = {}  # by the address of each connected worker
+        self._orphaned: dict[str, float] = {}  # by disk: when a worker of it was lost
         self._removed: set[str] = set()
         self._losses: dict[str, tuple[float, str]] = {}  # by deployment: when last, and why
         self._ahead: set[tuple[str, str, str]] = set()
@@ -116,13 +121,29 @@ class BacklogBook:
                 is_busy = await self.look(link)
                 await asyncio.sleep(BUSY_LOOK_S if is_busy else LOOK_S)
         finally:
-            self._disks.pop(address, None)
+            if disk := self._disks.pop(address, ""):
+                self._orphaned[disk] = time.monotonic()
             self._locks.pop(address, None)
             for _, log in self._on(address):
                 log.lost_s = time.monotonic()
             self._announce()
 
-    async def look(self, link: Link) -> bool:
+    async def after_start(self, link: Link, links: Iterable[Link]) -> None:
+        """Learn which backlogs a replica has continued, and which it must wait for.
+
+        If a worker was just lost, another one of its machine adopts the unclaimed logs at once.
+        """
+        since_s = time.monotonic() - ADOPTION_S
+        self._orphaned = {disk: at_s for disk, at_s in self._orphaned.items() if at_s > since_s}
+        await self.look(link)
+        by_disk = {self._disks.get(each.card.address): each for each in links}
+        by_disk.pop(self._disks.get(link.card.address), None)
+        neighbors = [each for disk, each in by_disk.items() if disk in self._orphaned]
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(NEIGHBOR_LIMIT_S):
+                await asyncio.gather(*(self.look(each, adopt=True) for each in neighbors))
+
+    async def look(self, link: Link, *, adopt: bool = False) -> bool:
         """Give a worker its orders and take its report; tell whether a backlog is moving."""
         if not link.card.can("backlogs"):
             return False
@@ -130,7 +151,7 @@ class BacklogBook:
         try:
             async with self._locks[address]:
                 known = {name for name, log in self._on(address) if log.is_backlog}
-                has_stored = await self._ask(link, self._orders(address))
+                has_stored = await self._ask(link, self._orders(address) | {"adopt": adopt})
                 backlogs = {name: log for name, log in self._on(address) if log.is_backlog}
                 if backlogs.keys() - known:
                     has_stored |= await self._ask(link, self._orders(address))
@@ -230,12 +251,7 @@ class BacklogBook:
     def _backlogs(self) -> Iterator[tuple[str, _Log]]:
         """Yield the logs that must be delivered before their replica's new messages."""
         for name, log in self._logs.items():
-            if log.lost_s is None:
-                is_ahead = log.is_backlog and log.count > 0
-            else:
-                is_reachable = bool(log.disk) and log.disk in self._disks.values()
-                is_ahead = is_reachable and time.monotonic() - log.lost_s < ADOPTION_S
-            if is_ahead and self._is_current(log):
+            if log.is_backlog and log.count and not log.lost_s and self._is_current(log):
                 yield name, log
 
     def _successor(self, log: _Log) -> Crossing | None:

@@ -165,8 +165,8 @@ class Orders:
                 state_interval_s=self._contexts.state_interval_s,
                 stores=self._contexts.kept_stores(replicated=is_declared(revision.flow)),
             )
-            if crossings:  # it may have continued a backlog, which it must not wait for
-                await self._controller.backlogs.look(link)
+            if crossings:
+                await self._controller.backlogs.after_start(link, self._controller.links.values())
         except VgdError as error:
             if not link.is_lost:  # or the machine starts it again, as it may not be the cause
                 self._controller.post(Refused(order.name, order.epoch, str(error)))

@@ -31,7 +31,7 @@ async def tend_backlogs(exchange: Exchange | None, request: Mapping[str, Any]) -
         request: Each part names logs. ``routes``: the channel and the peers to send to.
             ``stored``: the number up to which the dead-letter queue has the messages. ``dead``:
             the reason why the next messages are wanted for that queue. ``discard``: a list of
-            those whose deployment was removed.
+            those whose deployment was removed. With ``adopt``, unused logs are adopted at once.
     """
     assert exchange is not None, "only a worker with an exchange has this capability"
     backlogs = exchange.backlogs
@@ -52,7 +52,7 @@ async def tend_backlogs(exchange: Exchange | None, request: Mapping[str, Any]) -
         if name in adopted and (page := _dead_letters(exchange, adopted[name], reason))
     }
     await asyncio.sleep(0)  # converting messages may have taken a while
-    backlogs.search()
+    backlogs.search(at_once=request.get("adopt", False))
     losses = [
         _loss(exchange, backlog, lost)
         for name, backlog in tuple(adopted.items())
