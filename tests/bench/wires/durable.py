@@ -26,7 +26,7 @@ def crossing_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         previous = unpack(PREVIOUS, Path(folder))
         yield from _throughput(previous, repetitions, count)
         yield _memory(10_000 if quick else 1_000_000)
-        yield _without_crossing(previous, repetitions, count // 3)
+        yield _without_crossing(previous, repetitions, count // 15)
 
 
 def _throughput(previous: str, repetitions: int, count: int) -> Iterator[Row]:
@@ -44,18 +44,18 @@ def _throughput(previous: str, repetitions: int, count: int) -> Iterator[Row]:
 
 def _memory(count: int) -> Row:
     with worker("wait") as sender:
-        before = ask(sender, f"200 {count // 20} 0")
+        before = ask(sender, f"200 {count // 4} 0")
         after = ask(sender, f"200 {count} 0")
-    assert after["waiting"] == count + count // 20, after
+    assert after["waiting"] == count + count // 4, after
     growth_mb = (after["memory_bytes"] - before["memory_bytes"]) / 1e6
-    return single("a million messages wait: growth of memory", "MB", 10, growth_mb)
+    return single("a further million messages wait: growth of memory", "MB", 10, growth_mb)
 
 
 def _without_crossing(previous: str, repetitions: int, count: int) -> Row:
     with worker("local") as now, worker("local", path=previous) as before:
         rounds = [
             [ask(process, f"200 {count} 0")["cpu_s"] for process in (now, before)]
-            for _ in range(2 * repetitions)
+            for _ in range(10 * repetitions)
         ]
     best_now, best_before = map(min, zip(*rounds, strict=True))
     return middle_of(
