@@ -52,6 +52,9 @@ def test_an_old_file_that_is_in_use_and_a_foreign_file_are_left_alone(tmp_path):
     with pytest.raises(PlatformError, match="not a database"):
         Outbox(tmp_path / "notes")
     assert (tmp_path / "notes").exists()
+    (tmp_path / "linked.log").symlink_to(tmp_path)
+    with pytest.raises(PlatformError, match="symbolic link"):
+        Outbox(tmp_path / "linked")
     with closing(Outbox(tmp_path / "box")) as box:
         assert box.count == 1
 

@@ -43,7 +43,10 @@ class Outbox:
         self._lock = threading.RLock()
         self._removed: set[int] = set()  # ahead of their turn
         with self._using_disk():
-            self._log = DurableLog(path.with_name(f"{path.name}.log"))
+            folder = path.with_name(f"{path.name}.log")
+            if folder.is_symlink():  # a sandbox has checked the path, not this sibling of it
+                raise OSError(f"{folder.name} is a symbolic link")
+            self._log = DurableLog(folder)
             try:
                 self._log.create()
                 if path.is_file():
