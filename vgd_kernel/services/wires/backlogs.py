@@ -202,7 +202,7 @@ class Backlogs:
         lane = backlog.lane
         peer = peers[lane.log.label.index % len(peers)] if peers else None
         before, backlog.channel = backlog.channel, channel_to(channel, peer.copy if peer else 0)
-        lane.lead(peer and self._find_link(peer))
+        lane.lead(None if peer is None else self._find_link(peer))
         if before != backlog.channel:
             lane.renew()
 
