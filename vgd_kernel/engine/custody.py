@@ -31,7 +31,7 @@ from vgd_kernel.engine.streams import Stream
 from vgd_kernel.engine.timers import Soon
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.faults import Fault
-from vgd_kernel.model.holding import Release, message_in
+from vgd_kernel.model.holding import Release, group_in, message_in
 from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.network import HttpResponse
 
@@ -233,6 +233,10 @@ class Custody:
             pieces = [piece | {"crashes": -1} for piece in pieces]
         return pieces, is_complete
 
+    def copies(self) -> set[int]:
+        """Return the identities of the pending messages that are copies, and so never change."""
+        return {id(msg) for _, msg, _ in self._in_hand.values()}
+
     def _messages(self, queued: Iterable[tuple[Target, Any]]) -> Iterator[tuple[str, Message]]:
         for target, item in queued:
             if isinstance(item, dict):
@@ -375,10 +379,9 @@ class Custody:
             for piece in pieces:
                 if (msg := message_in(piece)) is not None:
                     yield node, msg
-                elif isinstance(piece, dict) and "places" in piece:
-                    items = piece["values"] or [item for _, item in piece["items"]]
+                elif (group := group_in(piece)) is not None:
                     why = "it was changed or removed while it held this incomplete group"
-                    self.give_up(node, {**piece["msg"], "payload": items}, why)
+                    self.give_up(node, group, why)
 
     def _deliver(self, pairs: Iterable[tuple[str, Message]]) -> None:
         entries: list[Any] = []

@@ -9,6 +9,7 @@ In a run with `Custody`, held and pending messages are stored piece by piece (`h
 
 from __future__ import annotations
 
+import contextlib
 import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
@@ -87,6 +88,7 @@ class Ledger:
         *,
         volatile: Iterable[str] = (),
         tell: Callable[[str], object] = _warn,
+        encode_piece: Callable[[Any], bytes] | None = None,
     ) -> None:
         """Watch the states and the stores that no backend keeps.
 
@@ -96,8 +98,11 @@ class Ledger:
             known: What is kept already; what of it is no more shows as deleted.
             volatile: Names of stores that are not kept.
             tell: Gets a sentence, once for each value that cannot be kept.
+            encode_piece: Like ``encode``, for held messages that it refuses, such as tables.
         """
         self._say = tell
+        self._encode_piece = encode_piece
+        self._pending: dict[tuple[int, int], tuple[Any, bytes | None]] = {}  # encoded last time
         self._contexts = contexts
         self._encode = encode
         self._digests = {key: hash(data) for key, data in known.items() if key[0] != LOGS}
@@ -175,12 +180,22 @@ class Ledger:
         custody = self._contexts.custody
         assert custody is not None, "only a run with custody has checkpoints"
         pieces, is_complete = custody.pending()
+        known, self._pending, copies = self._pending, {}, custody.copies()
+        # tables are large: while barriers see them, their sources can wait instead
+        encode = self._encode_any if custody.hides_messages else self._encode
         encoded = []
         for piece in pieces:
-            try:
-                encoded.append(self._encode(piece))
-            except ValueError:
+            key = id(piece["msg"]), piece["crashes"]
+            data = known[key][1] if key in known else None
+            if key not in known:
+                with contextlib.suppress(ValueError):
+                    data = encode(piece)
+            if key[0] in copies:
+                self._pending[key] = piece["msg"], data
+            if data is None:
                 is_complete = False
+            else:
+                encoded.append(data)
         batch = dict(self._log(PENDING, lambda: encoded, bytes))
         if is_complete:
             batch.update(self._log(RECEIPTS, custody.receipts))
@@ -200,9 +215,21 @@ class Ledger:
             self._logs[name] = log
         return [((LOGS, name, key), data) for key, data in changes.items()]
 
-    def _encoded_piece(self, node: str, piece: Any) -> bytes | None:
+    def _encode_any(self, piece: Any) -> bytes:
         try:
             return self._encode(piece)
+        except ValueError as error:
+            if (
+                self._encode_piece is None
+                or isinstance(error, OversizeError)
+                or not isinstance(piece, dict)
+            ):
+                raise
+            return self._encode_piece(piece)
+
+    def _encoded_piece(self, node: str, piece: Any) -> bytes | None:
+        try:
+            return self._encode_any(piece)
         except ValueError as error:
             self._tell((STATES, node, HELD), f"for some messages, {error}")
             return None

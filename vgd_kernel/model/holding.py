@@ -86,4 +86,11 @@ def message_in(piece: Any) -> Message | None:
     return found if isinstance(found, dict) else None
 
 
-__all__ = ("Backlog", "Deliveries", "Release", "derived_id", "message_in")
+def group_in(piece: Any) -> Message | None:
+    """Return the incomplete group of a join as one message, if a held piece is one."""
+    if not isinstance(piece, dict) or "places" not in piece:
+        return None
+    return {**piece["msg"], "payload": piece["values"] or [item for _, item in piece["items"]]}
+
+
+__all__ = ("Backlog", "Deliveries", "Release", "derived_id", "group_in", "message_in")

@@ -5,6 +5,7 @@ from dataclasses import replace
 from functools import partial
 from typing import ClassVar
 
+import pandas as pd
 import pytest
 import pytest_asyncio
 import zmq
@@ -207,6 +208,16 @@ async def test_javascript_that_waits_gets_its_messages_again(worker, code):
     await worker.deploy(chain(("function", {"func": code.replace("WAIT", "1")})))
     await until(lambda: len(Sink.got) == 2 and not worker.run.custody.pending()[0])
     assert payloads() == [1, 2]
+
+
+async def test_a_held_table_survives_a_crash(worker):
+    table = pd.DataFrame({"kwh": [1.5, 2.5]})
+    await worker.deploy(chain(HOLDERS["delay"]))
+    await worker.send(1, table=table)
+    await worker.restart(crash=True)
+    worker.run.send("n0", {"flush": True})
+    await until(payloads)
+    pd.testing.assert_frame_equal(Sink.got[0]["table"], table)
 
 
 async def test_a_total_has_every_acknowledged_message(worker):

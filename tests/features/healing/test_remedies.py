@@ -7,6 +7,7 @@ from waiting import until
 
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.healing.monitor import ask_copy
+from vgd_kernel.features.healing.questions import RunRepairs
 from vgd_kernel.model.errors import FlowError
 
 pytestmark = pytest.mark.asyncio
@@ -188,3 +189,28 @@ async def test_copies_are_restarted_moved_and_scaled_and_workers_added_and_repla
     await plant.do("restart_worker")
     await until(lambda: len(workers()) == 2 and home not in workers())
     assert plant.state["state"] == "running"
+
+
+async def test_what_a_removed_replica_held_goes_to_the_dead_letter_queue(plant, monkeypatch):
+    runs, prepare = [], RunRepairs.prepare
+    monkeypatch.setattr(RunRepairs, "prepare", lambda *args: runs.append(args[1]) or prepare(*args))
+    delay = {"id": "d", "type": "delay", "z": "t", "pauseType": "delay", "timeout": "9999"}
+    entries = [{"id": "t", "type": "tab"}, {**delay, "wires": [[]]}]
+    await plant.deploy(entries)
+    service = plant.platform.deployments
+    await service.scale("plant", "main", 2)
+    item = service.controller.machine.items["plant"]
+    await until(lambda: [copy.phase for copy in item.wanted()] == ["running"] * 2)
+    run = runs[-1]
+    stored = asyncio.Event()
+    run.custody.accept(lambda: run.send("d", {"payload": 7}), stored.set)
+    await stored.wait()
+    await service.scale("plant", "main", 1)
+
+    async def letters():
+        await plant.healing.quarantine.collect("plant")
+        return await plant.healing.quarantine.messages("plant")
+
+    (letter,) = await until(letters)
+    assert (letter["node"], letter["msg"]["payload"]) == ("d", 7)
+    assert "removed" in letter["reason"]

@@ -49,6 +49,7 @@ FEATURE = Feature(
         "rollouts.model",
         "service",
         "store.state",
+        "table_pieces",
     ),
     public=("notebook.deployment:Deployment", "notebook.deployment:deployments"),
 )

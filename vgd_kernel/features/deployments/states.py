@@ -24,6 +24,7 @@ from typing import Any
 from vgd_kernel.engine.custody import RECEIPTS
 from vgd_kernel.engine.ledger import LOGS
 from vgd_kernel.features.deployments.store.state import StateChanges, StateKey, StateTable
+from vgd_kernel.features.deployments.table_pieces import encode_piece
 from vgd_kernel.services.contexts.keeping import StateKeeper
 
 logger = logging.getLogger(__name__)
@@ -90,6 +91,7 @@ class HostedState:
             self._write,
             committed=self._committed,
             stored=self._stored,
+            encode_piece=encode_piece,
             can_store=lambda: is_on_disk() or bool(self._followers),
             interval_s=interval_s,
             volatile=volatile,

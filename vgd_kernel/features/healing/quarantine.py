@@ -8,13 +8,17 @@ from collections import defaultdict
 from functools import partial
 from typing import TYPE_CHECKING
 
+from vgd_kernel.engine.custody import DEAD_LETTERS, RECEIPTS
+from vgd_kernel.engine.ledger import LOGS
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
 from vgd_kernel.features.healing.incidents import Json
+from vgd_kernel.features.healing.leftovers import dead_letters_in
 from vgd_kernel.features.healing.monitor import ANSWER_LIMIT_S, ask_copy
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, VgdError
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.service import Deployments
+    from vgd_kernel.features.deployments.store.state import StateTable
     from vgd_kernel.features.healing.store import HealingTables
 
 MOST_MESSAGES = 10_000
@@ -32,10 +36,11 @@ class Quarantine:
         counts: How many messages wait, by deployment.
     """
 
-    def __init__(self, deployments: Deployments, tables: HealingTables) -> None:
+    def __init__(self, deployments: Deployments, tables: HealingTables, states: StateTable) -> None:
         """Prepare; `count` reads what is there."""
         self._deployments = deployments
-        self._tables = tables
+        self._tables, self._states = tables, states
+        self._searched: dict[str, tuple[int, bool]] = {}  # replicas that do not run
         self.counts: dict[str, int] = {}
         self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
         self._full: set[str] = set()
@@ -59,7 +64,38 @@ class Quarantine:
                     rows = [letter | {"copy": copy} for letter in letters]
                     await asyncio.to_thread(self._tables.add_messages, flow, rows)
                     await self.count()
+            await self._collect_leftovers(flow)
             self._warn_if_full(flow)
+
+    async def _collect_leftovers(self, flow: str) -> None:
+        """Take the dead letters of stopped replicas, and all messages of removed ones."""
+        controller = self._deployments.controller
+        item = controller.machine.items.get(flow)
+        for copy in tuple(item.copies.values()) if item else ():
+            is_removed = copy.part is None
+            if copy.phase not in ("stopped", "failed"):
+                self._searched.pop(copy.id, None)
+                continue
+            if self._searched.get(copy.id) == (mark := (copy.epoch, is_removed)):
+                continue
+            await controller.settled(copy.id)
+            logs = await asyncio.to_thread(self._states.read, copy.id, LOGS)
+            values = {
+                key: data
+                for key, data in logs.items()
+                if key[1] == DEAD_LETTERS or (is_removed and key[1] != RECEIPTS)
+            }
+            if letters := await asyncio.to_thread(list, dead_letters_in(values)):
+                rows = [letter | {"copy": copy.id} for letter in letters]
+                await asyncio.to_thread(self._tables.add_messages, flow, rows)
+                await asyncio.to_thread(self._states.delete, copy.id, values)
+                await self.count()
+                self._deployments.journal(flow).note(
+                    f'{len(rows):,} messages of the replica "{copy.id}", which no longer runs, are '
+                    "in the dead-letter queue.",
+                    level="warn",
+                )
+            self._searched[copy.id] = mark
 
     async def _fetch(self, flow: str, copy: str, stored: list[str]) -> list[Json]:
         ask = partial(ask_copy, self._deployments, copy)

@@ -92,7 +92,7 @@ class Healing:
         self._monitor = Monitor(deployments, most_workers=most_workers, clock=clock)
         self._analysis = Analysis()
         self._healer = machine.Healer(settings)
-        self.quarantine = Quarantine(deployments, tables)
+        self.quarantine = Quarantine(deployments, tables, states)
         self._remedies = Remedies(deployments, self.quarantine)
         self._teller = Teller(deployments, alerts, self.quarantine, clock)
         self._tasks = TaskSet("healing")

@@ -88,6 +88,7 @@ class StateKeeper:
         committed: Callable[[], Awaitable[None]] | None = None,
         stored: Callable[[], Awaitable[bool]] | None = None,
         can_store: Callable[[], bool] = lambda: True,
+        encode_piece: Callable[[Any], bytes] | None = None,
     ) -> None:
         """Begin with what is kept.
 
@@ -103,11 +104,13 @@ class StateKeeper:
             stored: Tells, after a short wait at most, whether all that was written survives a
                 crash; needed where ``write`` does not ensure that.
             can_store: Tells whether a write could be made safe now.
+            encode_piece: See `Ledger`.
         """
         self._kept = kept
         self._write = write
         self._committed = committed
         self._stored, self._can_store = stored, can_store
+        self._encode_piece = encode_piece
         self._custody: Custody | None = None
         self._checkpoints: asyncio.Future[None] | None = None
         self._is_due = self._is_stateful = False
@@ -147,7 +150,14 @@ class StateKeeper:
         self._later(self._interval_s)
 
     def _open(self, contexts: Contexts, kept: Mapping[Key, bytes]) -> Ledger:
-        return Ledger(contexts, _encode, kept, volatile=self._volatile, tell=self._tell)
+        return Ledger(
+            contexts,
+            _encode,
+            kept,
+            volatile=self._volatile,
+            tell=self._tell,
+            encode_piece=self._encode_piece,
+        )
 
     def _later(self, delay_s: float) -> None:
         self._timer = asyncio.get_running_loop().call_later(delay_s, self._due)

@@ -68,6 +68,7 @@ class Receiver:
         self._reply = reply
         self._unpacker = unpacker
         self._closed = closed
+        self.on_unreadable: Callable[[Exception], None] | None = None
 
     def hear(self, route: bytes, frame: ToReceiver, more: Sequence[bytes]) -> None:
         """Take what a sender said."""
@@ -87,9 +88,13 @@ class Receiver:
         done = Delivery(take, self._tell)
         try:
             messages = self._unpacker.unpack(more[0], more[1:], partial(self._borrow, take))
-        except Exception:
+        except Exception as error:
             logger.exception("messages of another worker cannot be read; expected one like this")
-            done()
+            if self.on_unreadable is None:
+                done()
+            else:
+                self.on_unreadable(error)
+                self._take([], done)  # acknowledged once the report is stored
             return
         self._take(messages[take.skip :], done)
 

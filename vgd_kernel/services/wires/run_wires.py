@@ -286,6 +286,11 @@ class RunWires:
                 held.popleft()()
 
         receiver = self._exchange.receive(channel_to(self._channel(id), self._copy), take)
+        receiver.on_unreadable = lambda error: self._run.custody.give_up(
+            self._ends[id].targets[0],
+            {"payload": None},
+            f"its batch from another worker cannot be read here ({error!r:.200})",
+        )
         self._receivers[id] = _End(receiver, load, load.listen(go_on))
 
     def _hand_on(self, id: str, messages: list[Message], done: Callable[[], None]) -> None:

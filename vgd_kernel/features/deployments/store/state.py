@@ -68,6 +68,23 @@ class StateTable:
         )
         return int(rows[0][0]) if rows else -1
 
+    def read(self, copy: str, store: str) -> dict[StateKey, bytes]:
+        """Return the values of one store of a replica."""
+        rows = self._database.read(
+            "SELECT scope, key, value FROM copy_state WHERE copy = ? AND store = ?",
+            (copy, _bytes(store)),
+        )
+        return {(store, _text(row[0]), _text(row[1])): row[2] for row in rows}
+
+    def delete(self, copy: str, values: Mapping[StateKey, bytes]) -> None:
+        """Delete values of a replica, except those that have changed since they were read."""
+        with self._database.transaction() as connection:
+            connection.executemany(
+                "DELETE FROM copy_state "
+                "WHERE copy = ? AND store = ? AND scope = ? AND key = ? AND value = ?",
+                [(copy, *map(_bytes, key), value) for key, value in values.items()],
+            )
+
     def apply(self, copy: str, changes: StateChanges) -> bool:
         """Keep changes; False when they come from a run that is not the newest any more."""
         with self._database.transaction() as connection:

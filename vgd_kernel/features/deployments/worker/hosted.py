@@ -12,6 +12,7 @@ from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.engine.live import FRAMES_PER_SECOND, LiveFrames
 from vgd_kernel.features.deployments.states import HostedState
+from vgd_kernel.features.deployments.table_pieces import read_state
 from vgd_kernel.features.deployments.worker.hosted_wires import HostedWires
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.deployments.worker.recording import PushRecords, Recording
@@ -23,7 +24,6 @@ from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.confinement.entries import asked_by
-from vgd_kernel.services.contexts.keeping import read_kept
 from vgd_kernel.services.inspection import Inspection
 from vgd_kernel.services.wires import Exchange
 
@@ -102,7 +102,7 @@ class HostedFlow:
         Raises:
             FlowError: It cannot be started at all.
         """
-        hosted = cls(order, exchange, await asyncio.to_thread(read_kept, order.state), saved)
+        hosted = cls(order, exchange, await asyncio.to_thread(read_state, order.state), saved)
         services = options.services
         if hosted.wires is not None:
             services = hosted.wires.wires.beside(services)

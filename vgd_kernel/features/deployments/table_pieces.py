@@ -1,0 +1,56 @@
+"""Held messages with arrays and tables in a replica's state, in the encoding of wires."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping
+from typing import Any, NoReturn
+
+from vgd_kernel.engine.ledger import MOST_BYTES, Key
+from vgd_kernel.model.errors import MessageError
+from vgd_kernel.services.contexts.encoding import encode
+from vgd_kernel.services.contexts.keeping import read_kept
+from vgd_kernel.services.wires.parcels import Packer, Unpacker, join
+
+_MARK = ":parcel"
+
+logger = logging.getLogger(__name__)
+
+
+def encode_piece(piece: Any) -> bytes:
+    """Return the bytes of a piece that is not plain data.
+
+    Raises:
+        ValueError: It could not cross a wire either, or is too large.
+    """
+    try:
+        parcel = Packer(_no_response, MOST_BYTES).pack(piece)
+    except MessageError as error:
+        raise ValueError(error.problem or str(error)) from None
+    return encode({_MARK: [join([parcel]), *map(bytes, parcel[1:])]})
+
+
+def read_state(kept: Mapping[Key, bytes]) -> Mapping[str, Any] | None:
+    """Return stored values as a snapshot, like `read_kept`. Blocks."""
+    snapshot = read_kept(kept)
+    for pieces in (snapshot or {}).get("logs", {}).values():
+        pieces[:] = [each for piece in pieces for each in _unpacked(piece)]
+    return snapshot
+
+
+def _unpacked(piece: Any) -> list[Any]:
+    if not isinstance(piece, dict) or piece.keys() != {_MARK}:
+        return [piece]
+    body, *apart = piece[_MARK]
+    try:
+        return Unpacker().unpack(body, apart, _no_response)
+    except (ValueError, ImportError) as error:
+        logger.error("a held message cannot be read on this worker, and is lost: %s", error)
+        return []
+
+
+def _no_response(*_: object) -> NoReturn:
+    raise TypeError("an open HTTP request ends with its connection")
+
+
+__all__ = ("encode_piece", "read_state")
