@@ -107,8 +107,8 @@ class Ledger:
         self._encode = encode
         self._digests = {key: hash(data) for key, data in known.items() if key[0] != LOGS}
         stored: dict[str, list[str]] = {}
-        for store, name, key in known:
-            if store == LOGS:
+        for kind, name, key in known:
+            if kind == LOGS:
                 stored.setdefault(name, []).append(key)
         self._logs = {name: HeldLog(keys) for name, keys in stored.items()}
         self._marked: dict[Key, None] = dict.fromkeys(k for k in known if k[0][0] != ":")

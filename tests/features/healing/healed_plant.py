@@ -43,6 +43,9 @@ class OwnWorkers:
     def lost(self, card):
         pass
 
+    async def exit_code(self, card):
+        return None
+
     async def close(self):
         for stack in self.stacks.values():
             await stack.aclose()
