@@ -13,7 +13,7 @@ out.
 - `line`: the queue of runs. `execution`: starts them, records their end, and queues a retry.
 - `running`: one run, by papermill or the engine, on this machine or on a Dask worker.
 - Notifications: `telling` decides who gets one, `notifier` and `courier` deliver it.
-- `run_report`: the report of a run.
+- `run_report`: the report of a run. `job_secrets`: keeps secrets out of stored jobs.
 - `exporting`: a workflow as code for Apache Airflow or Argo Workflows.
 - `nodes`: *notebook* and *job*.
 """

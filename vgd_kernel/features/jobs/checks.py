@@ -11,6 +11,7 @@ from typing import Any
 from pydantic import ValidationError
 
 from vgd_kernel.features.jobs.errors import FieldError
+from vgd_kernel.features.jobs.job_secrets import stored_notify, stored_parameters
 from vgd_kernel.features.jobs.model import (
     CronTrigger,
     EventTrigger,
@@ -38,9 +39,12 @@ from vgd_kernel.features.jobs.running.targets import (
 )
 from vgd_kernel.features.jobs.timetable import CronError, due_text, next_cron, zone
 from vgd_kernel.model.errors import wanted
+from vgd_kernel.model.literal_secrets import replace_literals
 from vgd_kernel.model.mqtt_topics import can_subscribe
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.run_variables import DUE_TIME_VARIABLE
+from vgd_kernel.model.secrecy import SHOWN
+from vgd_kernel.services.secrets import SecretStore
 
 _KINDS = "an object whose kind is cron, interval, once, file, job, topic or none"
 _MOMENT = "a date and time with its UTC offset, as in 2026-12-24T06:00:00+01:00"
@@ -93,8 +97,9 @@ def in_its_zone(fields: Mapping[str, Any], before: Job) -> Mapping[str, Any]:
 class Checks:
     """Checks jobs against the folder that their targets lie in."""
 
-    def __init__(self, root: Path) -> None:
-        """Take the folder; nothing outside of it is run."""
+    def __init__(self, root: Path, secrets: SecretStore | None = None) -> None:
+        """Take the folder, outside of which nothing is run, and the store for secrets of jobs."""
+        self._secrets = secrets
         self.root = root.resolve()
 
     def check(self, job: Job, now: float, *, stored: Job | None = None) -> Job:
@@ -151,6 +156,10 @@ class Checks:
             raise FieldError(("kernel", text))
         target = self.path(job.target).relative_to(self.root)
         name = job.name or target.name.partition(".")[0]
+        if secrets := self._secrets:
+            job = job.model_copy(
+                update={"notify": tuple(stored_notify(secrets, n) for n in job.notify)}
+            )
         return job.model_copy(
             update={"target": target.as_posix(), "parameters": values, "name": name}
         )
@@ -233,7 +242,9 @@ class Checks:
             FieldError: The target cannot be used, or a value.
         """
         try:
-            return typed_values(self.path(job.target), given)
+            path = self.path(job.target)
+            values = typed_values(path, given)
+            return stored_parameters(self._secrets, path, values) if self._secrets else values
         except TargetError as error:
             raise FieldError(("target", str(error))) from None
         except ParameterError as error:
@@ -284,6 +295,8 @@ class Checks:
                 {"name": each.name, "default": each.default, "kind": each.kind, "help": each.help}
                 for each in known.values()
             ]
+            hidden = replace_literals({"parameters": parameters}, None, lambda *_: SHOWN)
+            parameters = hidden["parameters"]  # a default may be a URL with a password
         return {"target": target, "kind": kind, "parameters": parameters}
 
     def problem(self, target: str) -> str:

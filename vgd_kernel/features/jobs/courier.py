@@ -53,7 +53,11 @@ class Letter:
 
 
 class Courier:
-    """Delivers letters, and tries again when that fails."""
+    """Delivers letters, and tries again when that fails.
+
+    Attributes:
+        resolve: Puts the stored secrets into a web address that refers to them.
+    """
 
     def __init__(
         self, settings: ScheduleSettings, send: SendToFlow, *, waits_s: Sequence[float] = WAITS_S
@@ -62,6 +66,7 @@ class Courier:
         self._settings = settings
         self._send = send
         self._waits_s = waits_s
+        self.resolve: Callable[[str], str] = str
 
     async def deliver(
         self, letter: Letter, failed: Callable[[str], Awaitable[None] | None] | None = None
@@ -110,7 +115,8 @@ class Courier:
             case "slack":  # unescaped, a node named <!channel> would call everybody
                 await _post(rest, {"text": html.escape(letter.text, quote=False)}, letter.shown_to)
             case _:
-                await _post(letter.to, letter.body, letter.shown_to)
+                url = await asyncio.to_thread(self.resolve, letter.to)
+                await _post(url, letter.body, letter.shown_to or letter.to)
         return []
 
 

@@ -53,7 +53,7 @@ class Notifier:
         self._table = table
         self._settings = settings
         self._root = root
-        self._courier = Courier(settings, send, waits_s=waits_s)
+        self.courier = Courier(settings, send, waits_s=waits_s)
         self._telling: dict[int, asyncio.Task[None]] = {}
 
     async def look(self) -> None:
@@ -80,7 +80,7 @@ class Notifier:
                 attachments=attachments,
             )
             record = partial(asyncio.to_thread, self._record, notice)
-            if await self._courier.deliver(letter, record):
+            if await self.courier.deliver(letter, record):
                 await record("")
             await asyncio.to_thread(self._table.remove, number)
         finally:

@@ -44,6 +44,7 @@ def setup(platform: Platform) -> Hooks:
         send=deployments.send,
         may_run=platform.standing.refusal,
         leading=deployments.controller.leading,
+        secrets=platform.secrets,
     )
     platform.provide(schedule=schedule, runner=runner)
     return Hooks(

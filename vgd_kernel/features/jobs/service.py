@@ -36,6 +36,7 @@ from vgd_kernel.features.jobs.timetable import due_text, next_due, read_time
 from vgd_kernel.features.jobs.topics import Topics
 from vgd_kernel.services.moves import Move
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
+from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.store import Store
 
 GIVEN = frozenset({"id", "owner", "created"})
@@ -61,6 +62,7 @@ class Schedule:
         may_run: Callable[[str], str | None] = anybody,
         send: SendToFlow,
         leading: Leadership | None = None,
+        secrets: SecretStore | None = None,
     ) -> None:
         """Prepare; `start` does the work.
 
@@ -73,6 +75,7 @@ class Schedule:
             may_run: Says why an owner may run no jobs, None when he may.
             send: Hands a message to a node of a deployment.
             leading: Given where other servers may take over.
+            secrets: Gets the secrets in parameters and in the URLs of notifications.
 
         Attributes:
             backfills: Runs for past ranges.
@@ -82,11 +85,13 @@ class Schedule:
         settings = settings or ScheduleSettings()
         self._store = store
         self._told: tuple[int, dict[str, str], str] | None = None
-        self._checks = Checks(root)
+        self._checks = Checks(root, secrets)
         self._clock = clock
         self._limits = Limits(settings.late_limit_s, settings.caught_up_runs, settings.waiting_runs)
         self._calls = Calls(runner, self._checks)
         self._notifier = Notifier(store[NoticeTable], settings, send, root)
+        if secrets is not None:
+            self._notifier.courier.resolve = secrets.resolve
         self.execution = self._execution = Execution(
             store,
             self._calls,
@@ -273,7 +278,8 @@ class Schedule:
 
     async def preview(self, fields: Mapping[str, Any]) -> Preview:
         """Return what can be told of a job that is being written; nothing is kept."""
-        return await asyncio.to_thread(preview, fields, self._checks, self._clock())
+        checks = Checks(self._checks.root)  # these store no secrets
+        return await asyncio.to_thread(preview, fields, checks, self._clock())
 
     # -- runs ----------------------------------------------------------------------------------
 

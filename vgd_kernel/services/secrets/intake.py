@@ -37,6 +37,9 @@ VALUE = "value"
 VARIABLES = "env."
 """Prefix of the places that hold the environment variables of deployments."""
 
+PARAMETERS = "param."
+"""Prefix of the places that hold the secret parameters of jobs."""
+
 _RANDOM_DIGITS = 10
 
 
@@ -82,6 +85,16 @@ class Intake:
             else self._reference(VARIABLES + _word(name), value)
             for name, value in variables.items()
         }
+
+    def parameter(self, name: str, value: str, *, is_secret: bool) -> str:
+        """Return a job's parameter with references for the secrets in it, or for all of it."""
+
+        def replace(_: str, secret: str) -> str:
+            return self._reference(PARAMETERS + _word(name), secret)
+
+        if is_secret and is_literal(value) and not references_in(value):
+            return replace(name, value)
+        return str(replace_literals({name: value}, None, replace)[name])
 
     def _marking(self, entry: Entry) -> Entry:
         values, names = secrets_of(entry), marked(entry)
@@ -133,6 +146,12 @@ def unmarked(entry: Entry, names: Collection[str]) -> Entry:
 def overriding(entry: Mapping[str, Any]) -> dict[str, str]:
     """Return the secrets in a marked entry that take precedence over its stored ones."""
     return secrets_of(entry) if _was_moved(entry) else {}
+
+
+def foreign_references(name: str, value: Any) -> list[str]:
+    """Return the references in a parameter that `Intake.parameter` has not made for it."""
+    own = f"{PARAMETERS}{_word(name)}-"
+    return [each for each in references_in(value) if not each.startswith(own)]
 
 
 def outline(entries: list[Entry], registry: Registry) -> list[Entry]:
@@ -187,9 +206,11 @@ def _word(name: str) -> str:
 
 
 __all__ = (
+    "PARAMETERS",
     "VALUE",
     "VARIABLES",
     "Intake",
+    "foreign_references",
     "marked",
     "outline",
     "overriding",

@@ -27,11 +27,13 @@ from vgd_kernel.model.file_style import FileStyle
 from vgd_kernel.model.flow import Entry, parse_entries
 from vgd_kernel.model.literal_secrets import reference_to, references_in, replace_references
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.secrecy import conceal
 from vgd_kernel.services.json_text import read_json, write_json
 from vgd_kernel.services.secrets.cipher import decrypt, encrypt
 from vgd_kernel.services.secrets.credentials import CredentialSet
 from vgd_kernel.services.secrets.external import ExternalSecrets
 from vgd_kernel.services.secrets.intake import (
+    PARAMETERS,
     VALUE,
     VARIABLES,
     Intake,
@@ -123,6 +125,10 @@ class SecretStore:
         with_own = self._with_references(self._with_own(entries))
         return with_own if self._external is None else self._external.resolve(with_own)
 
+    def resolve(self, text: str) -> str:
+        """Return a string with the values of its references; raises as `give` does."""
+        return str(self._with_references([{"id": "", "type": "", "text": text}])[0]["text"])
+
     def for_other_machine(self, entries: list[Entry]) -> list[Entry]:
         """Return entries with their secrets, and without marks if none of those is missing."""
         lacking = {problem.node for problem in self.missing(entries)}
@@ -156,6 +162,8 @@ class SecretStore:
             stored = {**entry, "env": None, "credentials": {n: kept[n][VALUE] for n in names}}
             if self._external is not None:
                 (stored,) = self._external.resolve([stored])
+            for name in (name for name in names if name.startswith(PARAMETERS)):
+                conceal(stored["credentials"][name])
             resolved: Entry = replace_references(entry, stored["credentials"].get)
             return resolved
 

@@ -54,6 +54,12 @@ def flow_parameters(entries: Iterable[Entry]) -> dict[str, Parameter]:
     return found | STARTING
 
 
+def secret_parameters(entries: Iterable[Entry]) -> set[str]:
+    """Return the names of the parameters that a flow declares as credentials."""
+    tabs = (entry for entry in entries if entry["type"] == "tab")
+    return {str(pair["name"]) for tab in tabs for pair in _pairs(tab) if pair.get("type") == "cred"}
+
+
 def with_values(entries: Iterable[Entry], values: Mapping[str, Any]) -> list[Entry]:
     """Return the entries of a flow whose tabs have given values in their environment."""
     given = {name: value for name, value in values.items() if name not in STARTING}
@@ -96,4 +102,4 @@ def _given(pair: Mapping[str, Any], values: Mapping[str, Any]) -> Mapping[str, A
     return {"name": name, "type": "json", "value": json.dumps(value)}
 
 
-__all__ = ("STARTING", "flow_parameters", "read_flow", "with_values")
+__all__ = ("STARTING", "flow_parameters", "read_flow", "secret_parameters", "with_values")

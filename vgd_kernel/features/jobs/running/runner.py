@@ -215,9 +215,12 @@ def _order(
 ) -> Order:
     """Return what a worker needs to do the same."""
     target, record = Path(prepared.task["target"]), prepared.record
+    values = record["parameters"]
+    if prepared.output is None:  # those of a flow may refer to secrets
+        values = give([{"id": "", "type": "", "values": values}])[0]["values"]
     return Order(
         record["run"], str(target), text_for_worker(target, give), str(prepared.folder),
-        record["parameters"], resume, prepared.task["kernel"], dict(variables),
+        values, resume, prepared.task["kernel"], dict(variables),
         traceparent=prepared.environment.get(TRACE_VARIABLE, ""),
     )  # fmt: skip
 

@@ -11,7 +11,13 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
     notebook_parameters,
     read_notebook,
 )
-from vgd_kernel.features.jobs.running.parameters import Parameter, TargetError, in_types
+from vgd_kernel.features.jobs.running.parameters import (
+    Parameter,
+    ParameterError,
+    TargetError,
+    in_types,
+)
+from vgd_kernel.services.secrets.intake import foreign_references
 
 FLOW = ".json"
 """What names of flow files end in: `*.flow.json`, Node-RED's `flows.json`, an export."""
@@ -56,6 +62,12 @@ def typed_values(target: Path, given: Mapping[str, Any]) -> dict[str, Any]:
     known, kind = read_parameters(target), kind_of(target)
     if known is None:
         return dict(given)
+    for name, value in given.items() if kind == "flow" else ():
+        if foreign_references(name, value):  # who may only start a run must not choose its secrets
+            raise ParameterError(
+                f"The parameter {name!r} refers to a stored secret. Give the value itself.",
+                name=name,
+            )
     return in_types(known, given, of=f"the {kind} {target.name}", more=kind == "notebook")
 
 
