@@ -20,6 +20,7 @@ import psutil
 import pytest
 from guide_reader import Reader
 from hub_driver import Person
+from hub_markers import Day, no_secret_is_found, outside_world
 from hub_rights import (
     FLOW,
     a_cookie_changes_nothing,
@@ -67,6 +68,7 @@ class Month:
         self.reader = until_the_end.enter_context(closing(Reader(home, own)))
         until_the_end.enter_context(nginx(home / "nginx", public_port, own))
         self.mailbox = until_the_end.enter_context(mail_server())
+        self.outside = until_the_end.enter_context(outside_world(home))
         self.password = ""
         self._until_the_end = until_the_end
 
@@ -92,14 +94,20 @@ def month(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Month]:
         yield Month(tmp_path, until_the_end)
 
 
-def test_a_new_hub_keeps_spaces_apart_enforces_roles_and_confines_code(month: Month) -> None:
+def test_a_new_hub_keeps_spaces_apart_enforces_roles_confines_code_and_leaks_no_marker(
+    month: Month,
+    tmp_path_factory: pytest.TempPathFactory,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     """The month's first day. Each further space and each restart costs seconds."""
-    the_hub_is_made(month)
+    the_hub_is_made(month, month.outside.variables)
     ada, eve = month.log_in("ada"), month.log_in("eve")
     spaces_are_apart(month.folder, ada, eve)
     may_do_what_the_role_says(eve, "viewer", "@shared")
     code_in_flows_is_confined(month, ada)
     the_service_sends_the_mail(month, ada)
+    no_secret_is_found(Day(month, ada, tmp_path_factory.mktemp("own")), eve, monkeypatch, capsys)
     month.stop()
 
 
@@ -129,7 +137,7 @@ def test_a_hub_lives_through_a_month(month: Month) -> None:
     assert month.reader.unread == NOT_FOLLOWED
 
 
-def the_hub_is_made(month: Month) -> None:
+def the_hub_is_made(month: Month, variables: dict[str, str] | None = None) -> None:
     month.reader.follow("Make the hub as an ordinary user")
     # what a test needs besides: a quick eye, few processes, and nothing but loopback
     file = month.folder / "vgd.toml"
@@ -138,7 +146,9 @@ def the_hub_is_made(month: Month) -> None:
         text = re.sub(rf"(hub_{name}_port = )\d+", rf"\g<1>{free_port()}", text)
     text += 'VGD_MDNS = "false"\nVGD_MESH_PORT = "0"\nVGD_MESH = "on"\n'
     text += f'VGD_MAIL_SERVER = "{month.mailbox.url}"\n'
-    text += "".join(f'{name} = "{value}"\n' for name, value in server_variables().items())
+    variables = server_variables() | (variables or {})
+    text += "".join(f'{name} = "{value}"\n' for name, value in variables.items())
+    text = text.replace("sandbox_network = []", f'sandbox_network = ["{month.outside.host}"]')
     for name in ("ada", "sam", "@lab", "@shared"):
         text += f'[hub.space_variables."{name}"]\nVGD_WORKERS = "0"\n'
     file.write_text(text)

@@ -102,7 +102,7 @@ class Exporter:
 
 def _converter() -> Callable[[Span], Any]:
     """Return what makes a span of the SDK of one of ours; each flow is a service."""
-    from opentelemetry.sdk.resources import Resource
+    from opentelemetry.sdk.resources import OTELResourceDetector, Resource
     from opentelemetry.sdk.trace import ReadableSpan
     from opentelemetry.sdk.util.instrumentation import InstrumentationScope
     from opentelemetry.trace import SpanContext, SpanKind, Status, StatusCode, TraceFlags
@@ -112,7 +112,11 @@ def _converter() -> Callable[[Span], Any]:
     @cache
     def resource(run: str) -> Resource:
         service = {"service.name": deployment_of(run) or "flow", "service.instance.id": run}
-        return Resource.create({**service, "host.name": socket.gethostname()})
+        attributes = {**service, "host.name": socket.gethostname()}
+        try:
+            return Resource.create(attributes)
+        except RuntimeError:  # it starts threads, which the process of a short job no longer can
+            return OTELResourceDetector().detect().merge(Resource(attributes))
 
     def convert(span: Span) -> ReadableSpan:
         def context(span_id: str) -> SpanContext:

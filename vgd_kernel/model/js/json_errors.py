@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 
+from vgd_kernel.model.secrecy import SHOWN, redact
+
 _SPACE = re.compile(r"[ \t\n\r]*")
 _PLAIN = re.compile(r'[^"\\\x00-\x1f]*')
 _DIGITS = re.compile(r"[0-9]*")
@@ -74,6 +76,8 @@ class _Reader:
 
     def excerpt(self) -> str:
         text, position = self.text, self.position
+        if redact(text) != text:  # a part of a secret would not be recognized later
+            return SHOWN
         if len(text) <= 2 * _CONTEXT:
             return f'"{text}"'
         start, end = position - _CONTEXT, position + _CONTEXT

@@ -1,0 +1,354 @@
+"""The marker test: secrets enter a hub by every way in, a day's work is done, and none is found.
+
+Each secret is distinct, so a finding names the way by which it came. The flows present their
+secrets to a web server of this test, which proves that they still have them. A new way in belongs
+in `enter`, and a new kind of work in `work`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import itertools
+import json
+import re
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any
+
+import httpx
+import psutil
+import pytest
+import vgd_server
+import yaml
+from drawing import Hand, Kernel
+from hub_driver import Person
+from leaks import Search, marker
+from mail_server import PASSWORD
+from patience import PATIENCE_S
+from ports import closed_port
+from servers import Served
+from waiting import wait_until
+from websockets.sync.client import connect
+
+from vgd_kernel import Flow
+from vgd_kernel.cli.main import main
+from vgd_kernel.features.assistants import tools
+from vgd_kernel.features.hub.folder import TOKENS
+from vgd_kernel.features.kubernetes.operator.deploying import Deploying
+from vgd_kernel.features.kubernetes.operator.document import deployment_request
+from vgd_kernel.features.kubernetes.operator.platform import Platform
+from vgd_kernel.features.kubernetes.operator.spec import read_spec
+from vgd_kernel.model.rights import ROLES
+
+OWN_FILES = re.compile(r"(^|/)(vgd\.toml|vault-token|keys/[\w-]+)$")
+"""Where the administrator has put the platform's secrets, also in the backup of the whole hub."""
+
+
+class Outside(BaseHTTPRequestHandler):
+    """What the flows call, the back end of traces, and Vault."""
+
+    def do_GET(self) -> None:
+        credentials = self.headers.get("Authorization", "").removeprefix("Basic ")
+        self.server.presented += f"{self.path} {self.headers} {base64.b64decode(credentials)}\n"
+        self.answer({"data": {"key": marker("in vault")}} if self.path.startswith("/v1/") else {})
+
+    def do_POST(self) -> None:
+        body = self.rfile.read(int(self.headers["Content-Length"]))
+        if self.path.startswith("/hook"):
+            self.server.notifications.append(body)
+            self.do_GET()
+        else:
+            self.server.traces.append(body)
+            self.answer({})
+
+    def answer(self, content: Any) -> None:
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(json.dumps(content).encode())
+
+    def log_message(self, *arguments: Any) -> None:
+        pass
+
+
+@contextmanager
+def outside_world(home: Path) -> Iterator[Any]:
+    """Run `Outside`; its ``variables`` are for the spaces of the hub."""
+    with ThreadingHTTPServer(("127.0.0.1", 0), Outside) as server:
+        server.presented, server.traces, server.notifications = "", [], []
+        server.host = f"127.0.0.1:{server.server_port}"
+        (home / "vault-token").write_text(marker("vault token"))
+        server.variables = {
+            "VGD_TRACE_ENDPOINT": f"http://{server.host}",
+            "VGD_TRACE_SHARE": "1",
+            "VGD_HEALING": "on",  # it collects the failed messages
+            "VGD_VAULT_ADDRESS": f"http://{server.host}",
+            "VGD_VAULT_TOKEN_FILE": str(home / "vault-token"),
+            "VGD_JOB_BROKER": f"mqtt://hub:{marker('job broker')}@127.0.0.1:{closed_port()}",
+        }
+        thread = threading.Thread(target=server.serve_forever, args=(0.05,))
+        thread.start()
+        try:
+            yield server
+        finally:
+            server.shutdown()
+            thread.join()
+
+
+class Day:
+    """Ada, an operator, works in the space of her group."""
+
+    def __init__(self, month: Any, ada: Person, elsewhere: Path) -> None:
+        """Take the hub, and a folder for Ada's laptop and for a file that she has written."""
+        self.month, self.outside, self.ada, self.elsewhere = month, month.outside, ada, elsewhere
+        self.laptop = elsewhere / "laptop"
+        self.plant = month.space(ada, "@plant")
+        self.seen: dict[str, bytes] = {}
+        self.paths: list[str] = []
+
+    def flow(self, way: str) -> list[dict[str, Any]]:
+        """Return a flow that has secrets of every kind, uses them, shows them, and fails."""
+        host, rule = self.outside.host, {"t": "set", "p": "payload", "pt": "msg", "tot": "env"}
+        headers = {"X-API-Key": marker(f"{way} header"), "X-Token": "${TOKEN}", "X-Key": "${KEY}"}
+        rows = [
+            {"keyType": "other", "keyValue": name, "valueType": "other", "valueValue": value}
+            for name, value in headers.items()
+        ]
+        url = f"http://ada:{marker(f'{way} url')}@{host}/?api_key={marker(f'{way} query')}"
+        login = {"user": "ada", "password": marker(f"{way} password")}
+        return [
+            {"id": "tab", "type": "tab",
+             "env": [{"name": "KEY", "type": "cred", "value": marker(f"{way} variable")}]},
+            {"id": "sub", "type": "subflow", "name": "unused", "in": [], "out": [],
+             "env": [{"name": "INNER", "type": "cred", "value": marker(f"{way} subflow")}]},
+            {"id": "in", "type": "inject", "z": "tab", "once": True, "onceDelay": 0, "props": [],
+             "wires": [["call", "login"]]},
+            {"id": "call", "type": "http request", "z": "tab", "url": url, "headers": rows,
+             "wires": [["out"]]},
+            {"id": "login", "type": "http request", "z": "tab", "url": f"http://{host}/",
+             "authType": "basic", "credentials": login, "wires": [["key"]]},
+            {"id": "key", "type": "change", "z": "tab", "rules": [rule | {"to": "KEY"}],
+             "wires": [["out", "fails"]]},
+            {"id": "fails", "type": "json", "z": "tab", "action": "obj", "wires": [[]]},
+            {"id": "out", "type": "debug", "z": "tab", "name": "out", "complete": "true",
+             "console": True, "wires": []},
+        ]  # fmt: skip
+
+    def presents(self, way: str, *others: str) -> None:
+        """Wait until a flow has used its secrets, and forget that."""
+        kinds = ("header", "query", "password", "variable")
+        names = others or [f"{way} {kind}" for kind in kinds]
+        wait_until(lambda: all(marker(name) in self.outside.presented for name in names), way)
+        self.outside.presented = ""
+
+    def note(self, place: str, answer: Any) -> Any:
+        self.seen[f"{place} {len(self.seen)}"] = json.dumps(answer, default=str).encode()
+        return answer
+
+    def enter(self, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+        """Plant secrets by every way in."""
+        plant = self.plant
+        monkeypatch.setenv("VGD_SERVER_URL", plant.url)
+        monkeypatch.setenv("VGD_SERVER_TOKEN", self.ada.token)
+        monkeypatch.setenv("VGD_STATE_DIR", str(self.laptop / "state"))
+
+        (file := self.elsewhere / "pump.flow.json").write_text(json.dumps(self.flow("cli")))
+        main(["deploy", str(file), "--env", f"TOKEN={marker('env')}", "--wait", str(PATIENCE_S)])
+        self.presents("cli", "cli header", "cli password", "cli variable", "env")
+        self.note("vgd deploy", capsys.readouterr())
+        self.note("rollout", plant.deploy("pump", self.flow("rollout"), rollout="judged"))
+        self.presents("rollout")
+        self.note("abort", plant.end_rollout("pump", keep=False))
+        self.presents("cli")  # each revision has its own
+
+        self.note("save", plant.save_flow("saved.flow.json", self.flow("save")))
+        plant.put_file("uploaded.flow.json", json.dumps(self.flow("upload")).encode())
+        self.note("MCP", tools.save_flow(plant, "assistant.flow.json", self.flow("MCP save")))
+        self.note("MCP", tools.deploy_flow(plant, "assistant", flow=self.flow("MCP deploy")))
+        self.presents("MCP deploy")
+        self.paths = ["saved.flow.json", "uploaded.flow.json", "assistant.flow.json"]
+        with self.http(self.ada) as http:
+            commit = {"path": "saved.flow.json", "flow": self.flow("commit")}
+            self.note("commit", http.post("flow-revisions", json=commit).raise_for_status().text)
+            typed = {
+                "node": "login",
+                "type": "http request",
+                "values": {"password": marker("form")},
+            }
+            http.post("editor/secrets.set", json=typed).raise_for_status()
+        asyncio.run(self.as_the_operator())
+        self.in_jupyter()
+        self.in_a_notebook(monkeypatch)
+        self.by_the_admin_api()
+
+    async def as_the_operator(self) -> None:
+        spec = read_spec({"spec": {"nodes": [], "environment": {"TOKEN": marker("resource")}}})
+        text = json.dumps(self.flow("operator"))
+        request = deployment_request("pods", spec, text, limit_bytes=10**6, salt="uid")
+        with self.http(self.ada) as own:
+            options = {"base_url": own.base_url, "headers": own.headers, "timeout": own.timeout}
+        async with httpx.AsyncClient(**options) as http:
+            accepted = await Deploying("pods", Platform(http)).settle(request, None)
+        assert accepted.holds, accepted
+
+    def in_jupyter(self) -> None:
+        """Save as the flow tab does, and upload as the file browser does."""
+        with self.ada.own_server() as own:
+            headers = {"Authorization": f"token {self.ada.token}"}
+            uploaded = base64.b64encode(json.dumps(self.flow("browser upload")).encode()).decode()
+            for name, form, content in (
+                ("tab.flow.json", "text", json.dumps(self.flow("flow tab"))),
+                ("flows.json", "base64", uploaded),
+            ):
+                model = {"type": "file", "format": form, "content": content}
+                url = f"{own.url}api/contents/{name}"
+                httpx.put(url, json=model, headers=headers, timeout=PATIENCE_S).raise_for_status()
+                saved = self.note(name, httpx.get(url, headers=headers, timeout=PATIENCE_S).json())
+            own.deploy("mine", json.loads(saved["content"]), strict=True)  # her space has them
+            own.remove("mine")
+        self.ada.stop_server()
+
+    def in_a_notebook(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        (folder := self.laptop / "work").mkdir(parents=True)
+        monkeypatch.chdir(folder)
+        kernel = Kernel(monkeypatch, folder)
+        flow = kernel.cell(lambda: Flow("drawn", self.flow("code")), "a")
+        hand, drawn = Hand(flow), self.flow("canvas")
+        hand.set("call", url=drawn[3]["url"])
+        hand.add("pasted", **{key: value for key, value in drawn[4].items() if key != "id"})
+        flow = kernel.cell(lambda: flow, "b")
+        flow.hand_over()
+        self.presents("code", "code header", "canvas query", "code password")
+        flow.commit()
+        flow.save_for_jobs()
+        flow.save("exported.flow.json")
+        flow.to_notebook("exported.ipynb")
+        self.note("script", flow.to_python())
+        kernel.restart()
+        kernel.save()
+
+    def by_the_admin_api(self) -> None:
+        (folder := self.laptop / "node-red").mkdir()
+        (folder / "flows.json").write_text("[]")
+        with Served(folder, "flows.json") as served, httpx.Client(timeout=PATIENCE_S) as http:
+            http.post(f"{served.url}/flows", json=self.flow("admin API")).raise_for_status()
+            self.presents("admin API")
+            for path in ("flows", "flow/tab", "flow/global", "credentials/http-request/login"):
+                self.note(path, http.get(f"{served.url}/{path}").raise_for_status().text)
+            served.next_line("[secret]")
+        self.note("log of vgd serve", served.lines)
+
+    def work(self) -> None:
+        """Run, fail, schedule, notify, promote, share, trace, set aside, export and back up."""
+        plant, outside = self.plant, self.outside
+        hook = f"http://ada:{marker('webhook')}@{outside.host}/hook"
+        self.job = plant.create_job(
+            "saved.flow.json", parameters={"KEY": marker("parameter")},
+            trigger={"kind": "interval", "every_s": 86_400},
+            notify=[{"to": "mailto:board@plant.example"}, {"to": hook}],
+        )["id"]  # fmt: skip
+        mails = len(self.month.mailbox.mails)
+        self.run = self.note("run", plant.wait_run(self.job, plant.run_job(self.job)["id"]))
+        assert self.run["state"] == "failed"
+        self.presents("job", "save header", "save password", "parameter", "webhook")
+        wait_until(lambda: len(self.month.mailbox.mails) > mails, "the email")
+
+        plant.set_secrets("tab@pump.live", {"KEY": "${vault:kv/pump#key}"})
+        plant.set_secrets("sub@pump.live", {"INNER": marker("stage subflow")})
+        plant.set_secrets("login@pump.live", {"user": "ada", "password": marker("stage")})
+        self.note("promotion", plant.promote("pump", "live", None, {"TOKEN": marker("stage env")}))
+        self.presents("stage", "stage", "stage env", "in vault", "vault token")
+
+        wait_until(lambda: plant.set_aside("pump.live"), "a failed message")
+        wait_until(lambda: outside.traces, "traces")
+        for kind, name in (("deployment", "pump"), ("flow", "saved.flow.json"), ("job", self.job)):
+            plant.share(kind, name, "eve", "look")
+        self.note("backup", self.month.reader.type("vgd backup --hub"))
+
+    def search(self, admin: Person, guest: Person) -> dict[str, set[str]]:
+        """Return where secrets are found."""
+        keys = [(self.month.folder / "keys" / name).read_text().strip() for name in TOKENS]
+        search = Search([PASSWORD, *keys])
+        people = {"admin": admin, "operator": self.ada, "guest": guest}
+        for role in sorted(ROLES.keys() - people.keys()):
+            admin.ask_hub("POST", f"users/{role}")
+            for group in ("plant", f"vgd-{role}"):
+                admin.ask_hub("POST", f"groups/{group}/users", json={"users": [role]})
+            people[role] = self.month.log_in(role)
+        for role, person in people.items():
+            for path, body in self.read_everything(person):
+                search.look(f"GET {path} as {role}", body)
+        for place, data in self.seen.items():
+            search.look(place, data)
+        for _, mail in self.month.mailbox.mails:
+            for part in mail.walk():
+                search.look(
+                    "email", str(part.items()).encode() + (part.get_payload(decode=True) or b"")
+                )
+        for body in (*self.outside.traces, *self.outside.notifications):
+            search.look("trace or notification", body)
+        for process in self.month.reader.processes():
+            with suppress(psutil.NoSuchProcess):
+                search.look(f"arguments of {process.name()}", " ".join(process.cmdline()).encode())
+        search.files(self.month.folder.parent)
+        search.files(self.laptop)
+        return search.found
+
+    def read_everything(self, person: Person) -> Iterator[tuple[str, bytes]]:
+        """Yield the answer of every GET route of the API's description, for all that there is."""
+        spec = Path(vgd_server.__file__).with_name("openapi.yaml").read_text()
+        values = {
+            "name": [each["name"] for each in self.plant.deployments()],
+            "revision": [1, 2], "number": [1], "path": self.paths, "id": [self.job],
+            "run": [self.run["id"]],
+        }  # fmt: skip
+        queries = {
+            "flow-revisions": {"path": self.paths[0]},
+            "jobs/form": {"target": self.paths[0]},
+        }
+        answered = set()
+        with self.http(person) as http:
+            for template, item in yaml.load(spec, yaml.CSafeLoader)["paths"].items():
+                names = re.findall(r"{(\w+)}", template)
+                is_ours = template.startswith(("/deployments", "/jobs", "/flow", "/files"))
+                choices = [values[name] if is_ours else ["x1"] for name in names]
+                for chosen in itertools.product(*choices) if "get" in item else ():
+                    path = template.format(**dict(zip(names, chosen, strict=True)))[1:]
+                    query = next((q for start, q in queries.items() if path.startswith(start)), {})
+                    answer = http.get(path, params=query)
+                    answered |= {template} if answer.is_success else set()
+                    yield path, str(answer.headers).encode() + answer.content
+            assert {
+                "/deployments/{name}/revisions/{revision}",
+                "/flows/{path}",
+                "/jobs/{id}",
+            } <= answered
+            for file in (self.run["folder"] + "/run.json", *self.run["files"]):
+                yield file, http.get(f"files/{file}").content
+            report = f"{self.month.url}/services/vgd/reports/@plant/{self.job}"
+            yield "the report", http.get(report).content
+            stream = f"{str(http.base_url).replace('http', 'ws', 1)}deployments/pump/stream"
+            token = {"Authorization": http.headers["Authorization"]}
+        with connect(stream, additional_headers=token, open_timeout=PATIENCE_S) as socket:
+            yield "the canvas", "".join(socket.recv(PATIENCE_S) for _ in range(2)).encode()
+
+    def http(self, person: Person) -> httpx.Client:
+        headers = {"Authorization": f"token {person.token}"}
+        return httpx.Client(
+            base_url=f"{self.plant.url}vgd/api/", headers=headers, timeout=PATIENCE_S
+        )
+
+
+def no_secret_is_found(
+    day: Day, guest: Person, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    day.enter(monkeypatch, capsys)
+    day.work()
+    found = day.search(day.month.log_in("mia"), guest)
+    own = {place: secrets for place, secrets in found.items() if OWN_FILES.search(place)}
+    assert {place: secrets for place, secrets in found.items() if place not in own} == {}
+    # the search works: it finds what the administrator wrote, even inside the backup
+    assert any("!" in place and PASSWORD in secrets for place, secrets in own.items())
