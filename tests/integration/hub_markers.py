@@ -44,8 +44,10 @@ from vgd_kernel.features.kubernetes.operator.platform import Platform
 from vgd_kernel.features.kubernetes.operator.spec import read_spec
 from vgd_kernel.model.rights import ROLES
 
-OWN_FILES = re.compile(r"(^|/)(vgd\.toml|vault-token|keys/[\w-]+)$")
-"""Where the administrator has put the platform's secrets, also in the backup of the whole hub."""
+BY_HAND = "by-hand.flow.json"
+
+OWN_FILES = re.compile(rf"(?!GET )(.*/)?(vgd\.toml|vault-token|keys/[\w-]+|{BY_HAND})")
+"""Where people have written secrets themselves, also in the backup of the whole hub."""
 
 
 class Outside(BaseHTTPRequestHandler):
@@ -245,6 +247,9 @@ class Day:
         """Run, fail, schedule, notify, promote, share, trace, set aside, export and back up."""
         plant, outside = self.plant, self.outside
         hook = f"http://ada:{marker('webhook')}@{outside.host}/hook"
+        (self.month.folder / "homes/@plant" / BY_HAND).write_text(json.dumps(self.flow("by hand")))
+        self.by_hand = plant.create_job(BY_HAND)["id"]
+        self.paths.append(BY_HAND)
         self.job = plant.create_job(
             "saved.flow.json", parameters={"KEY": marker("parameter")},
             trigger={"kind": "interval", "every_s": 86_400},
@@ -302,7 +307,7 @@ class Day:
         spec = Path(vgd_server.__file__).with_name("openapi.yaml").read_text()
         values = {
             "name": [each["name"] for each in self.plant.deployments()],
-            "revision": [1, 2], "number": [1], "path": self.paths, "id": [self.job],
+            "revision": [1, 2], "number": [1], "path": self.paths, "id": [self.job, self.by_hand],
             "run": [self.run["id"]],
         }  # fmt: skip
         queries = {
@@ -348,7 +353,7 @@ def no_secret_is_found(
     day.enter(monkeypatch, capsys)
     day.work()
     found = day.search(day.month.log_in("mia"), guest)
-    own = {place: secrets for place, secrets in found.items() if OWN_FILES.search(place)}
+    own = {place: secrets for place, secrets in found.items() if OWN_FILES.fullmatch(place)}
     assert {place: secrets for place, secrets in found.items() if place not in own} == {}
     # the search works: it finds what the administrator wrote, even inside the backup
     assert any("!" in place and PASSWORD in secrets for place, secrets in own.items())

@@ -235,14 +235,16 @@ class Checks:
         )
         return [] if is_read else [warning]
 
-    def values(self, job: Job, given: Mapping[str, Any]) -> dict[str, Any]:
-        """Return values for the parameters of a job's target, in their types.
+    def values(
+        self, job: Job, given: Mapping[str, Any], source: Path | None = None
+    ) -> dict[str, Any]:
+        """Return values for the parameters of a job's target or of a copy, in their types.
 
         Raises:
             FieldError: The target cannot be used, or a value.
         """
         try:
-            path = self.path(job.target)
+            path = source or self.path(job.target)
             values = typed_values(path, given)
             return stored_parameters(self._secrets, path, values) if self._secrets else values
         except TargetError as error:

@@ -183,14 +183,16 @@ class SecretStore:
         given = list(entries)
         return self.take_in(scope, lambda intake: [intake.entry(entry) for entry in given])
 
-    def take_out_of_file(self, content: bytes, file: Path) -> bytes:
+    def take_out_of_file(self, content: bytes, file: Path, scope: str = "") -> bytes:
         """Return the content of a file, after `take_out` if it is a flow; its formatting stays.
+
+        The scope is the file unless another one is given.
 
         Raises:
             PlatformError: The secrets cannot be read or written; nothing was changed.
         """
         entries = flow_in(content, file)
-        if (taken := self.take_out(entries, file)) == entries:
+        if (taken := self.take_out(entries, scope or file)) == entries:
             return content
         return FileStyle(content.decode()).write(taken).encode("utf-8", "backslashreplace")
 

@@ -92,10 +92,11 @@ class Runner:
         kernel: str = "",
         traceparent: str = "",
         variables: Mapping[str, str] | None = None,
+        source: Path | None = None,
     ) -> Outcome:
         """See `JobRunner.run`."""
         prepared = await asyncio.to_thread(
-            _prepare, target, parameters, run, folder, resume, kernel
+            _prepare, target, parameters, run, folder, resume, kernel, source
         )
         prepared.environment.update(variables or {})
         if traceparent:
@@ -178,6 +179,7 @@ def _prepare(
     folder: Path,
     resume: str | None,
     kernel: str,
+    source: Path | None,
 ) -> _Prepared:
     """Check all that can be checked before a process is started.
 
@@ -186,21 +188,27 @@ def _prepare(
         ParameterError: It does not take these values.
     """
     target, folder = target.absolute(), folder.absolute()
-    values = typed_values(target, parameters)
+    source = source or target
+    values = typed_values(source, parameters)
     output, environment = None, dict[str, str]()
     if kind_of(target) == "notebook":
-        kernel_of(target, kernel)
+        kernel_of(source, kernel)
         output = folder / target.name
-        environment[NOTEBOOK_VARIABLE] = str(target)
+        environment[NOTEBOOK_VARIABLE] = str(source)
     else:
-        refuse_empty(read_flow(target), target.name)
+        refuse_empty(read_flow(source), target.name)
     started = time.time()
     since = _begun_first(folder, resume) if resume else None
+    if resume and since is None and resume != run:  # a retry on another server starts over
+        raise TargetError(
+            f"the run {resume!r} cannot be resumed: its folder is not in {folder.parent}. It was "
+            "deleted, or the run took place on another server. Run it from the beginning."
+        )
     if since is not None:
         environment[RESUMED_SINCE] = str(since)
     folder.mkdir(parents=True, exist_ok=True)
     task = {"target": str(target), "folder": str(folder), "parameters": values,
-            "output": str(output or ""), "kernel": kernel}  # fmt: skip
+            "output": str(output or ""), "kernel": kernel, "source": str(source)}  # fmt: skip
     record = {"run": run, "target": str(target), "parameters": values, "started": started,
               "since": since or started}  # fmt: skip
     write_record(folder, record)
@@ -218,23 +226,18 @@ def _order(
     values = record["parameters"]
     if prepared.output is None:  # those of a flow may refer to secrets
         values = give([{"id": "", "type": "", "values": values}])[0]["values"]
+    source = Path(prepared.task["source"])
     return Order(
-        record["run"], str(target), text_for_worker(target, give), str(prepared.folder),
+        record["run"], str(target), text_for_worker(source, give), str(prepared.folder),
         values, resume, prepared.task["kernel"], dict(variables),
-        traceparent=prepared.environment.get(TRACE_VARIABLE, ""),
+        traceparent=prepared.environment.get(TRACE_VARIABLE, ""), runs_text=source != target,
     )  # fmt: skip
 
 
-def _begun_first(folder: Path, resumed: str) -> float:
-    """Return when the run that is resumed was begun, or the first one that it resumed itself."""
-    for other in folder.parent.iterdir():
-        record = read_record(other)
-        if record.get("run") == resumed:
-            return float(record["since"])
-    raise TargetError(
-        f"the run {resumed!r} cannot be resumed: its folder is gone from {folder.parent}; expected "
-        "one that was kept. Run it from the beginning."
-    )
+def _begun_first(folder: Path, resumed: str) -> float | None:
+    """Return when a run began, or the first one that it resumed; None if its folder is gone."""
+    records = map(read_record, folder.parent.glob("*"))
+    return next((float(each["since"]) for each in records if each.get("run") == resumed), None)
 
 
 # A flow in which nothing can run is not a successful job.
