@@ -579,7 +579,7 @@ paths:
     parameters:
       - {name: path, in: path, required: true, schema: {type: string}, description: May contain slashes.}
     get:
-      summary: A flow file.
+      summary: A flow file, without literal secrets.
       operationId: getFlow
       x-permission: flows:read
       responses:
@@ -589,6 +589,7 @@ paths:
         "404": {$ref: "#/components/responses/Refused"}
     put:
       summary: Save a flow file, unless somebody else has saved another one meanwhile.
+      description: Literal secrets move to the secret store; the answer has the flow as it was saved.
       operationId: putFlow
       x-permission: flows:change
       requestBody:
@@ -1215,7 +1216,7 @@ paths:
       - {$ref: "#/components/parameters/name"}
       - {name: revision, in: path, required: true, schema: {type: integer, minimum: 1}, description: As the list of revisions tells it.}
     get:
-      summary: One revision with its flow.
+      summary: One revision with its flow, which names its secrets and holds no values.
       operationId: getRevision
       x-permission: deployments:read
       responses:

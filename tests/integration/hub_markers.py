@@ -227,6 +227,11 @@ class Day:
         flow.commit()
         flow.save_for_jobs()
         flow.save("exported.flow.json")
+        self.plant.deploy("drawn", Flow.load("exported.flow.json").entries(), strict=True)
+        self.paths.append(self.plant.bring(folder / "exported.flow.json"))
+        assert "no value here" not in str(
+            self.plant.check_flow(self.plant.flow(self.paths[-1])["flow"])
+        )
         flow.to_notebook("exported.ipynb")
         self.note("script", flow.to_python())
         kernel.restart()
@@ -317,10 +322,12 @@ class Day:
         answered = set()
         with self.http(person) as http:
             for template, item in yaml.load(spec, yaml.CSafeLoader)["paths"].items():
+                if "get" not in item:
+                    continue
                 names = re.findall(r"{(\w+)}", template)
                 is_ours = template.startswith(("/deployments", "/jobs", "/flow", "/files"))
-                choices = [values[name] if is_ours else ["x1"] for name in names]
-                for chosen in itertools.product(*choices) if "get" in item else ():
+                choices = [values.get(name, [1]) if is_ours else ["x1"] for name in names]
+                for chosen in itertools.product(*choices):
                     path = template.format(**dict(zip(names, chosen, strict=True)))[1:]
                     query = next((q for start, q in queries.items() if path.startswith(start)), {})
                     answer = http.get(path, params=query)

@@ -45,6 +45,7 @@ FEATURE = Feature(
         "lease",
         "link",
         "notebook.base_deployment",
+        "own_secrets",
         "notebook.portable",
         "rollouts.model",
         "service",

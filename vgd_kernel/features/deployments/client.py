@@ -71,6 +71,9 @@ class DeploymentCalls(BaseClient):
             folder: Where its relative paths start; the folder of the source when None. When both
                 are None, they stay as before.
         """
+        from vgd_kernel.features.deployments.own_secrets import with_own_secrets  # reads settings
+
+        entries = with_own_secrets(self, entries)
         body: Json = {"flow": installed().pinned(entries), "strict": strict, "kind": kind}
         if rollout != "at-once":
             body["rollout"] = rollout

@@ -13,6 +13,7 @@ from urllib.parse import quote
 from vgd_kernel.features.hub.sharing import Kind, Level
 from vgd_kernel.features.jobs.client import JobCalls
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.services.base_client import Json, url_path
 from vgd_kernel.services.finding import local_servers, servers_with
 from vgd_kernel.services.rights.group_files import check_size
@@ -113,8 +114,16 @@ class HubCalls(JobCalls):
             contents |= {file: read_file(file) for file in _files_in(named)}
         paths = {file: _beside(f"{user}/{below.as_posix()}", target, file) for file in contents}
         for file, content in contents.items():
-            self.put_file(paths[file], content)
+            self.put_file(paths[file], self._with_own_secrets(content, file))
         return paths[target]
+
+    def _with_own_secrets(self, content: bytes, file: Path) -> bytes:
+        from vgd_kernel.features.deployments.own_secrets import with_own_secrets  # reads settings
+        from vgd_kernel.services.secrets.secret_store import flow_in
+
+        entries = flow_in(content, file)
+        given = with_own_secrets(self, entries)
+        return content if given == entries else FlowDocument(given).to_json().encode()
 
     def usage(self, during: str = "30 days") -> Json:
         """Return ``{first, last, rows, days}``: what is used now, and was during some time."""

@@ -100,7 +100,7 @@ class Intake:
         values, names = secrets_of(entry), marked(entry)
         if not any(map(is_literal, values.values())):
             return entry
-        if names and not _was_moved(entry):
+        if names and not has_moved_mark(entry):
             return _without(entry, names)
         if not _is_flat(entry):
             return entry
@@ -143,9 +143,19 @@ def unmarked(entry: Entry, names: Collection[str]) -> Entry:
     return entry | {"vgd": entry["vgd"] | {"secrets": rest} if rest else own}
 
 
+def has_moved_mark(entry: Mapping[str, Any]) -> bool:
+    """Tell whether an entry is marked with secrets that were not typed into its form."""
+    return bool(marked(entry)) and place_of(entry) != entry["id"] and "@" in place_of(entry)
+
+
+def has_moved_secrets(entry: Mapping[str, Any]) -> bool:
+    """Tell whether literal secrets were taken out of an entry."""
+    return has_moved_mark(entry) or bool(references_in(entry))
+
+
 def overriding(entry: Mapping[str, Any]) -> dict[str, str]:
     """Return the secrets in a marked entry that take precedence over its stored ones."""
-    return secrets_of(entry) if _was_moved(entry) else {}
+    return secrets_of(entry) if has_moved_mark(entry) else {}
 
 
 def foreign_references(name: str, value: Any) -> list[str]:
@@ -164,10 +174,6 @@ def outline(entries: list[Entry], registry: Registry) -> list[Entry]:
         )
         for entry in map(intake.entry, entries)
     ]
-
-
-def _was_moved(entry: Mapping[str, Any]) -> bool:
-    return place_of(entry) != entry["id"] and "@" in place_of(entry)
 
 
 def _is_flat(entry: Entry) -> bool:
@@ -211,6 +217,8 @@ __all__ = (
     "VARIABLES",
     "Intake",
     "foreign_references",
+    "has_moved_mark",
+    "has_moved_secrets",
     "marked",
     "outline",
     "overriding",

@@ -37,12 +37,12 @@ from vgd_kernel.services.secrets.intake import (
     VALUE,
     VARIABLES,
     Intake,
+    has_moved_mark,
     marked,
     overriding,
     place_of,
     unmarked,
 )
-from vgd_kernel.services.shared_files import wait_until_shared
 from vgd_kernel.system.files import locked, write_private
 
 _FILE = "secrets.json"
@@ -137,6 +137,15 @@ class SecretStore:
             for entry in self.give(entries)
         ]
 
+    def with_moved_secrets(self, entries: list[Entry]) -> list[Entry]:
+        """Return entries with the literal secrets that `take_out` has moved, and with no others."""
+        return [
+            self.for_other_machine([entry])[0]
+            if has_moved_mark(entry)
+            else self._with_references([entry])[0]
+            for entry in entries
+        ]
+
     def _with_own(self, entries: Iterable[Entry]) -> list[Entry]:
         given = list(entries)
         if not any(marked(entry) for entry in given):
@@ -199,8 +208,6 @@ class SecretStore:
     def take_in(self, scope: Path | str, work: Callable[[Intake], ResultT]) -> ResultT:
         """Call a pure function that moves secrets, store them, and return its result.
 
-        With several servers this returns when a majority has the secrets.
-
         Raises:
             PlatformError: The secrets cannot be read or written; nothing was changed.
         """
@@ -215,8 +222,6 @@ class SecretStore:
             result = work(intake)
             if intake.added:
                 self._write(kept | intake.added)
-        if intake.added:
-            wait_until_shared(self.folder)
         return result
 
     def with_variables(self, variables: Mapping[str, str]) -> dict[str, str]:

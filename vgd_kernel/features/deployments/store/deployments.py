@@ -13,6 +13,8 @@ from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.secrets import SecretStore
+from vgd_kernel.services.secrets.intake import has_moved_secrets
+from vgd_kernel.services.shared_files import wait_until_shared
 from vgd_kernel.system.sqlite import Database
 
 Desired = Literal["running", "stopped"]
@@ -101,10 +103,14 @@ class DeploymentTable:
     def _secretless(
         self, name: str, flow: list[Entry], environment: Mapping[str, str]
     ) -> tuple[list[Entry], dict[str, str]]:
-        return self.secrets.take_in(
+        """Return what may be stored; with several servers, when a majority has the secrets."""
+        flow, references = self.secrets.take_in(
             _scope(name),
             lambda intake: ([intake.entry(each) for each in flow], intake.variables(environment)),
         )
+        if references or any(map(has_moved_secrets, flow)):
+            wait_until_shared(self.secrets.folder)
+        return flow, references
 
     def move_secrets(self) -> None:
         """Move the secrets out of revisions of earlier releases, and erase them from the file.
