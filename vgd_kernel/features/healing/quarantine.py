@@ -19,6 +19,10 @@ MOST_MESSAGES = 100
 """Of one deployment; as many again may follow that have ended workers."""
 
 
+MOST_UNDELIVERED = 10_000
+"""With so many in the queue, the messages of a removed wire stay on their worker's disk."""
+
+
 class Quarantine:
     """The lists of all deployments.
 
@@ -34,6 +38,7 @@ class Quarantine:
         self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
         self._unwritten: defaultdict[str, list[Json]] = defaultdict(list)
         self._full: set[str] = set()
+        deployments.controller.backlogs.dead_letters = self.add
 
     async def count(self) -> None:
         """Read anew how many messages wait."""
@@ -75,6 +80,19 @@ class Quarantine:
                 "expected somebody to look at them. Send them again or drop them.",
                 level="warn",
             )
+
+    async def add(self, flow: str, messages: list[Json]) -> bool:
+        """Store the messages of a backlog whose wire is gone; False if the queue is full.
+
+        Raises:
+            sqlite3.Error: The store cannot be written.
+        """
+        async with self._locks[flow]:
+            if self.counts.get(flow, 0) >= MOST_UNDELIVERED:
+                return False
+            await asyncio.to_thread(self._tables.add_messages, flow, messages)
+            await self.count()
+        return True
 
     def _copies(self, flow: str) -> list[str]:
         item = self._deployments.controller.machine.items.get(flow)
