@@ -8,6 +8,7 @@ import pytest
 
 from vgd_kernel.model import installed, secrecy
 from vgd_kernel.model.events import DebugMessage, LogRecord, StatusChanged
+from vgd_kernel.model.js.json_errors import json_error
 from vgd_kernel.model.preview import preview
 from vgd_kernel.model.secrecy import conceal, redact
 
@@ -73,3 +74,8 @@ def test_the_password_of_a_node_is_secret_and_its_user_is_not():
     }
     installed().get("http request").load(entry)
     assert redact(f"gardener:{SECRET}") == f"gardener:{secrecy.SHOWN}"
+
+
+def test_the_error_of_invalid_json_does_not_quote_a_part_of_a_secret():
+    conceal(secret := "tulip-time-in-the-north")
+    assert "tulip" not in json_error(f'{{"key": {secret}}}')
