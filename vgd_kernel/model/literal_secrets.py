@@ -158,12 +158,13 @@ def _in_field(field: str, value: Any, replace: Replace) -> Any:
         return _in_url(field, value, replace) if "://" in value else value
     if not value or not isinstance(value, dict | list):
         return value
+    row = value if isinstance(value, dict) else {}
 
     def in_item(key: str, item: Any) -> Any:
-        if key == "value" and field == "env" and value.get("type") == "cred":
-            return _in_credentials(str(value.get("name")), item, replace)
+        if key == "value" and field == "env" and row.get("type") == "cred":
+            return _in_credentials(str(row.get("name")), item, replace)
         if field in _NAMED_VALUES and isinstance(item, str) and key:
-            name = _header_name(value) if key == "valueValue" else key
+            name = _header_name(row) if key == "valueValue" else key
             if is_secret_name(name):
                 return _in_named_value(name, item, replace)
         return _in_field(field, item, replace)
