@@ -8,7 +8,7 @@ import errno
 import logging
 import shutil
 import tempfile
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -37,6 +37,7 @@ class Calls:
     """Runs targets; knows how far each has come.
 
     Attributes:
+        variables: Returns further variables for the run of a flow, given its job's id; blocks.
         progress: Id of a run that goes on to how far it has come, as far as it told.
     """
 
@@ -50,6 +51,7 @@ class Calls:
         """
         self._runner = runner
         self._checks = checks
+        self.variables: Callable[[str], Mapping[str, str]] = lambda id: {}
         self._approvals = approvals
         self.progress: dict[str, Progress] = {}
 
@@ -131,6 +133,7 @@ class Calls:
     ) -> dict[str, Any]:
         target = await asyncio.to_thread(self._checks.path, job.target)
         is_flow = kind_of(target) == "flow"
+        variables = await asyncio.to_thread(self.variables, job.id) if is_flow else {}
         options = {"kernel": job.kernel, "traceparent": run.traceparent, "source": source}
         given: dict[str, Any] = {name: value for name, value in options.items() if value}
         if source is not None:
@@ -148,6 +151,7 @@ class Calls:
                     placement=job.placement,
                     resume=resumes if resumes and is_flow else None,
                     variables={
+                        **variables,
                         DUE_TIME_VARIABLE: run.due_time,
                         DUE_PARAMETER_VARIABLE: run.due_parameter,
                     },

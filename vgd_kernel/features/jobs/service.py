@@ -95,7 +95,7 @@ class Schedule:
         self.approvals = Approvals(
             store, self._checks.root, has_editors=has_editors, secrets=secrets
         )
-        self._calls = Calls(runner, self._checks, self.approvals)
+        self.calls = self._calls = Calls(runner, self._checks, self.approvals)
         self._notifier = Notifier(store[NoticeTable], settings, send, root)
         if secrets is not None:
             self._notifier.courier.resolve = secrets.resolve

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 from collections.abc import Callable, Iterable
 from typing import Any, Protocol
@@ -55,6 +56,7 @@ class Commander(Protocol):
     links: dict[str, Link]
     backlogs: BacklogBook
     give: Callable[[Iterable[Entry]], list[Entry]]
+    confine: Callable[[Revision, list[Entry]], tuple[list[Entry], dict[str, Any]]]
     models: Registry | None
 
     def post(self, event: ClusterEvent) -> asyncio.Event:
@@ -97,8 +99,13 @@ class Orders:
 
     def confirm(self, name: str, epoch: int, version: int) -> None:
         """Tell the worker of a copy that its state is committed up to a version."""
+
+        async def send(link: Link) -> None:
+            with contextlib.suppress(VgdError):  # the replica has stopped meanwhile
+                await link.request("committed", name=name, epoch=epoch, version=version)
+
         if (link := self._link_of(name, epoch)) is not None:
-            self._tasks.spawn(self._ask(link, "committed", name=name, epoch=epoch, version=version))
+            self._tasks.spawn(send(link))
 
     def follow_again(self, name: str, epoch: int) -> None:
         """Have the whole state of a copy sent in a while, since a part could not be written."""
@@ -128,6 +135,7 @@ class Orders:
             return  # the worker is lost or the deployment removed: the machine hears of it
         try:
             flow, crossings = await self._flow_or_stop(order, revision, link)
+            flow, sandbox = await asyncio.to_thread(self._controller.confine, revision, flow)
             outdated = problems_of_old_worker(revision.origin, link.card)
             for problem in outdated:
                 journal.note(str(problem), level="warn")
@@ -158,6 +166,7 @@ class Orders:
                 strict=revision.strict,
                 origin=revision.origin.dated(revision.created).to_json(),
                 is_local=link.card.embedded,
+                sandbox=sandbox,
                 kind=order.kind,
                 when_alone=order.when_alone,
                 seen=journal.seen(order.name),

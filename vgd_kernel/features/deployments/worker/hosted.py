@@ -74,6 +74,7 @@ class HostedFlow:
             snapshot=snapshot,
             first_version=order.first_number,
             mirror=None if saved is None else saved.mirror,
+            is_on_disk=(lambda: False) if saved is None else saved.is_current,
         )
         self._is_held = False
         self._watchers: dict[object, PushFrame] = {}
@@ -129,6 +130,7 @@ class HostedFlow:
         return hosted
 
     def _prepare(self, run: Run) -> None:
+        run.custody.is_available = True
         self.inspection.prepare(run)
         if self.wires is not None:
             self.wires.wires.prepare(run)
@@ -144,7 +146,7 @@ class HostedFlow:
 
     def can_take(self, order: Order) -> bool:
         """Tell whether another order differs in what can be changed while the run goes on."""
-        if asked_by(self.order.flow) != asked_by(order.flow):
+        if asked_by(self.order.flow) != asked_by(order.flow) or self.order.sandbox != order.sandbox:
             return False
         mine = (self.order.environment, self.order.stores, self.order.state_interval_s)
         return mine == (order.environment, order.stores, order.state_interval_s)

@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import json
 import os
+import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
@@ -54,7 +55,11 @@ from vgd_kernel.model.errors import FlowError, MessageError, VgdError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.folders import Input, absolute_file, folder_of, inputs_named
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach, guard_of
+from vgd_kernel.model.holding import derived_id
+from vgd_kernel.model.message import SENDER
 from vgd_kernel.model.node import FindService
+from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.services import ConfigNodes
 from vgd_kernel.model.type_names import builtin_type
 
@@ -81,6 +86,12 @@ TEXTS_AT_ONCE = 32
 """Embedded between two chances to cancel."""
 
 
+_CHANGES = re.compile(r"(?i)\b(insert|update|delete|create|drop|alter|merge|replace\s+into)\b")
+_DATA_FILE = re.compile(
+    r"(?i)\b(?:(?:from|join)\s+|(?:read_\w+|parquet_scan)\s*\(\s*)'([^']+\.\w+)'"
+)
+
+
 class Sql(NodeWithCredentials):
     """Runs SQL in SQLite, in DuckDB or on a database server, for each message.
 
@@ -99,6 +110,12 @@ class Sql(NodeWithCredentials):
     wait) or for a whole sequence. Messages leave once it is committed. When it fails, nothing of
     it is written and each of its messages goes to *catch*. More rows or time than the limits allow
     are such failures, with `msg.error.code` `sql-rows` or `sql-time`.
+
+    **Exactly once**: a deployment may deliver a message again after a crash. With this option the
+    node records each `_msgid` in the table `vgd_message_ids`, in the message's own transaction, for
+    30 days. A repeat is not written; it leaves without rows and with `msg.sql.repeat`. This works
+    in SQLite, DuckDB and PostgreSQL. Copies of a message have the same id, so wire each branch
+    directly to this node.
 
     **At the start** SQLite and DuckDB are checked, with a dry run of the setup. If that fails, a
     deployment is degraded until a message succeeds. A server is first contacted by a message.
@@ -126,6 +143,8 @@ class Sql(NodeWithCredentials):
         type="sql",
         category="storage",
         color="#DEB887",
+        reaches="files, network",
+        guarded=True,
         icon="database",
         labels=(Label("SQL on a server", {"engine": ["server"]}), Label("{file}")),
         modules=("apsw", "sqlite_vec"),
@@ -161,6 +180,9 @@ class Sql(NodeWithCredentials):
                 },
                 section="Transactions",
             ),
+            "exactly_once": hint(
+                description="Skips a message whose id was written before.", section="Transactions"
+            ),
             "batch_size": hint(when={"transaction": ["batch"]}, section="Transactions", half=True),
             "wait_s": hint(
                 when={"transaction": ["batch", "sequence"]}, section="Transactions", half=True
@@ -177,6 +199,8 @@ class Sql(NodeWithCredentials):
         },
     )
     credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"url": "password"}
+    knows_senders: ClassVar[bool] = True
+    knows_remote_senders: ClassVar[bool] = True
 
     engine: Engine = Field(default="sqlite", title="Database")
     file: str = text_field(title="File")
@@ -188,6 +212,7 @@ class Sql(NodeWithCredentials):
     transaction: Literal["message", "batch", "sequence"] = Field(
         default="message", title="One transaction for"
     )
+    exactly_once: bool = Field(default=False, title="Write each message exactly once")
     batch_size: int = Field(default=100, ge=1, le=MOST_MESSAGES, title="Messages")
     wait_s: float = Field(default=1, gt=0, le=3600, title="Longest wait (s)")
     max_rows: int = Field(default=100_000, ge=1, le=100_000_000, title="Row limit")
@@ -204,6 +229,8 @@ class Sql(NodeWithCredentials):
                 raise ValueError("an SQL statement")
         except FlowError as error:
             raise ValueError(str(error)) from None
+        if self.exactly_once and self.read_only:
+            raise ValueError("either Read-only or Exactly once, which writes message ids")
         return self
 
     def database(self) -> Database:
@@ -230,6 +257,25 @@ class Sql(NodeWithCredentials):
         access = "read" if self.read_only else database_access(f"{self.setup}\n{self.query}")
         return inputs_named(self.database().file, access=access)
 
+    def reach(self) -> Reach:
+        """Return its server, or its file and those that DuckDB is to read."""
+        database = self.database()
+        if self.engine == "server":
+            return database.server_reach()
+        own = [database.file] if database.file else []
+        if self.writes():
+            return Reach(read=self.data_files(), write=own)
+        return Reach(read=own + self.data_files())
+
+    def writes(self) -> bool:
+        """Tell whether its SQL may change the database."""
+        return not self.read_only and bool(_CHANGES.search(f"{self.setup}\n{self.query}"))
+
+    def data_files(self) -> list[str]:
+        """Return the files that its SQL names for DuckDB's readers."""
+        names = _DATA_FILE.findall(f"{self.setup}\n{self.query}") if self.engine == "duckdb" else []
+        return [name for name in names if "://" not in name]
+
     def runs_file_code(self) -> bool:
         """Tell whether the query names a file."""
         return self.engine != "server" and any(quoted_paths(self.query))
@@ -249,10 +295,16 @@ def handler(node: Sql, ctx: Context) -> Receive:
         client = model_client(ctx, node.model)
         return (await client.ask(ctx, [{"role": "user", "content": prompt}])).text
 
-    database = _located(node.database(), ctx.service)
+    policy = policy_of(ctx, node.sandbox)
+    database = _guarded(node, _located(node.database(), ctx.service), policy, ctx.service)
+    if node.exactly_once:
+        if database.engine == "server" and not database.url.startswith("postgres"):
+            raise FlowError("Exactly once needs SQLite, DuckDB or a PostgreSQL server.")
+        if (deliveries := platform(ctx).deliveries) is not None:
+            deliveries.use_stable_ids()
     choice = ctx.shared(node.embeddings) if node.embeddings else EmbeddingChoice()
     models = SqlModels(ctx.service, choice, complete)
-    connect = partial(_open, policy=policy_of(ctx, node.sandbox), service=ctx.service)
+    connect = partial(_open, policy=policy, service=ctx.service)
     connection = connect(database, models.ask)
     ctx.on_close(connection.close)
     circuits = Circuits(ctx) if database.engine == "server" else None
@@ -283,9 +335,10 @@ def handler(node: Sql, ctx: Context) -> Receive:
     async def transact(msgs: Sequence[Message]) -> list[Result]:
         nonlocal has_failed
         values = [msg["params"] if "params" in msg else msg.get("payload") for msg in msgs]
+        ids = [write_id(ctx, msg) for msg in msgs] if node.exactly_once else []
         if circuits is None:
             await is_checked.wait()
-            results = await connection.run(node.query, values)
+            results = await connection.run(node.query, values, ids)
             if has_failed:
                 has_failed = False
                 ctx.status()
@@ -293,7 +346,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
             return results
         with circuits.attempt(database.address) as attempt:
             try:
-                results = await connection.run(node.query, values)
+                results = await connection.run(node.query, values, ids)
             except SqlError as error:
                 attempt.is_alive = error.code != "sql-unreachable"
                 if not attempt.is_alive:
@@ -309,14 +362,24 @@ def handler(node: Sql, ctx: Context) -> Receive:
     batches = Batches(ctx, transact, size, node.wait_s)
 
     async def work(msg: Message) -> Message:
+        if not node.exactly_once:
+            msg.pop(SENDER, None)
         is_alone = node.transaction == "message"
         result = (await transact([msg]))[0] if is_alone else await batches.join(msg)
         msg["payload"] = result.rows
         msg["sql"] = {"columns": result.columns, "count": result.count, "changed": result.changed}
+        if node.exactly_once:
+            msg["sql"]["repeat"] = result.is_repeat
         return msg
 
     at_once = {"message": 1, "batch": 2 * node.batch_size, "sequence": 2 * MOST_MESSAGES}
     return ctx.parallel(work, at_once=at_once[node.transaction])
+
+
+def write_id(ctx: Context, msg: Message) -> str:
+    """Return what identifies a write: the node, the wire that the message came by, and its id."""
+    parts = ctx.id, msg.pop(SENDER, ""), msg.get("_msgid") or ctx.new_id()
+    return derived_id(*parts) + derived_id(*reversed(parts))
 
 
 async def shown_in_form(node: Sql, field: str, service: FindService) -> str:
@@ -375,7 +438,26 @@ def _located(database: Database, service: FindService) -> Database:
     """Return a database with the absolute path of its file."""
     if not database.file:
         return database
-    return replace(database, file=str(absolute_file(service, database.file)))
+    return replace(database, file=str(absolute_file(service, database.file, checked=False)))
+
+
+def _guarded(node: Sql, database: Database, policy: Policy, service: FindService) -> Database:
+    """Return a database with the files that the guard allows; other files are refused when used.
+
+    Raises:
+        SandboxError: The guard refuses the database's own file.
+    """
+    guard = guard_of(service).under(policy)
+    if not guard.is_active or database.engine == "server":
+        return database
+    if database.file and not policy.allows_type("sql"):
+        guard.check_path(database.file, write=node.writes())
+        read_only = database.read_only or not guard.allows_path(database.file, write=True)
+        database = replace(database, read_only=read_only, is_file_granted=True)
+    folder = folder_of(service).path.absolute()
+    paths = (os.path.normpath(folder / name) for name in node.data_files())
+    readable = tuple(path for path in paths if "*" not in path and guard.allows_path(path))
+    return replace(database, readable=readable, directory=str(folder) if readable else "")
 
 
 def _open(database: Database, ask: AskModel, policy: Policy, service: FindService) -> Connection:
