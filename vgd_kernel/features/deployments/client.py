@@ -76,6 +76,9 @@ class DeploymentCalls(BaseClient):
             grants: Its access beyond the policy, in place of that of before: lists of paths to
                 ``read`` and ``write``, of ``hosts``, and of types of ``nodes``.
         """
+        from vgd_kernel.features.deployments.own_secrets import with_own_secrets  # reads settings
+
+        entries = with_own_secrets(self, entries)
         body: Json = {"flow": installed().pinned(entries), "strict": strict, "kind": kind}
         if rollout != "at-once":
             body["rollout"] = rollout

@@ -48,6 +48,7 @@ def setup(platform: Platform) -> Hooks:
         if own.space_name
         else settings.rights.has_editors,
         leading=deployments.controller.leading,
+        secrets=platform.secrets,
     )
     sandboxes = JobSandboxes(store, deployments.sandboxes.access, platform.root)
     schedule.calls.variables = sandboxes.variables

@@ -37,6 +37,7 @@ from vgd_kernel.features.jobs.timetable import due_text, next_due, read_time
 from vgd_kernel.features.jobs.topics import Topics
 from vgd_kernel.services.moves import Move
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
+from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.store import Store
 
 GIVEN = frozenset({"id", "owner", "created"})
@@ -63,6 +64,7 @@ class Schedule:
         send: SendToFlow,
         leading: Leadership | None = None,
         has_editors: bool = False,
+        secrets: SecretStore | None = None,
     ) -> None:
         """Prepare; `start` does the work.
 
@@ -76,6 +78,7 @@ class Schedule:
             send: Hands a message to a node of a deployment.
             leading: Given where other servers may take over.
             has_editors: Whether people who may not schedule can change the files below ``root``.
+            secrets: Gets the secrets in parameters and in the URLs of notifications.
 
         Attributes:
             approvals: The revisions that jobs may run.
@@ -86,12 +89,16 @@ class Schedule:
         settings = settings or ScheduleSettings()
         self._store = store
         self._told: tuple[object, dict[str, str], str] | None = None
-        self._checks = Checks(root)
+        self._checks = Checks(root, secrets)
         self._clock = clock
         self._limits = Limits(settings.late_limit_s, settings.caught_up_runs, settings.waiting_runs)
-        self.approvals = Approvals(store, self._checks.root, has_editors=has_editors)
+        self.approvals = Approvals(
+            store, self._checks.root, has_editors=has_editors, secrets=secrets
+        )
         self.calls = self._calls = Calls(runner, self._checks, self.approvals)
         self._notifier = Notifier(store[NoticeTable], settings, send, root)
+        if secrets is not None:
+            self._notifier.courier.resolve = secrets.resolve
         self.execution = self._execution = Execution(
             store,
             self._calls,
@@ -293,7 +300,8 @@ class Schedule:
 
     async def preview(self, fields: Mapping[str, Any]) -> Preview:
         """Return what can be told of a job that is being written; nothing is kept."""
-        return await asyncio.to_thread(preview, fields, self._checks, self._clock())
+        checks = Checks(self._checks.root)  # these store no secrets
+        return await asyncio.to_thread(preview, fields, checks, self._clock())
 
     # -- runs ----------------------------------------------------------------------------------
 
