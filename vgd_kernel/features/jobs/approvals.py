@@ -36,6 +36,7 @@ from vgd_kernel.model.errors import FlowError, FlowSyntaxError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.services.moves import Move
 from vgd_kernel.services.moves.notebook_nodes import retarget
+from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.store import Store
 
 _APPROVE = "Somebody with the permission jobs:change can review and approve it: vgd job approve"
@@ -50,14 +51,18 @@ class ApprovalConflictError(FlowError):
 class Approvals:
     """The approved revisions of a server's jobs. Methods that are not ``async`` block."""
 
-    def __init__(self, store: Store, root: Path, *, has_editors: bool) -> None:
+    def __init__(
+        self, store: Store, root: Path, *, has_editors: bool, secrets: SecretStore | None = None
+    ) -> None:
         """Prepare.
 
         Args:
             store: Where jobs and approvals are kept.
             root: The server's folder, resolved.
             has_editors: Whether the folder is shared with people who may not schedule.
+            secrets: Gets the literal secrets of approved flows.
         """
+        self._secrets = secrets
         self._table, self._jobs, self._root = store[ApprovalTable], store[JobTable], root
         self._running: list[str] = []
         self._edits = 0
@@ -136,7 +141,7 @@ class Approvals:
             return None
         target = self._root / job.target
         changed = _differing(approval.uses, self._uses(job, approval.text))
-        is_same = file_digest(target) == digest(listing(target, approval.text))
+        is_same = listing(target, self._text(job)) == listing(target, approval.text)
         if changed or (not approval.text and target.exists()):
             raise TargetError(
                 f"The job did not run: {', '.join(changed) or job.target} changed after its code "
@@ -237,8 +242,15 @@ class Approvals:
         self._compared.pop(job.id, None)
 
     def _current(self, job: Job, by: str) -> Approval:
-        text = text_of(self._root / job.target)
+        text = self._text(job)
         return Approval(text, self._uses(job, text), by, time.time())
+
+    def _text(self, job: Job) -> str:
+        """Return the content of a job's target; a flow that was written by hand has secrets."""
+        text = text_of(target := self._root / job.target)
+        if self._secrets is None:
+            return text
+        return self._secrets.take_out_of_file(text.encode(), target, f"job:{job.id}").decode()
 
     def _uses(self, job: Job, text: str) -> dict[str, str]:
         files = used_files(self._root / job.target, text, self._root)
