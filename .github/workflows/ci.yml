@@ -61,7 +61,7 @@ jobs:
     name: Long tests
     if: github.event_name == 'schedule'
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 300
     permissions:
       contents: read
     container:

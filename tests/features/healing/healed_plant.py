@@ -40,9 +40,6 @@ class OwnWorkers:
     def end(self, card):
         self.orders.put_nowait(card.name)
 
-    async def exit_code(self, card):
-        return None
-
     def lost(self, card):
         pass
 
