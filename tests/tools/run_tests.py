@@ -190,9 +190,9 @@ def run_all(commands: dict[str, Sequence[str]]) -> int:
         time.monotonic() - began_s,
         sum(result.cpu_s for result in results.values()),
     )
+    print(f"The processors were busy for {psutil.cpu_percent():.0f}% of the time.")
     print(*(summary(title, results[title]) for title in commands), sep="\n")
     print(summary("total", total))
-    print(f"The processors were busy for {psutil.cpu_percent():.0f}% of the time.")
     if total.wall_s > BUDGET_S:
         print(f"WARNING: the run took longer than {minutes(BUDGET_S)} minutes; see {DURATIONS}.")
     return total.code
