@@ -30,6 +30,7 @@ from hub_rights import (
 from mail_server import PASSWORD, mail_server
 from nbformat.v4 import new_code_cell, new_notebook
 from nginx import nginx
+from npm_registry import NpmRegistry
 from patience import server_variables
 from ports import free_port
 from waiting import wait_until
@@ -67,6 +68,7 @@ class Month:
         self.reader = until_the_end.enter_context(closing(Reader(home, own)))
         until_the_end.enter_context(nginx(home / "nginx", public_port, own))
         self.mailbox = until_the_end.enter_context(mail_server())
+        self.npm = until_the_end.enter_context(closing(NpmRegistry()))
         self.password = ""
         self._until_the_end = until_the_end
 
@@ -119,6 +121,7 @@ def test_a_hub_lives_through_a_month(month: Month) -> None:
     may_do_what_the_role_says(eve, "viewer", "@shared")
     ada_finds_the_guide_and_her_work_outlasts_her_server(month, ada)
     code_in_flows_is_confined(month, ada)
+    an_allowed_community_node_runs(month, ada)
     the_webhooks_of_a_space_answer_at_one_address(month, ada)
     a_report_is_shared(month, ada, ben, eve, sam)
     ben_loses_his_role(month, ben, ada)
@@ -138,7 +141,9 @@ def the_hub_is_made(month: Month) -> None:
         text = re.sub(rf"(hub_{name}_port = )\d+", rf"\g<1>{free_port()}", text)
     text += 'VGD_MDNS = "false"\nVGD_MESH_PORT = "0"\nVGD_MESH = "on"\n'
     text += f'VGD_MAIL_SERVER = "{month.mailbox.url}"\n'
-    text += "".join(f'{name} = "{value}"\n' for name, value in server_variables().items())
+    variables = server_variables() | month.npm.variables(month.folder.with_name("npm"))
+    text += "".join(f'{name} = "{value}"\n' for name, value in variables.items())
+    text += '[palette]\npalette_allow = ["@plant/shout@1.*"]\n'
     for name in ("ada", "sam", "@lab", "@shared"):
         text += f'[hub.space_variables."{name}"]\nVGD_WORKERS = "0"\n'
     file.write_text(text)
@@ -224,6 +229,19 @@ def the_service_sends_the_mail(month: Month, ada: Person) -> None:
         with suppress(psutil.NoSuchProcess):
             assert PASSWORD not in str(process.environ()), process.cmdline()
     plant.remove_job(job)
+
+
+def an_allowed_community_node_runs(month: Month, ada: Person) -> None:
+    month.npm.publish("@plant/shout", node="shout")
+    hers = {"VGD_SERVER_URL": month.space(ada).url, "VGD_SERVER_TOKEN": ada.token}
+    month.reader.type("vgd palette add @plant/shout --yes --space @plant", **hers)
+    plant = month.space(ada, "@plant")
+    source = FLOW[1] | {"payload": "hello", "payloadType": "str", "wires": [["shout"]]}
+    shout = {"id": "shout", "type": "shout", "z": "tab", "wires": [["out"]]}
+    plant.deploy("shout", [FLOW[0], source, shout, FLOW[2]])
+    assert plant.settle("shout", timeout_s=120)["condition"]["state"] == "running"
+    wait_until(lambda: [m["value"] for m in plant.messages("shout")["messages"]] == ["HELLO"])
+    plant.remove("shout")
 
 
 def the_webhooks_of_a_space_answer_at_one_address(month: Month, ada: Person) -> None:

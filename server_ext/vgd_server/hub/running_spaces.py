@@ -24,6 +24,7 @@ from vgd_kernel.settings import Settings
 from vgd_kernel.system.tasks import cancel_and_wait, every
 from vgd_server.hub.lost_roles import enforce, rule, work_of
 from vgd_server.hub.owners import HubUser, Owners
+from vgd_server.hub.palette import palette_variables
 from vgd_server.hub.relay import Relay
 from vgd_server.hub.space_pods import SpacePod, SpacePods
 
@@ -127,6 +128,7 @@ class RunningSpaces:
                 "expected its owner. Who runs the hub gives it back or removes it: vgd space"
             )
         shared, configured = self._relay.variables(name)
+        configured |= palette_variables(self._settings, shared | configured)
         if self._pods is not None:
             return self._pods.start(name, shared, {**configured, **own})
         home = home_of(name, self._settings[SpaceSettings], self._folder)

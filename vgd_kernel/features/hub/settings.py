@@ -44,6 +44,9 @@ class HubSettings(BaseModel):
     """Addresses to which spaces may send email, with commas: `*@plant.example, ops@example.org`."""
     hub_mails_per_hour: int = Field(default=1000, ge=1)
     """Emails that one space may send in an hour; each recipient counts."""
+    hub_runs_allowed_packages: bool = False
+    """Whether community nodes of the packages that `palette_allow` names, other than by `*` alone,
+    run in sandboxed flows. Their code has the rights of the space's account."""
     hub_relay_url: str = Field(default="", pattern=r"^(https?://[^/@]+/?)?$")
     """Where spaces reach the service, if not where it listens; the Helm chart sets it."""
     space_variables: dict[str, dict[str, str]] = Field(default_factory=dict)
