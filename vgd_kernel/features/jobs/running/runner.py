@@ -55,6 +55,7 @@ class Runner:
 
     Attributes:
         on_going: Is told of each run that begins.
+        give: Adds its secrets to a flow that is sent to a worker.
     """
 
     def __init__(
@@ -75,6 +76,7 @@ class Runner:
         self._environment = environment
         self._cluster = cluster
         self.on_going: Callable[[Going], None] = lambda going: None
+        self.give: Callable[[list[Entry]], list[Entry]] = list
         self._kernel_start_s = int(environment.get(KERNEL_START_VARIABLE) or KERNEL_START_S)
 
     async def run(
@@ -103,7 +105,9 @@ class Runner:
         self.on_going(going)
         try:
             if self._cluster is not None and placement is not None and placement.names_a_worker:
-                order = await asyncio.to_thread(_order, prepared, resume, variables or {})
+                order = await asyncio.to_thread(
+                    _order, prepared, resume, variables or {}, self.give
+                )
                 results = await self._cluster.carry_out(order, placement, progress)
             else:
                 results = await self._here(prepared, progress, going)
@@ -192,6 +196,11 @@ def _prepare(
         refuse_empty(read_flow(target), target.name)
     started = time.time()
     since = _begun_first(folder, resume) if resume else None
+    if resume and since is None and resume != run:  # a retry on another server starts over
+        raise TargetError(
+            f"the run {resume!r} cannot be resumed: its folder is not in {folder.parent}. It was "
+            "deleted, or the run took place on another server. Run it from the beginning."
+        )
     if since is not None:
         environment[RESUMED_SINCE] = str(since)
     folder.mkdir(parents=True, exist_ok=True)
@@ -203,26 +212,25 @@ def _prepare(
     return _Prepared(folder, output, task, environment, record)
 
 
-def _order(prepared: _Prepared, resume: str | None, variables: Mapping[str, str]) -> Order:
+def _order(
+    prepared: _Prepared,
+    resume: str | None,
+    variables: Mapping[str, str],
+    give: Callable[[list[Entry]], list[Entry]],
+) -> Order:
     """Return what a worker needs to do the same."""
     target, record = Path(prepared.task["target"]), prepared.record
     return Order(
-        record["run"], str(target), text_for_worker(target), str(prepared.folder),
+        record["run"], str(target), text_for_worker(target, give), str(prepared.folder),
         record["parameters"], resume, prepared.task["kernel"], dict(variables),
         traceparent=prepared.environment.get(TRACE_VARIABLE, ""),
     )  # fmt: skip
 
 
-def _begun_first(folder: Path, resumed: str) -> float:
-    """Return when the run that is resumed was begun, or the first one that it resumed itself."""
-    for other in folder.parent.iterdir():
-        record = read_record(other)
-        if record.get("run") == resumed:
-            return float(record["since"])
-    raise TargetError(
-        f"the run {resumed!r} cannot be resumed: its folder is gone from {folder.parent}; expected "
-        "one that was kept. Run it from the beginning."
-    )
+def _begun_first(folder: Path, resumed: str) -> float | None:
+    """Return when a run began, or the first one that it resumed; None if its folder is gone."""
+    records = map(read_record, folder.parent.glob("*"))
+    return next((float(each["since"]) for each in records if each.get("run") == resumed), None)
 
 
 # A flow in which nothing can run is not a successful job.
