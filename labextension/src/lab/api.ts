@@ -74,7 +74,11 @@ export class Api {
     const isPage = () => response.headers.get('Content-Type')?.includes('text/html');
     if (response.redirected && (method !== 'GET' || isPage())) {
       const target = response.url.split('?')[0] ?? '';
-      throw new ApiError(`The server redirected to ${target}. Reload the page to log in.`, 401, null);
+      throw new ApiError(
+        `The server redirected to ${target}. Reload the page to log in.`,
+        401,
+        null
+      );
     }
     if (response.ok) return response;
     const data = await readJson(response);

@@ -83,10 +83,21 @@ def test_a_malformed_address_of_the_server_is_not_quoted():
     assert "pass/" not in str(error.value)
 
 
-def test_a_traceback_that_was_printed_or_recorded_loses_its_code():
-    cell = new_code_cell("pass", outputs=[new_output("stream", text=f"17 pumps\n{TRACEBACK}")])
+@pytest.mark.parametrize(
+    "text",
+    [
+        TRACEBACK,
+        repr(TRACEBACK),
+        TRACEBACK.replace("\n", "\r\n").replace('"<cell>"', '\x1b[35m"<cell>"\x1b[0m'),
+        f"step.py:3: UserWarning: OSError: no route\n  {CODE}\n",
+    ],
+    ids=["plain", "repr", "terminal", "warning"],
+)
+def test_a_traceback_that_was_printed_or_recorded_loses_its_code(text):
+    shown = new_output("display_data", {"text/plain": text})
+    cell = new_code_cell("pass", outputs=[new_output("stream", text=f"17 pumps\n{text}"), shown])
     printed = notebook_page("weekly", json.dumps(new_notebook(cells=[cell])).encode()).decode()
     assert "17 pumps" in printed
-    for page in (printed, results_page("weekly", {"caught": {"stack": TRACEBACK}})):
+    for page in (printed, results_page("weekly", {"caught": {"stack": text}})):
         assert "OSError: no route" in page
         assert "in-the-code" not in page

@@ -23,6 +23,14 @@ _SHOWN = (
 _FRAME = re.compile(r'^([ |+]*)File "[^\n]*", line \d+[^\n]*(?:\n\1  [^\n]*)*\n?', re.MULTILINE)
 """A frame of a Python traceback, with the lines of source code below it."""
 
+_FRAME_IN_REPR = re.compile(r' {1,8}File "[^"\n]*", line \d+.*?\\n(?!    )')
+"""The same in the ``repr`` of a string, where line breaks are escaped."""
+
+_WARNING = re.compile(r"^(\S[^\n]*:\d+: \w*Warning: [^\n]*)\n  [^\n]*", re.MULTILINE)
+"""A warning of a child process, with its line of source code."""
+
+_COLORS = re.compile(r"\x1b\[[\d;]*m")
+
 _STYLE = """
 :root { color-scheme: light }
 body { font: 15px/1.55 system-ui, sans-serif; color: #1f2328; background: #fff; margin: 0 }
@@ -69,7 +77,10 @@ def notebook_page(title: str, notebook: bytes) -> bytes:
         if cell.cell_type == "code":
             cell.outputs = [each for each in cell.outputs if _is_shown(each)]
             for stream in (each for each in cell.outputs if "text" in each):
-                stream.text = _FRAME.sub("", stream.text)
+                stream.text = _without_code(stream.text)
+            for data in (each.data for each in cell.outputs if "data" in each):
+                for kind in data.keys() & {"text/plain", "text/markdown"}:
+                    data[kind] = _without_code(data[kind])
             for data in (each.data for each in cell.outputs if PLOTLY in each.get("data", ())):
                 figure = json.dumps(data.pop(PLOTLY)).replace("<", "\\u003c")
                 data["text/html"], has_figures = _FIGURE.format(figure=figure), True
@@ -116,16 +127,20 @@ def results_page(title: str, results: Mapping[str, Any]) -> str:
 
 def result_text(value: Any) -> str:
     """Return a result for people; a traceback in it loses the code that it quotes."""
-    value = _without_frames(value)
+    value = _without_code(value)
     return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
 
 
-def _without_frames(value: Any) -> Any:
+def _without_code(value: Any) -> Any:
     if isinstance(value, Mapping):
-        return {name: _without_frames(each) for name, each in value.items()}
+        return {name: _without_code(each) for name, each in value.items()}
     if isinstance(value, list):
-        return [_without_frames(each) for each in value]
-    return _FRAME.sub("", value) if isinstance(value, str) else value
+        return [_without_code(each) for each in value]
+    if not isinstance(value, str):
+        return value
+    plain = _COLORS.sub("", value)
+    short = _WARNING.sub(r"\1", _FRAME_IN_REPR.sub("", _FRAME.sub("", plain)))
+    return value if short == plain else short
 
 
 def _page(title: str, body: str, scripts: str = "") -> str:

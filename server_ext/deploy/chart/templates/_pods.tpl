@@ -129,6 +129,10 @@ spec:
         - name: POD_NAME
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
         {{- $own := dict "VGD_IDENTITY" "/var/lib/vgd/.identity" "VGD_HTTP_HOST" "0.0.0.0" "VGD_METRICS_HOST" "0.0.0.0" "VGD_METRICS_PORT" "9464" }}
+        {{- /* only the server uses these, and the code of flows runs here */}}
+        {{- range $name, $_ := pick .Values.env "VGD_MAIL_SERVER" "VGD_JOB_BROKER" "VGD_ALERT_TO" "VGD_INFLUX_PASSWORD" "VGD_INFLUX_TOKEN" "VGD_SPACE_VARIABLES" }}
+        {{- $_ := set $own $name "" }}
+        {{- end }}
         {{- include "vgd.env" (list . $own .Values.worker.env) | nindent 8 }}
       ports:
         - {name: http, containerPort: 1880}

@@ -28,10 +28,13 @@ def helm_template(*values):
     return subprocess.run([*command, *options], capture_output=True, text=True, check=False)
 
 
+MAIL = "smtp://reports:marker@mail.example"
+
+
 @pytest.fixture(scope="module")
 def rendered():
     values = ("hub.enabled=true", "hub.spaces.filesClaim=homes", "env.VGD_JOURNAL_SIZE=1000000")
-    done = helm_template(*values, "crd.install=false")
+    done = helm_template(*values, "crd.install=false", f"env.VGD_MAIL_SERVER={MAIL}")
     assert done.returncode == 0, done.stderr
     return {(o["kind"], o["metadata"]["name"]): o for o in yaml.safe_load_all(done.stdout) if o}
 
@@ -99,6 +102,16 @@ def test_code_is_confined_by_default_and_sees_the_secrets_of_its_flow(rendered, 
     assert (visible, server.store.journal_size) == ({"FLOW_SECRET_1": "a"}, 1_000_000)
     service = read_settings(tmp_path, variables(rendered["StatefulSet", "vgd-spaces"]))
     assert service.sandbox.policy("spaces").confined
+
+
+@needs_helm
+def test_the_pods_of_flows_and_spaces_do_not_get_the_mail_server(rendered):
+    assert not [
+        key for key, each in rendered.items() if key[0] == "ConfigMap" and MAIL in str(each)
+    ]
+    service = variables(rendered["StatefulSet", "vgd-spaces"])
+    assert service["VGD_MAIL_SERVER"] == MAIL
+    assert re.fullmatch(r"http://vgd-spaces\.[\w-]+\.svc:8814", service["VGD_HUB_RELAY_URL"])
 
 
 @needs_helm

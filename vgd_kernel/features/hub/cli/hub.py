@@ -9,6 +9,7 @@ import shlex
 from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+from urllib.parse import urlsplit
 
 from vgd_kernel.cli.remote import take_json
 from vgd_kernel.cli.terminal import say
@@ -134,6 +135,7 @@ def _init(arguments: argparse.Namespace) -> int:
 def _restart(
     arguments: argparse.Namespace, folder: HubFolder, settings: Settings, process: HubProcess
 ) -> None:
+    from vgd_kernel.features.hub.address import bind_url
     from vgd_kernel.features.hub.process import read_configuration
     from vgd_kernel.features.hub.renewing import rotate_tokens
 
@@ -143,7 +145,13 @@ def _restart(
             "this hub has no shared password; expected one for --password. People have those of "
             "their accounts: passwd NAME"
         )
-    database = str(read_configuration(folder).get("db_url"))
+    section, hub = read_configuration(folder), process.running()
+    if hub is not None and hub.base_url != urlsplit(bind_url(section)).path:
+        raise PlatformError(
+            f"The hub runs below {hub.base_url}, and people's servers cannot move to another path. "
+            "Run `vgd hub stop`, then `vgd hub start`."
+        )
+    database = str(section.get("db_url"))
     old = _workers_by_space(settings) if arguments.verb == "restart" and arguments.workers else {}
     process.hand_over()
     if arguments.verb == "rotate":

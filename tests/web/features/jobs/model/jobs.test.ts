@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import {
+  undeliveredText,
   parseCounts,
   parseRuns,
   type JobRun
@@ -35,6 +36,15 @@ describe('the fields of a job', () => {
 });
 
 describe('a run', () => {
+  it('names the notifications that were not delivered', () => {
+    const undelivered = { 'mailto:a@plant.example': 'The mail server refused it.' };
+    const [refused, fine] = parseRuns({ runs: [{ ...JOB_RUN, undelivered }, JOB_RUN] });
+    expect(undeliveredText(refused)).toBe(
+      'Notification to mailto:a@plant.example: The mail server refused it.'
+    );
+    expect(undeliveredText(fine)).toBe('');
+  });
+
   it('does not tell the number of who came with a token alone', () => {
     const who = 'a0'.repeat(16);
     const ended = run({ state: 'cancelled', cause: 'asked by ada', error: `cancelled by ${who}` });
