@@ -20,6 +20,7 @@ import psutil
 import pytest
 from guide_reader import Reader
 from hub_driver import Person
+from hub_markers import Day, no_secret_is_found, outside_world
 from hub_rights import (
     FLOW,
     a_cookie_changes_nothing,
@@ -69,6 +70,7 @@ class Month:
         until_the_end.enter_context(nginx(home / "nginx", public_port, own))
         self.mailbox = until_the_end.enter_context(mail_server())
         self.npm = until_the_end.enter_context(closing(NpmRegistry()))
+        self.outside = until_the_end.enter_context(outside_world(home))
         self.password = ""
         self._until_the_end = until_the_end
 
@@ -94,14 +96,21 @@ def month(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Month]:
         yield Month(tmp_path, until_the_end)
 
 
-def test_a_new_hub_keeps_spaces_apart_enforces_roles_and_confines_code(month: Month) -> None:
+def test_a_new_hub_keeps_spaces_apart_enforces_roles_confines_code_and_leaks_no_marker(
+    month: Month,
+    tmp_path_factory: pytest.TempPathFactory,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     """The month's first day. Each further space and each restart costs seconds."""
-    the_hub_is_made(month)
+    the_hub_is_made(month, month.outside.variables)
     ada, eve = month.log_in("ada"), month.log_in("eve")
     spaces_are_apart(month.folder, ada, eve)
     may_do_what_the_role_says(eve, "viewer", "@shared")
     code_in_flows_is_confined(month, ada)
+    an_operator_needs_no_administrator_and_a_guest_gets_no_home(month, month.log_in("ben"), ada)
     the_service_sends_the_mail(month, ada)
+    no_secret_is_found(Day(month, ada, tmp_path_factory.mktemp("own")), eve, monkeypatch, capsys)
     month.stop()
 
 
@@ -132,7 +141,7 @@ def test_a_hub_lives_through_a_month(month: Month) -> None:
     assert month.reader.unread == NOT_FOLLOWED
 
 
-def the_hub_is_made(month: Month) -> None:
+def the_hub_is_made(month: Month, variables: dict[str, str] | None = None) -> None:
     month.reader.follow("Make the hub as an ordinary user")
     # what a test needs besides: a quick eye, few processes, and nothing but loopback
     file = month.folder / "vgd.toml"
@@ -141,9 +150,11 @@ def the_hub_is_made(month: Month) -> None:
         text = re.sub(rf"(hub_{name}_port = )\d+", rf"\g<1>{free_port()}", text)
     text += 'VGD_MDNS = "false"\nVGD_MESH_PORT = "0"\nVGD_MESH = "on"\n'
     text += f'VGD_MAIL_SERVER = "{month.mailbox.url}"\n'
-    variables = server_variables() | month.npm.variables(month.folder.with_name("npm"))
+    npm = month.npm.variables(month.folder.with_name("npm"))
+    variables = server_variables() | npm | (variables or {})
     text += "".join(f'{name} = "{value}"\n' for name, value in variables.items())
     text += '[palette]\npalette_allow = ["@plant/shout@1.*"]\n'
+    text = text.replace("sandbox_network = []", f'sandbox_network = ["{month.outside.host}"]')
     for name in ("ada", "sam", "@lab", "@shared"):
         text += f'[hub.space_variables."{name}"]\nVGD_WORKERS = "0"\n'
     file.write_text(text)
@@ -204,13 +215,55 @@ def code_in_flows_is_confined(month: Month, ada: Person) -> None:
     ]  # fmt: skip
     plant = month.space(ada, "@plant")
     plant.deploy("curious", curious)
-    wait_until(lambda: "confined code has only" in str(plant.logs("curious")))
+    wait_until(lambda: "The sandbox refused" in str(plant.logs("curious")))
     assert plant.messages("curious")["messages"] == []
     plant.remove("curious")
     plant.save_flow("curious.flow.json", curious)
     job = plant.create_job("curious.flow.json")["id"]
-    assert "confined code has only" in run(plant, job)["error"]
+    assert "The sandbox refused" in run(plant, job)["error"]
     plant.remove_job(job)
+
+
+def an_operator_needs_no_administrator_and_a_guest_gets_no_home(
+    month: Month, ben: Person, ada: Person
+) -> None:
+    home, own, guest = month.folder / "homes/ben", month.space(ben), month.space(ada, "ben")
+    (home / "sales").mkdir(parents=True)
+    for name in ("private.csv", "sales/sales.csv"):
+        (home / name).write_text("region,amount\nNorth,3\n")
+
+    def reading(path: str) -> list[dict[str, Any]]:
+        table = {"id": "table", "type": "read table", "z": "tab", "path": path, "wires": [["page"]]}
+        return [FLOW[0], table, {"id": "page", "type": "report", "z": "tab", "title": "Week"}]
+
+    def refusal() -> str:
+        return str(own.settle("line", timeout_s=120)["condition"]["reason"])
+
+    own.deploy("line", reading("sales.csv"), folder="sales")
+    wait_until((home / "sales/output/week.report.html").exists)
+    share = own.share("deployment", "line", "ada", "edit")
+    assert guest.deploy("line", reading("../private.csv"), folder=home)["folder"] == "sales"
+    assert "The sandbox refused to read" in refusal()
+    for ask in (
+        lambda: guest.grant("line", read=["../private.csv"]),
+        lambda: guest.deploy("line", reading("../private.csv"), grants={"read": ["/"]}),
+    ):
+        with pytest.raises(ServerError, match=r"guest|not allowed|shared"):
+            ask()
+    own.unshare(share["id"])
+
+    own.deploy("line", reading("private.csv"), folder=".")
+    assert "directly in a home directory" in refusal()
+    assert own.grant("line", read=["private.csv"])["read"] == ["private.csv", "output/line"]
+    wait_until((home / "output/line/week.report.html").exists)
+    own.remove("line")
+
+    own.save_flow("week.flow.json", reading("private.csv"))
+    job = own.create_job("week.flow.json")["id"]
+    assert "directly in a home directory" in run(own, job)["error"]
+    own.grant(job, read=["private.csv"], job=True)
+    assert run(own, job)["state"] == "succeeded"
+    own.remove_job(job)
 
 
 def the_service_sends_the_mail(month: Month, ada: Person) -> None:

@@ -45,10 +45,12 @@ FEATURE = Feature(
         "lease",
         "link",
         "notebook.base_deployment",
+        "own_secrets",
         "notebook.portable",
         "rollouts.model",
         "service",
         "store.state",
+        "table_pieces",
     ),
     public=("notebook.deployment:Deployment", "notebook.deployment:deployments"),
 )

@@ -1,22 +1,32 @@
-"""The messages that were set aside: fetched from the workers, stored, mended and sent again."""
+"""The dead-letter queues: failed messages are fetched from the workers, stored, and sent again."""
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from collections import defaultdict
+from functools import partial
 from typing import TYPE_CHECKING
 
+from vgd_kernel.engine.custody import DEAD_LETTERS, RECEIPTS
+from vgd_kernel.engine.ledger import LOGS
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
 from vgd_kernel.features.healing.incidents import Json
-from vgd_kernel.features.healing.monitor import ask_copy
+from vgd_kernel.features.healing.leftovers import dead_letters_in
+from vgd_kernel.features.healing.monitor import ANSWER_LIMIT_S, ask_copy
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, VgdError
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.service import Deployments
+    from vgd_kernel.features.deployments.store.state import StateTable
     from vgd_kernel.features.healing.store import HealingTables
 
-MOST_MESSAGES = 100
-"""Of one deployment; as many again may follow that have ended workers."""
+MOST_MESSAGES = 10_000
+"""In the dead-letter queue of one deployment."""
+
+
+MOST_UNDELIVERED = 10_000
+"""With so many in the queue, the messages of a removed wire stay on their worker's disk."""
 
 
 class Quarantine:
@@ -26,55 +36,101 @@ class Quarantine:
         counts: How many messages wait, by deployment.
     """
 
-    def __init__(self, deployments: Deployments, tables: HealingTables) -> None:
+    def __init__(self, deployments: Deployments, tables: HealingTables, states: StateTable) -> None:
         """Prepare; `count` reads what is there."""
         self._deployments = deployments
-        self._tables = tables
+        self._tables, self._states = tables, states
+        self._searched: dict[str, tuple[int, bool]] = {}  # replicas that do not run
         self.counts: dict[str, int] = {}
         self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
-        self._unwritten: defaultdict[str, list[Json]] = defaultdict(list)
         self._full: set[str] = set()
+        deployments.controller.backlogs.dead_letters = self.add
 
     async def count(self) -> None:
         """Read anew how many messages wait."""
         self.counts = await asyncio.to_thread(self._tables.counts)
 
     async def collect(self, flow: str) -> None:
-        """Fetch what the running copies of a deployment hold, and store it.
+        """Store the dead letters of a deployment's running replicas, which then forget them.
 
         Raises:
             sqlite3.Error: The store cannot be written; the messages wait for the next call.
         """
         async with self._locks[flow]:
             for copy in self._copies(flow):
-                while messages := await self._take(copy):
-                    self._unwritten[flow] += [m | {"copy": copy} for m in messages]
-                    await self._write(flow)
-            await self._write(flow)
+                stored: list[str] = []
+                while letters := await self._fetch(flow, copy, stored):
+                    stored = [letter.pop("key", "") for letter in letters]
+                    rows = [letter | {"copy": copy} for letter in letters]
+                    await asyncio.to_thread(self._tables.add_messages, flow, rows)
+                    await self.count()
+            await self._collect_leftovers(flow)
+            self._warn_if_full(flow)
 
-    async def _take(self, copy: str) -> list[Json]:
-        try:
-            return list(await ask_copy(self._deployments, copy, "heal.take"))
-        except VgdError:
-            return []  # it has ended meanwhile
+    async def _collect_leftovers(self, flow: str) -> None:
+        """Take the dead letters of stopped replicas, and all messages of removed ones."""
+        controller = self._deployments.controller
+        item = controller.machine.items.get(flow)
+        for copy in tuple(item.copies.values()) if item else ():
+            is_removed = copy.part is None
+            if copy.phase not in ("stopped", "failed"):
+                self._searched.pop(copy.id, None)
+                continue
+            if self._searched.get(copy.id) == (mark := (copy.epoch, is_removed)):
+                continue
+            await controller.settled(copy.id)
+            logs = await asyncio.to_thread(self._states.read, copy.id, LOGS)
+            values = {
+                key: data
+                for key, data in logs.items()
+                if key[1] == DEAD_LETTERS or (is_removed and key[1] != RECEIPTS)
+            }
+            if letters := await asyncio.to_thread(list, dead_letters_in(values)):
+                rows = [letter | {"copy": copy.id} for letter in letters]
+                await asyncio.to_thread(self._tables.add_messages, flow, rows)
+                await asyncio.to_thread(self._states.delete, copy.id, values)
+                await self.count()
+                self._deployments.journal(flow).note(
+                    f'{len(rows):,} messages of the replica "{copy.id}", which no longer runs, are '
+                    "in the dead-letter queue.",
+                    level="warn",
+                )
+            self._searched[copy.id] = mark
 
-    async def _write(self, flow: str) -> None:
-        fitting: list[Json] = []
-        for message in self._unwritten[flow]:
-            most = MOST_MESSAGES * (2 if message.get("ends_workers") else 1)
-            if self.counts.get(flow, 0) + len(fitting) < most:
-                fitting.append(message)
-        if fitting:
-            await asyncio.to_thread(self._tables.add_messages, flow, fitting)
-            await self.count()
+    async def _fetch(self, flow: str, copy: str, stored: list[str]) -> list[Json]:
+        ask = partial(ask_copy, self._deployments, copy)
+        room = max(0, MOST_MESSAGES - self.counts.get(flow, 0))
+        with contextlib.suppress(VgdError, TimeoutError):  # it has ended, or is busy
+            async with asyncio.timeout(ANSWER_LIMIT_S):
+                try:
+                    return list(await ask("heal.letters", stored=stored, most=room))
+                except FlowError:  # a worker of the previous release
+                    return list(await ask("heal.take")) if room else []
+        return []
+
+    def _warn_if_full(self, flow: str) -> None:
+        if self.counts.get(flow, 0) < MOST_MESSAGES:
             self._full.discard(flow)
-        if len(self._unwritten.pop(flow)) > len(fitting) and flow not in self._full:
+        elif flow not in self._full:
             self._full.add(flow)
             self._deployments.journal(flow).note(
-                f"{self.counts.get(flow, 0)} messages are set aside, and no more are kept; "
-                "expected somebody to look at them. Send them again or drop them.",
+                f"The dead-letter queue is full ({self.counts[flow]:,} messages). Further failed "
+                "messages wait on the workers, up to the same number. Resend or drop some.",
                 level="warn",
             )
+
+    async def add(self, flow: str, messages: list[Json]) -> bool:
+        """Store the messages of a backlog whose wire is gone; False if the queue is full.
+
+        Raises:
+            sqlite3.Error: The store cannot be written.
+        """
+        async with self._locks[flow]:
+            if self.counts.get(flow, 0) >= MOST_UNDELIVERED:
+                return False
+            await asyncio.to_thread(self._tables.add_messages, flow, messages)
+            await self.count()
+        return True
 
     def _copies(self, flow: str) -> list[str]:
         item = self._deployments.controller.machine.items.get(flow)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -35,23 +36,26 @@ class ConfinedConnection:
         """Start nothing yet."""
         self._database, self._ask = database, ask
         self._turn = asyncio.Lock()
+        # a file may be replaced, so the worker sees its folder; DuckDB keeps to the files
+        parents = (Path(path).resolve().parent for path in database.readable)
+        folders = dict.fromkeys(filter(None, (database.directory, *map(str, parents))))
         self._place = sandboxes.open(
             replace(policy, time_s=min(policy.time_s, database.timeout_s + KILL_AFTER_S)),
             open_session,
             asdict(replace(database, memory_mib=policy.memory_mib)),
             modules=("numpy", "pandas", "pyarrow") if database.engine == "duckdb" else ("numpy",),
-            readable=_CGROUPS if database.engine == "duckdb" else (),
+            readable=(*_CGROUPS, *folders) if database.engine == "duckdb" else (),
             writable=(str(Path(database.file).parent),) if database.file else (),  # for journals
         )
 
-    async def run(self, sql: str, values: Sequence[Any]) -> list[Result]:
+    async def run(self, sql: str, values: Sequence[Any], ids: Sequence[str] = ()) -> list[Result]:
         """See `Connection`."""
         database = self._database
         async with self._turn:
             rows = await asyncio.to_thread(
                 lambda: list(map(parse_script(sql, database.engine).rows_of, values))
             )
-            packed = await self._rounds(sql, rows)
+            packed = await self._rounds(sql, rows, ids)
         return await asyncio.to_thread(
             lambda: [Fetched.unpacked(*each).result(database) for each in packed]
         )
@@ -65,10 +69,12 @@ class ConfinedConnection:
         """See `Connection`."""
         await self._place.close()
 
-    async def _rounds(self, sql: str | None, rows: Sequence[Rows]) -> list[Any]:
+    async def _rounds(
+        self, sql: str | None, rows: Sequence[Rows], ids: Sequence[str] = ()
+    ) -> list[Any]:
         answers: list[Any] = []
         for _ in range(MOST_ROUNDS):
-            reply = await self._place.call(serve, sql, rows, answers)
+            reply = await self._place.call(serve, sql, rows, answers, list(ids))
             if "error" in reply:
                 kind = reply["kind"]
                 raise SandboxError(reply["error"], kind) if kind else SqlError(*reply["error"])
@@ -104,11 +110,17 @@ def open_session(database: Mapping[str, Any]) -> Session:
     """Return the session of a worker; called there."""
     from vgd_kernel.features.sql.session import Session
 
+    if database["directory"]:
+        os.chdir(database["directory"])
     return Session(Database(**database))
 
 
 def serve(
-    session: Session, sql: str | None, rows: Sequence[Rows], answers: Sequence[Sequence[Any]]
+    session: Session,
+    sql: str | None,
+    rows: Sequence[Rows],
+    answers: Sequence[Sequence[Any]],
+    ids: Sequence[str] = (),
 ) -> dict[str, Any]:
     """Run a script in a worker, or list the tables when there is none; errors keep their codes."""
     database = session.database
@@ -116,7 +128,9 @@ def serve(
         if sql is None:
             session.functions.begin(answers)
         results = (
-            session.tables() if sql is None else session.run(sql, rows, Fetched.packed, answers)
+            session.tables()
+            if sql is None
+            else session.run(sql, rows, Fetched.packed, answers, ids)
         )
     except SandboxError as error:
         return {"error": str(error), "kind": error.kind}

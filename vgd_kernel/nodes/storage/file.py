@@ -25,11 +25,14 @@ from vgd_kernel.model import (
     text_field,
     typed_field,
 )
+from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.holding import Release
 from vgd_kernel.model.js.values import to_json_text, to_text, type_name
+from vgd_kernel.model.platform_context import platform
 from vgd_kernel.nodes.storage._files import (
     ENCODING_HINT,
     FILENAME_TYPES,
@@ -72,6 +75,7 @@ class File(Node):
         color="#DEB887",
         icon="file",
         reaches="files",
+        guarded=True,
         shares="nothing",
         label="write file",
         tags=("save", "append", "delete", "disk", "log"),
@@ -207,16 +211,16 @@ class FileQueue:
             stays_open: The file is always the same one.
         """
         self._stays_open = stays_open
-        self._ctx = ctx
+        self._ctx = platform(ctx)
         self._prepare = prepare
-        self._waiting: deque[Message] = deque()
+        self._waiting: deque[tuple[Message, Release | None]] = deque()
         self._running = False
         self._at_work: asyncio.Future[None] | None = None
         ctx.on_close(self._finish)
 
     def receive(self, msg: Message) -> None:
         """Take a message."""
-        self._waiting.append(msg)
+        self._waiting.append((msg, self._ctx.hold(msg)))
         if not self._running:
             self._running = True
             self._ctx.spawn(self._drain())
@@ -224,7 +228,10 @@ class FileQueue:
     async def _drain(self) -> None:
         try:
             while self._waiting:
-                await self._do(self._waiting.popleft())
+                msg, release = self._waiting.popleft()
+                await self._do(msg)
+                if release is not None:
+                    release()
         finally:
             self._running = False
 
@@ -237,7 +244,7 @@ class FileQueue:
                 self._at_work = loop.run_in_executor(None, task)
                 await asyncio.shield(self._at_work)
                 ctx.send(msg)
-        except ThrownError as error:
+        except (ThrownError, SandboxError) as error:
             ctx.error(error, msg)
             return
         except (ExpressionError, FileError) as error:

@@ -53,6 +53,7 @@ class FileIn(Node):
         color="#DEB887",
         icon="file",
         reaches="files",
+        guarded=True,
         shares="nothing",
         label="read file",
         tags=("load", "lines", "stream", "disk"),
@@ -109,6 +110,10 @@ class FileIn(Node):
     def input_files(self) -> Iterable[Input]:
         """Return its file."""
         return inputs_named(self.filename) if self.filenameType == "str" else ()
+
+    def makes_parts(self) -> Literal["stream"]:
+        """Tell that it may send a message for each line or chunk."""
+        return "stream"
 
     def start(self, ctx: Context) -> Receive:
         """Read each message's file in a task of its own."""

@@ -211,6 +211,7 @@ MIGRATIONS: tuple[str, ...] = (
         body TEXT NOT NULL
     ) STRICT
     """,
+    "CREATE TABLE sandbox (subject TEXT PRIMARY KEY, body TEXT NOT NULL) STRICT",
 )
 """One script per schema version; released ones are never changed, only followed by others."""
 

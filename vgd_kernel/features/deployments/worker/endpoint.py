@@ -24,6 +24,7 @@ from vgd_kernel.features.deployments.packages import Stock
 from vgd_kernel.features.deployments.states import from_rows
 from vgd_kernel.features.deployments.store.state import StateKey
 from vgd_kernel.features.deployments.vitals import OwnVitals
+from vgd_kernel.features.deployments.worker.backlogs import tend_backlogs
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.hosted import Order
 from vgd_kernel.features.deployments.worker.hosted_wires import UNWIRED
@@ -208,6 +209,7 @@ class Endpoint:
                     when_alone=request.get("when_alone", "once"),
                     origin=request.get("origin", {}),
                     is_local=request.get("is_local", False),
+                    sandbox=request.get("sandbox", {}),
                 )
                 flow = await self._host.start(order, kind=request.get("kind", "nodes"))
                 epoch, seq = request.get("seen", (0, 0))
@@ -253,6 +255,8 @@ class Endpoint:
                 return None
             case "wire":
                 return self._host.wire(name, request["wiring"])
+            case "backlogs":
+                return await tend_backlogs(self._host.exchange, request)
             case "send":
                 return self._host.send(name, request["node"], request["msg"])
             case "ask":

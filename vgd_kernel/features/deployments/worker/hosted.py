@@ -12,6 +12,7 @@ from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.engine.live import FRAMES_PER_SECOND, LiveFrames
 from vgd_kernel.features.deployments.states import HostedState
+from vgd_kernel.features.deployments.table_pieces import read_state
 from vgd_kernel.features.deployments.worker.hosted_wires import HostedWires
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.deployments.worker.recording import PushRecords, Recording
@@ -23,7 +24,6 @@ from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.confinement.entries import asked_by
-from vgd_kernel.services.contexts.keeping import read_kept
 from vgd_kernel.services.inspection import Inspection
 from vgd_kernel.services.wires import Exchange
 
@@ -74,6 +74,7 @@ class HostedFlow:
             snapshot=snapshot,
             first_version=order.first_number,
             mirror=None if saved is None else saved.mirror,
+            is_on_disk=(lambda: False) if saved is None else saved.is_current,
         )
         self._is_held = False
         self._watchers: dict[object, PushFrame] = {}
@@ -101,7 +102,7 @@ class HostedFlow:
         Raises:
             FlowError: It cannot be started at all.
         """
-        hosted = cls(order, exchange, await asyncio.to_thread(read_kept, order.state), saved)
+        hosted = cls(order, exchange, await asyncio.to_thread(read_state, order.state), saved)
         services = options.services
         if hosted.wires is not None:
             services = hosted.wires.wires.beside(services)
@@ -129,6 +130,7 @@ class HostedFlow:
         return hosted
 
     def _prepare(self, run: Run) -> None:
+        run.custody.is_available = True
         self.inspection.prepare(run)
         if self.wires is not None:
             self.wires.wires.prepare(run)
@@ -144,7 +146,7 @@ class HostedFlow:
 
     def can_take(self, order: Order) -> bool:
         """Tell whether another order differs in what can be changed while the run goes on."""
-        if asked_by(self.order.flow) != asked_by(order.flow):
+        if asked_by(self.order.flow) != asked_by(order.flow) or self.order.sandbox != order.sandbox:
             return False
         mine = (self.order.environment, self.order.stores, self.order.state_interval_s)
         return mine == (order.environment, order.stores, order.state_interval_s)
@@ -191,7 +193,8 @@ class HostedFlow:
 
     def faults(self) -> list[dict[str, Any]]:
         """Return the nodes that do not work as JSON, those that have failed first."""
-        faults = sorted(self.run.faults(), key=lambda fault: fault.kind == "starting")
+        faults = [*self.run.faults(), *(self.wires.wires.faults() if self.wires else ())]
+        faults.sort(key=lambda fault: fault.kind == "starting")
         return [fault.to_json() for fault in faults[:MOST_FAULTS]]
 
     def hold(self, *, on: bool) -> None:
@@ -218,7 +221,10 @@ class HostedFlow:
         """Return what a person at the device wants to know of it."""
         return {
             **self.to_json(),
-            "problems": [str(problem) for problem in self.run.problems],
+            "problems": [
+                *(str(problem) for problem in self.run.problems),
+                *(str(fault) for fault in (self.wires.wires.faults() if self.wires else ())),
+            ],
             "when_alone": self.order.when_alone,
             "since": self.since_s,
             "is_resumed": self.is_resumed,
@@ -278,8 +284,9 @@ class HostedFlow:
             await self.run.stop()
             if self.wires is not None:
                 await self.wires.settle()
-                self.wires.wires.close()
         finally:
+            if self.wires is not None:
+                self.wires.wires.close()
             self.recording.flush()
             self._push_frame()
             for key in tuple(self._watchers):
