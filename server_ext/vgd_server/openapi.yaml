@@ -912,7 +912,7 @@ paths:
     parameters:
       - {$ref: "#/components/parameters/name"}
     post:
-      summary: End the rollout in progress, and keep the new revision.
+      summary: End the rollout in progress and keep the new revision. This accepts the changes of a held canary.
       operationId: finishRollout
       x-permission: deployments:change
       responses:
@@ -2589,6 +2589,7 @@ components:
             duration_s: {type: number, minimum: 0, maximum: 2592000, description: "Default: 120 judged, 300 canary, 3600 ab."}
             shares: {type: array, maxItems: 20, items: {type: integer, minimum: 1, maximum: 99}, description: Rising percentages of the messages.}
             key: {type: string, description: "Property of msg; messages with one value go to one revision, in order."}
+            accept: {type: array, maxItems: 20, items: {enum: [status, outputs, latency]}, description: "Intended changes: HTTP status classes, the share of messages that reaches each end of the flow, latency."}
     Rollout:
       type: object
       required: [revision, base, strategy, phase, share, progress, text, note, checks]
@@ -2600,6 +2601,7 @@ components:
         phase: {enum: [starting, judging, waiting, handing over, updating, returning, over]}
         share: {type: integer, description: Percentage of the messages that the new revision gets.}
         progress: {type: number, minimum: 0, maximum: 1}
+        is_held: {type: boolean, description: The canary behaves differently and gets no messages until the rollout is finished or aborted.}
         text: {type: string}
         note: {type: string, description: "Why the flow is not split, or what splitting costs."}
         checks: {type: array, items: {$ref: "#/components/schemas/FitnessCheck"}}
@@ -2609,7 +2611,7 @@ components:
       additionalProperties: false
       properties:
         name: {type: string}
-        measure: {enum: [errors, latency, cpu, memory, cost, value]}
+        measure: {enum: [errors, latency, cpu, memory, cost, value, status, outputs]}
         verdict: {enum: [worse, better, passed, too little traffic, no data]}
         old: {type: [number, "null"]}
         new: {type: [number, "null"]}

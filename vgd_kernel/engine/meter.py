@@ -52,6 +52,11 @@ class Meter:
                 self._marks[nodes[id]] = (*counts, samples.times.copy(), dict(samples.totals))
         self._marked_s, self._marked_busy_s = self._world.clock.now(), self._scheduler.busy_s
 
+    def add(self, id: str, amounts: Mapping[str, float]) -> None:
+        """Add to the totals of a node, if it still runs."""
+        if id in self._world.nodes:
+            self._world.reports.count(self._world.nodes[id], amounts)
+
     def read(self, bounds_s: Sequence[float], *, since_deploy: bool = False) -> dict[str, Any]:
         """Return the counters as a JSON object.
 

@@ -73,9 +73,13 @@ class HttpResponse:
         stream: The body of an answer that is sent part by part; else None.
         draft: What code has set of the answer so far; None when nothing.
         warn: Logs in the name of the node that took the request.
+        count_status: Gets the status of an answer that is 300 or higher.
     """
 
-    __slots__ = ("__weakref__", "_deliver", "draft", "is_answered", "request", "stream", "warn")
+    __slots__ = (
+        "__weakref__", "_deliver", "count_status", "draft", "is_answered", "request", "stream",
+        "warn",
+    )  # fmt: skip
 
     def __init__(
         self,
@@ -89,6 +93,7 @@ class HttpResponse:
         self.stream: StreamedBody | None = None
         self.draft: Any = None
         self.warn: Callable[[str], None] | None = None
+        self.count_status: Callable[[int], None] | None = None
 
     def answer(self, status: int, headers: Sequence[tuple[str, str]], body: Body) -> None:
         """Send the answer, or its head when the body is a stream.
@@ -108,8 +113,19 @@ class HttpResponse:
                 code="ERR_HTTP_HEADERS_SENT",
             )
         self.is_answered = True
+        if status >= 300 and self.count_status is not None:
+            self.count_status(status)
         if isinstance(body, StreamedBody):
             self.stream = body
+
+
+def status_counts(status: int) -> dict[str, float]:
+    """Return what an answer adds to the totals of a node.
+
+    >>> status_counts(404)
+    {'status_4xx': 1}
+    """
+    return {f"status_{min(status // 100, 5)}xx": 1}
 
 
 @dataclass(frozen=True, slots=True)

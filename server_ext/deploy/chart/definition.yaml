@@ -161,6 +161,7 @@ spec:
                     durationSeconds: {type: integer, minimum: 1, description: How long the new revision is judged.}
                     shares: {type: array, maxItems: 20, items: {type: integer, minimum: 1, maximum: 99}, description: "Percentages of the messages that it gets, step by step."}
                     key: {type: string, description: Property of `msg`; messages with one value of it go to one revision.}
+                    accept: {type: array, maxItems: 3, items: {type: string, enum: [status, outputs, latency]}, description: "Intended changes: `status`, `outputs` or `latency`."}
                 image: {type: string, description: Image of the pods in place of the chart's; one that is built on it.}
                 resources: {type: object, x-kubernetes-preserve-unknown-fields: true, description: "Requests and limits of each pod, in place of the chart's."}
             status:

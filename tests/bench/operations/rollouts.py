@@ -17,7 +17,7 @@ from cluster.platform import own_cluster
 from goals import Measure, Row, single
 from waiting import until
 
-from operations.judging import BASE_RATE, simulate
+from operations.judging import BASE_RATE, FAULTS, SHAPES, is_stopped, simulate
 from operations.numbered import Account, account, numbered_flow
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan, Strategy
 from vgd_kernel.features.deployments.service import Deployments
@@ -124,16 +124,24 @@ def shifting(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 
 
 def judging(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Count the simulated rollouts without a difference that are rolled back."""
-    count = 100 if quick else 1000
+    """Count the simulated rollouts that are stopped without a fault, and not stopped with one."""
+    count = 20 if quick else 1000
     strategies: tuple[Strategy, ...] = ("canary", "judged")
     for strategy in strategies:
-        for rate in (100, RATE):
+        for rate in (1, 100, RATE):
             rng = random.Random(rate)
-            rulings = (simulate(rng, strategy, 1, rate=rate, step_s=2).ruling for _ in range(count))
-            share = 100 * sum(ruling == "rolled back" for ruling in rulings) / count
-            name = f"no difference, {strategy}, {rate:,} messages/s: rolled back"
+            courses = (simulate(rng, strategy, 1, rate=rate, step_s=2) for _ in range(count))
+            share = 100 * sum(map(is_stopped, courses)) / count
+            name = f"no difference, {strategy}, {rate:,} messages/s: rolled back or held"
             yield Row(name, "%", share, 1.01, share, count)
+        # in place, the latency of a flow with long waits has no baseline
+        shapes = (SHAPES if strategy == "canary" else SHAPES[:2]) * max(1, count // 100)
+        for fault in FAULTS:
+            rng = random.Random(fault)
+            courses = (simulate(rng, strategy, 1, step_s=2, fault=fault, shape=s) for s in shapes)
+            share = 100 * sum(not is_stopped(course) for course in courses) / len(shapes)
+            name = f"{fault}, {strategy}, 100 messages/s: neither rolled back nor held"
+            yield Row(name, "%", share, 5.01, share, len(shapes))
 
 
 PARTS: dict[str, Measure] = {"operations-shifting": shifting, "operations-judging": judging}

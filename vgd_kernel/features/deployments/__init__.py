@@ -24,7 +24,9 @@ lists its ``CAPABILITIES``, so a server can also use workers of the previous rel
 - `gateway`: receives HTTP requests, and tunnels each to a worker that serves the route.
 - `rollouts`: every revision enters through `rollouts.service`. The pure `rollouts.course` is stored
   before the copies are told. `rollouts.judge` gives **a canary's verdict** by e-values, which stay
-  valid however often they are checked. During a canary the sources stay with the old revision, and
+  valid however often they are checked. `rollouts.behavior` compares HTTP statuses, the flow's
+  `rollouts.ends` and latency, which a `probe` on the workers measures only during a rollout.
+  During a canary the sources stay with the old revision, and
   a hidden node hands slots of keys to the new one (`model.shifting`, `services.wires.shift`).
   A stage is the deployment ``NAME.STAGE`` (`rollouts.stages`).
 - `nodes`: *fitness*, which sets the goals that a revision is judged by.

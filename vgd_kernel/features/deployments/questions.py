@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.engine import Run
+from vgd_kernel.features.deployments.probe import Probe
 from vgd_kernel.model.expand import LISTENERS
 from vgd_kernel.model.shifting import SHIFT
 from vgd_kernel.services.inspection import Inspection
@@ -21,8 +22,16 @@ _INNER = LISTENERS | {"link in", "tool"}
 
 
 def attach(inspection: Inspection) -> None:
-    """Add ``run.fitness``, the question that judges a rollout."""
+    """Add ``run.fitness`` and ``run.probe``, the questions that judge a rollout."""
     run = inspection.running
+    probe: Probe | None = None
+
+    def sample(ends: Sequence[str] = (), crossed: Sequence[str] = ()) -> dict[str, int]:
+        """Time messages for a while; return the samples since the last call."""
+        nonlocal probe
+        if probe is None or probe.run is not run():
+            probe = Probe(run())
+        return probe.read(frozenset(ends), frozenset(crossed))
 
     async def read(crossed: Sequence[str] = (), *, memory: bool = False) -> dict[str, Any]:
         """Return counts that only grow, and how the run is now.
@@ -44,10 +53,11 @@ def attach(inspection: Inspection) -> None:
             "bytes": sum(account.bytes for account in accounts),
             "failures": {id: offers[id]["failure"].answer() for id in _of_type(running, "fitness")},
             "shifts": shifts,
+            "has_arrivals": True,
             "is_idle": await running.idle(0),
         }
 
-    inspection.questions.add({"run.fitness": read})
+    inspection.questions.add({"run.fitness": read, "run.probe": sample})
 
 
 def _of_type(run: Run, type: str) -> list[str]:
@@ -71,6 +81,8 @@ def _counts(run: Run, rows: Mapping[str, Any], crossed: Collection[str]) -> dict
         if plan.builtin_type == SHIFT:  # what it has not passed on is the canary's
             counts["messages"] -= row["received"] - row["sent"]
         counts["errors"] += row["errors"]
+        counts[f"received:{id}"] = row["received"]
+        counts.update({key: n for key, n in row["totals"].items() if key.startswith("status_")})
         counts["cost"] += row["totals"].get("cost", 0)
         if plan.builtin_type == "fitness":
             counts.update({f"{name}:{id}": total for name, total in row["totals"].items()})

@@ -12,8 +12,9 @@ from vgd_kernel.model import ByField, Context, Label, Node, NodeSpec, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.network import HttpRequest, HttpResponse, HttpRoute, HttpServer
+from vgd_kernel.model.network import HttpRequest, HttpResponse, HttpRoute, HttpServer, status_counts
 from vgd_kernel.model.node import hidden_field
+from vgd_kernel.model.platform_context import platform
 
 _PATTERN = re.compile(r"[:*?+()\[\]{}]")
 """What stands for other texts in a path; Node-RED parses all bodies that come to such paths."""
@@ -89,6 +90,9 @@ class HttpIn(Node):
         def warn(text: str) -> None:
             ctx.log(text, level="warn")
 
+        def count_status(status: int) -> None:
+            platform(ctx).count(status_counts(status))
+
         def handle(request: HttpRequest, response: HttpResponse) -> None:
             if not ctx.has_room:
                 response.answer(503, [("Retry-After", "1")], b"the queue of the flow is full")
@@ -97,7 +101,7 @@ class HttpIn(Node):
                 warn(f"A request was refused with 503. {fault}")
                 response.answer(503, [], b"a node of the flow is not running; see the flow's log")
                 return
-            response.warn = warn
+            response.warn, response.count_status = warn, count_status
             msg: dict[str, Any] = {"_msgid": ctx.new_id(), "req": request, "res": response}
             if body:
                 msg["payload"] = request.get("body", "")

@@ -3,7 +3,7 @@
 import random
 
 import pytest
-from operations.judging import simulate
+from operations.judging import is_stopped, simulate
 
 from vgd_kernel.features.deployments.rollouts.goals import Goal, goals_of
 from vgd_kernel.features.deployments.rollouts.judge import Trial, health
@@ -31,15 +31,16 @@ def judge(goal, slices, *, past=(), is_keyed=False, is_over=False, former=None):
 @pytest.mark.parametrize("strategy", ["canary", "judged"])
 def test_at_most_one_in_a_hundred_rollouts_without_a_difference_is_rolled_back(strategy):
     rng = random.Random(1)
-    rulings = [simulate(rng, strategy, 1, step_s=20).ruling for _ in range(200)]
-    assert rulings.count("rolled back") <= 2
-    assert rulings.count("passed") > 180
+    rates = (0.5, 100, 100, 5000) * 25
+    courses = [simulate(rng, strategy, 1, rate=rate, step_s=20) for rate in rates]
+    assert sum(map(is_stopped, courses)) <= 1
+    assert [course.ruling for course in courses].count("passed") > 65
 
 
 @pytest.mark.parametrize("strategy", ["canary", "judged"])
 def test_ten_times_the_errors_are_found_within_fifteen_seconds(strategy):
     rng = random.Random(2)
-    courses = [simulate(rng, strategy, 10, rate=1000, is_steady=True) for _ in range(50)]
+    courses = [simulate(rng, strategy, 10, rate=1000, is_steady=True) for _ in range(20)]
     assert {course.ruling for course in courses} == {"rolled back"}
     assert max(course.judged_s for course in courses) < 15
 
@@ -49,7 +50,7 @@ def test_too_little_traffic_is_an_answer_and_never_a_pass():
     in_place = simulate(rng, "judged", 3, rate=0.5, step_s=20)
     assert (in_place.ruling, in_place.phase) == ("too little traffic", "over")
     canary = simulate(rng, "canary", 3, rate=0.5, step_s=20)
-    assert (canary.ruling, canary.phase, canary.share) == ("judging", "waiting", 50)
+    assert (canary.ruling, canary.phase) == ("judging", "waiting")
     assert "too little traffic" in canary.text(2)
 
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import re
 import time
 
 import pytest
@@ -10,7 +11,9 @@ from operations.numbered import account, handled, numbered_flow
 from patience import PATIENCE_S
 from waiting import until
 
+from vgd_kernel.features.deployments import probe
 from vgd_kernel.features.deployments.errors import DeploymentStateError
+from vgd_kernel.features.deployments.rollouts import behavior
 from vgd_kernel.features.deployments.rollouts import service as rollouts
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.service import Deployments
@@ -104,6 +107,7 @@ class Site:
 @pytest_asyncio.fixture
 async def site(tmp_path, monkeypatch):
     monkeypatch.setattr(rollouts, "LOOK_EVERY_S", 0.03)
+    monkeypatch.setattr(rollouts, "BASELINE_S", 0.1)
     site = Site(tmp_path)
     await site.add_worker("one", site="edge")
     await site.add_worker("two", site="hall")
@@ -210,7 +214,7 @@ async def test_an_ab_test_keeps_the_revision_with_the_better_business_figure(sit
     await site.deploy(site.flow("b", worth="random.gauss(12, 1)", fitness=fitness), "ab")
     outcome = (await site.ended())["revisions"][1]
     assert outcome["verdict"] == "passed"
-    assert [(c["name"], c["verdict"]) for c in outcome["checks"]] == [
+    assert [(c["name"], c["verdict"]) for c in outcome["checks"][:2]] == [
         ("errors", "passed"), ("basket", "better")
     ]  # fmt: skip
 
@@ -298,6 +302,67 @@ async def test_a_revision_with_a_node_that_does_not_start_gets_no_message(site):
     assert 'the node "work" does not run' in outcome["text"]
     assert "no_such_module" in outcome["text"]
     assert (await site.account()).doubled == 0
+
+
+@pytest.fixture
+def impatient(monkeypatch):
+    """A difference need not last."""
+    monkeypatch.setattr(behavior, "LASTS_S", dict.fromkeys(behavior.LASTS_S, 0.0))
+    monkeypatch.setattr(behavior, "IN_TRANSIT_S", 0.5)
+
+
+def in_two_places(flow):
+    flow[1]["vgd"] = {"placement": {"labels": {"site": "edge"}}}
+    flow[-1]["vgd"] = {"placement": {"labels": {"site": "hall"}}}
+    return flow
+
+
+def through(flow, **node):
+    """Put a node behind the source, on its worker."""
+    flow[1]["wires"] = [["extra"]]
+    extra = {"id": "extra", "z": "tab", "wires": [["work"]], "vgd": flow[1].get("vgd", {}), **node}
+    return [*flow, extra]
+
+
+async def held(site):
+    await until(lambda: site.plant["rollout"]["is_held"])
+    assert site.plant["rollout"]["share"] == 0
+    return site.plant["rollout"]["text"]
+
+
+async def test_a_canary_that_drops_half_across_workers_is_held_until_a_person_accepts(
+    site, impatient
+):
+    await site.deploy(in_two_places(site.flow("old")))
+    await site.has_handled("old", 50)
+    code = "return msg if msg['payload'] % 2 else None"
+    new = through(in_two_places(site.flow("new")), type="python", code=code)
+    await site.deploy(new, "canary", duration_s=HOUR_S)
+    text = await held(site)
+    assert re.search(r'reach the junction node "end": [345]\d(\.\d)? % against (99|10\d)', text)
+    await site.service.end_rollout("plant", keep=True, owner="ada")
+    assert verdicts(await site.ended())[1:] == [("accepted", None)]
+
+
+async def test_time_in_a_delay_node_before_a_crossing_is_measured_only_in_a_rollout(
+    site, impatient, monkeypatch
+):
+    monkeypatch.setattr(probe, "LEASE_S", 3.0)
+    await site.deploy(in_two_places(site.flow("old")))
+    await site.has_handled("old", 50)
+
+    def taps():
+        flows = (
+            flow for _, worker in site.workers.values() for flow in worker.host._flows.values()
+        )
+        return sum(len(node.taps) for flow in flows for node in flow.run._nodes.values())
+
+    assert taps() == 0
+    pause = {"pauseType": "delay", "timeout": "1", "timeoutUnits": "seconds"}
+    new = through(in_two_places(site.flow("new")), type="delay", **pause)
+    await site.deploy(new, "canary", duration_s=HOUR_S, key="topic", accept=["outputs"])
+    assert re.search(r"leave a worker \(.+\): [\d,]{3,} ms against \d+ ms", await held(site))
+    await until(lambda: taps() == 0)
 
 
 def watcher(folder):

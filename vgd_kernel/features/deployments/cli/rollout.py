@@ -5,13 +5,13 @@ from __future__ import annotations
 import argparse
 import time
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, get_args
 
 from vgd_kernel.cli import durations
 from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.deployments.cli.rollout_texts import figure_texts, follow, percent
-from vgd_kernel.features.deployments.rollouts.model import STRATEGIES
+from vgd_kernel.features.deployments.rollouts.model import STRATEGIES, Aspect
 from vgd_kernel.model.faults import shown
 from vgd_kernel.model.urls import url_lines
 
@@ -33,7 +33,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     for verb, text in (
         ("status", "show the rollout in progress, or how the last one ended, and the health"),
-        ("finish", "keep the new revision now"),
+        ("finish", "keep the new revision now; this accepts the changes of a canary that is held"),
         ("abort", "go back to the revision before"),
     ):
         one = verbs.add_parser(verb, help=text)
@@ -68,13 +68,23 @@ def add_plan(parser: argparse.ArgumentParser) -> None:
         help="messages with one value of this property go to one revision, in order",
     )  # fmt: skip
     parser.add_argument(
+        "--accept", choices=get_args(Aspect), action="append",
+        help="the revision is meant to change HTTP statuses, the share of the messages that "
+        "reaches each end of the flow, or latency; may be repeated",
+    )  # fmt: skip
+    parser.add_argument(
         "--detach", action="store_true", help="do not follow the rollout; it goes on in the server"
     )
 
 
 def plan_of(arguments: argparse.Namespace) -> dict[str, Any]:
     """Return the rollout that the arguments of `add_plan` ask for."""
-    fields = {"duration_s": arguments.duration, "shares": arguments.share, "key": arguments.key}
+    fields = {
+        "duration_s": arguments.duration,
+        "shares": arguments.share,
+        "key": arguments.key,
+        "accept": arguments.accept,
+    }
     return {"strategy": arguments.rollout} | {k: v for k, v in fields.items() if v is not None}
 
 

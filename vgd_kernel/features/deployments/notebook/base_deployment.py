@@ -286,7 +286,7 @@ class BaseDeployment(ExtendedRun):
         return self.wait()
 
     def finish(self) -> Self:
-        """End the rollout now, and keep the new revision."""
+        """End the rollout now and keep the new revision; accepts the changes of a held canary."""
         self._server().end_rollout(self.name, keep=True)
         return self.follow()
 

@@ -2,15 +2,17 @@
 
     starting      the new revision starts: beside the old one, or in its place
     judging       it has its share of the messages, step by step, and is compared
-    waiting       the time is up without an answer; judging goes on until there is one
+    waiting       the time is up without an answer; judging goes on until there is one. Or it is
+                  *held*: it behaves differently, and gets no messages until a person decides
     handing over  it has won, and gets all messages; the old copies finish what they have
     updating      the old copies, now without messages, take the new revision in place
     returning     the messages go back to these copies; the canary finishes what it has
     over
 
 A revision that loses goes to *returning* from wherever it is. One that was switched in place needs
-no way back and is *over* with its verdict. Time is the sum of the steps that the driver reports, so
-a clock that jumps, a stopped deployment or a server that is away neither shorten nor end anything.
+no way back and is *over* with its verdict; it cannot be held, and is rolled back instead. Time is
+the sum of the steps that the driver reports, so a clock that jumps, a stopped deployment or a
+server that is away neither shorten nor end anything.
 """
 
 from __future__ import annotations
@@ -21,8 +23,10 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, Field
 
+from vgd_kernel.features.deployments.rollouts.behavior import SERVER_ERRORS, Behavior
 from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
 from vgd_kernel.features.deployments.rollouts.judge import Check, Trial
+from vgd_kernel.features.deployments.rollouts.measures import LEAST_MESSAGES
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan, span_text
 
 START_LIMIT_S = 120.0
@@ -33,6 +37,16 @@ RECALL_AFTER_S = 45.0
 
 DRAIN_LIMIT_S = 600.0
 """Longest wait for the messages that a canary's nodes hold for a time, as *delay* does."""
+
+MORE_ERRORS = 10.0
+"""A canary whose error rate is so many percentage points higher gets no larger share."""
+
+NO_KEY_AFTER = 100
+"""A canary that got none of so many messages has no key, and needs a larger share to get one."""
+
+OLDER_WORKER_NOTE = (
+    "A worker runs an older version, so HTTP statuses, outputs and waiting times are not compared."
+)
 
 Phase = Literal["starting", "judging", "waiting", "handing over", "updating", "returning", "over"]
 
@@ -78,7 +92,10 @@ class Course(BaseModel):
         phase: See the module.
         phase_s: Time in this phase.
         trial: The evidence.
-        checks: What it says.
+        behavior: That of statuses, outputs and latency; None if an earlier version began it.
+        checks: What they say.
+        stage: Index of the share that the canary has earned.
+        held_for: The changes for which it is held; empty when it is not.
         ruling: The verdict.
         reason: Why, as part of a sentence.
         obstacle: What the present phase waits for.
@@ -94,7 +111,10 @@ class Course(BaseModel):
     phase: Phase = "starting"
     phase_s: float = 0.0
     trial: Trial = Field(default_factory=Trial)
+    behavior: Behavior | None = None
     checks: list[Check] = Field(default_factory=list)
+    stage: int = 0
+    held_for: str = ""
     ruling: Ruling = "judging"
     reason: str = ""
     obstacle: str = ""
@@ -130,8 +150,14 @@ class Course(BaseModel):
             return 0
         if self.phase in ("handing over", "updating"):
             return 100
-        shares = self.plan.shares
-        return shares[min(int(self.progress * len(shares)), len(shares) - 1)]
+        return 0 if self.held_for else self.plan.shares[self.stage]
+
+    @property
+    def timed_ends(self) -> list[str] | None:
+        """Ids of the nodes at which arrivals are to be timed; None when nothing is judged."""
+        if self.behavior is None or self.ruling != "judging" or self.held_for:
+            return None
+        return sorted({id for end in self.behavior.ends for id in (end.old, end.new) if id})
 
     def step(self, look: Look, goals: Sequence[Goal]) -> None:
         """Go on by one look."""
@@ -158,7 +184,8 @@ class Course(BaseModel):
         if self.ruling == "judging":
             if self.phase == "starting":
                 self.sources = ()  # there is no canary to hand over to
-            self._rule("accepted", f"{who} finished the rollout")
+            what = f"accepted the changes ({self.held_for})" if self.held_for else ""
+            self._rule("accepted", f"{who} {what or 'finished the rollout'}")
         elif self.phase == "returning":
             self.phase_s = DRAIN_LIMIT_S
 
@@ -185,17 +212,26 @@ class Course(BaseModel):
             self._rule("rolled back", f"it did not run within {START_LIMIT_S:g} s ({why})")
 
     def _judge(self, look: Look, goals: Sequence[Goal]) -> None:
-        if look.new is None:
+        if look.new is None or self.held_for:
             return
         self.trial.failures = dict(look.failures)
         self.trial.add(goals, look.old, look.new, look.passed_s)
         is_over = self.judged_s >= self.plan.duration_s
         is_keyed = bool(self.sources and self.plan.key)
         self.checks = self.trial.checks(goals, is_keyed=is_keyed, is_over=is_over)
+        worse = self._saying("worse")
+        behavior = self._behavior_checks(look, is_keyed=is_keyed, is_over=is_over)
+        self.checks += behavior
+        changed = [check for check in behavior if check.verdict == "worse"]
         open_checks = self._saying("too little traffic", "no data")
         is_test = self.plan.strategy == "ab" and bool(self.sources)
-        if worse := self._saying("worse"):
-            self._rule("rolled back", worse)
+        if worse or any(check.name == SERVER_ERRORS or not self.sources for check in changed):
+            options = " ".join(f"--accept {check.measure}" for check in changed)
+            advice = "" if worse else f". If that is intended, deploy again with {options}"
+            self._rule("rolled back", self._saying("worse") + advice)
+        elif changed:
+            self.held_for = self._saying("worse")
+            self._enter("waiting")
         elif is_test and not open_checks and (better := self._saying("better")):
             self._rule("passed", better)
         elif is_over and not open_checks and not is_test:
@@ -204,6 +240,27 @@ class Course(BaseModel):
             self._rule("too little traffic", open_checks)
         elif is_over and self.phase == "judging":
             self._enter("waiting")
+        if self.stage + 1 < len(self.plan.shares) and self._has_earned_more(behavior):
+            self.stage += self.progress * len(self.plan.shares) >= self.stage + 1
+
+    def _behavior_checks(self, look: Look, *, is_keyed: bool, is_over: bool) -> list[Check]:
+        if self.behavior is None or look.new is None:
+            return []
+        self.behavior.add(look.old, look.new, look.passed_s)
+        if self.behavior.has_older_worker and OLDER_WORKER_NOTE not in self.note:
+            self.note = f"{self.note} {OLDER_WORKER_NOTE}".strip()
+        return self.behavior.checks(self.plan.accept, is_keyed=is_keyed, is_over=is_over)
+
+    def _has_earned_more(self, behavior: Sequence[Check]) -> bool:
+        """Tell whether the canary has handled some messages, and nothing speaks against it."""
+        if not self.trial.new_messages:
+            return bool(self.plan.key) and self.trial.old_messages >= NO_KEY_AFTER
+        errors = (check for check in self.checks if check.measure == "errors")
+        return (
+            self.trial.new_messages >= LEAST_MESSAGES
+            and all((check.new or 0) < (check.old or 0) + MORE_ERRORS for check in errors)
+            and all(check.verdict == "passed" for check in behavior)
+        )
 
     def _return(self, look: Look) -> None:
         if look.trouble or (self.phase_s > RECALL_AFTER_S and not look.is_shifted):
@@ -253,10 +310,15 @@ class Course(BaseModel):
             case "judging":
                 left = span_text(max(0.0, self.plan.duration_s - self.judged_s))
                 text = f"Revision {revision} gets {share} and is judged for {left} more."
+            case "waiting" if self.held_for:
+                text = (
+                    f"Revision {revision} is held and gets no messages, because it behaves "
+                    f"differently: {self.held_for}. Finish the rollout to accept that, or abort it."
+                )
             case "waiting":
                 why = self._saying("no data") or (
-                    "too little traffic"
-                    if self._saying("too little traffic")
+                    f"too little traffic ({unsure})"
+                    if (unsure := self._saying("too little traffic"))
                     else "neither is better"
                 )
                 text = (
@@ -280,6 +342,7 @@ class Course(BaseModel):
             "phase": self.phase,
             "share": self.share if self.sources else 100,
             "progress": self.progress,
+            "is_held": bool(self.held_for) and self.phase == "waiting",
             "text": self.text(revision),
             "note": self.note,
             "checks": [check.model_dump() for check in self.checks],

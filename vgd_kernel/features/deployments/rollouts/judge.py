@@ -77,6 +77,8 @@ class Comparison(BaseModel):
         fewer: And that it has fewer.
         difference: Weighted sum of the differences of the means.
         weight: Sum of these weights.
+        unpaired: Of the old and the new one, the slices since both last had messages. With little
+            traffic a slice has messages of only one, which alone compares nothing.
     """
 
     old: Tally = Tally()
@@ -85,17 +87,21 @@ class Comparison(BaseModel):
     fewer: tuple[float, ...] = NO_EVIDENCE
     difference: float = 0.0
     weight: float = 0.0
+    unpaired: tuple[Tally, Tally] = (Tally(), Tally())
 
     def add(self, goal: Goal, old: Tally, new: Tally, tolerance: float) -> Comparison:
         """Take one more slice, and return itself."""
         self.old, self.new = self.old.plus(old), self.new.plus(new)
+        old, new = self.unpaired = self.unpaired[0].plus(old), self.unpaired[1].plus(new)
+        if old.count <= 0 or new.count <= 0:
+            return self
+        self.unpaired = Tally(), Tally()
         if goal.counts_events:
             self.more = add_events(self.more, old, new, tolerance)
             self.fewer = add_events(self.fewer, new, old, 0.0)
-        if old.count > 0 and new.count > 0:
-            weight = old.count * new.count / (old.count + new.count)
-            self.difference += weight * (new.mean - old.mean)
-            self.weight += weight
+        weight = old.count * new.count / (old.count + new.count)
+        self.difference += weight * (new.mean - old.mean)
+        self.weight += weight
         return self
 
     def evidence(self, goal: Goal, tolerance: float) -> tuple[float, float]:
@@ -321,4 +327,4 @@ def _check(
     )
 
 
-__all__ = ("ALPHA", "Check", "Comparison", "Trial", "Verdict", "health", "over_limit")
+__all__ = ("ALPHA", "MOST_SWING", "Check", "Comparison", "Trial", "Verdict", "health", "over_limit")

@@ -51,9 +51,12 @@ def look_at(item: Item, course: Course, reading: Reading, passed_s: float) -> Lo
     ]
     troubles = (_trouble(copy, course, item.revision) for copy in on_trial)
     slots = split.slots if split else 0
+    # a canary gets its first message only after all replicas have begun to measure
+    is_measured = split is None or course.phase != "starting" or reading.stable is not None
     return Look(
         passed_s,
-        is_ready=all(c.phase == "running" and c.runs == item.revision_of(c) for c in copies),
+        is_ready=is_measured
+        and all(c.phase == "running" and c.runs == item.revision_of(c) for c in copies),
         obstacle=item.reason,
         trouble=next(filter(None, troubles), ""),
         old=reading.stable if split else None,

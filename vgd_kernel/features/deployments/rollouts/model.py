@@ -13,6 +13,10 @@ from vgd_kernel.model.times import Seconds, format_duration
 
 Strategy = Literal["at-once", "judged", "canary", "ab"]
 
+Aspect = Literal["status", "outputs", "latency"]
+"""What every rollout compares besides errors: HTTP statuses, the share of the messages that reaches
+each end of the flow, and how long they take."""
+
 STRATEGIES: Mapping[Strategy, str] = {
     "at-once": "replace the running revision",
     "judged": "replace it, compare with the time before, and roll back if it is worse",
@@ -42,6 +46,7 @@ class RolloutPlan(BaseModel):
         shares: Percentages of the messages that the new revision gets, step by step.
         key: Property of ``msg``; messages with one value of it go to one revision, in order. Empty:
             the partition key of the placement; without one the revisions take messages in turn.
+        accept: The aspects in which the new revision is meant to differ; see `Aspect`.
 
     >>> RolloutPlan.model_validate("canary").shares
     (10, 25, 50)
@@ -53,6 +58,7 @@ class RolloutPlan(BaseModel):
     duration_s: Seconds = Field(default=0.0, ge=0, le=LONGEST_S, allow_inf_nan=False)
     shares: tuple[Annotated[int, Field(ge=1, le=99)], ...] = Field(default=(), max_length=20)
     key: PathText = Field(default="", max_length=200)
+    accept: tuple[Aspect, ...] = Field(default=(), max_length=20)
 
     @model_validator(mode="before")
     @classmethod
@@ -70,6 +76,8 @@ class RolloutPlan(BaseModel):
             raise ValueError('shares and a key belong to the strategies "canary" and "ab"')
         if self.strategy == "at-once" and self.duration_s:
             raise ValueError('a duration needs one of the strategies "judged", "canary" and "ab"')
+        if self.strategy == "at-once" and self.accept:
+            raise ValueError('accept needs one of the strategies "judged", "canary" and "ab"')
         return self
 
     @property
@@ -87,4 +95,4 @@ def span_text(seconds: float) -> str:
     return format_duration(seconds, ("h", "min", "s"), decimals=0 if 10 <= seconds < 7200 else 1)
 
 
-__all__ = ("LONGEST_S", "STRATEGIES", "Rollout", "RolloutPlan", "Strategy", "span_text")
+__all__ = ("LONGEST_S", "STRATEGIES", "Aspect", "Rollout", "RolloutPlan", "Strategy", "span_text")

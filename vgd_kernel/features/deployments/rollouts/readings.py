@@ -8,10 +8,12 @@ import time
 from collections import Counter, deque
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.control.catalogue import Known
 from vgd_kernel.features.deployments.copies import Copy, is_canary
+from vgd_kernel.features.deployments.rollouts.behavior import OLDER_WORKER
 from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.shifting import is_shift
@@ -70,8 +72,10 @@ class Readings:
         since_s = time.monotonic() - PAST_S
         return [counts for at_s, of, counts in self._past if of == revision and at_s > since_s]
 
-    async def read(self, known: Known, goals: Sequence[Goal]) -> Reading:
-        """Ask all copies."""
+    async def read(
+        self, known: Known, goals: Sequence[Goal], ends: Sequence[str] | None = None
+    ) -> Reading:
+        """Ask all copies; with ``ends``, have them time the messages that arrive at these."""
         async with self._lock:
             item = self._controller.machine.items.get(known.row.name)
             copies = list(item.wanted()) if item is not None else []
@@ -80,7 +84,7 @@ class Readings:
                 "memory": any(goal.measure == "memory" for goal in goals),
             }
             epochs = [copy.epoch for copy in copies]
-            asked = await asyncio.gather(*(self._ask(copy, args) for copy in copies))
+            asked = await asyncio.gather(*(self._ask(copy, args, ends) for copy in copies))
             answers = {
                 copy.id: answer
                 for copy, epoch, answer in zip(copies, epochs, asked, strict=True)
@@ -88,15 +92,18 @@ class Readings:
             }
             return self._reading(known, copies, answers, has_memory=bool(args["memory"]))
 
-    async def _ask(self, copy: Copy, args: Json) -> Json | None:
+    async def _ask(self, copy: Copy, args: Json, ends: Sequence[str] | None) -> Json | None:
         link = self._controller.links.get(copy.address)
         if link is None or copy.phase != "running":
             return None
         try:
             async with asyncio.timeout(ANSWER_LIMIT_S):
-                return dict(
-                    await link.request("ask", name=copy.id, question="run.fitness", args=args)
-                )
+                ask = partial(link.request, "ask", name=copy.id)
+                answer = dict(await ask(question="run.fitness", args=args))
+                if ends is not None and "has_arrivals" in answer:
+                    probing = {"ends": ends, "crossed": args["crossed"]}
+                    answer["samples"] = await ask(question="run.probe", args=probing)
+                return answer
         except (VgdError, TimeoutError) as error:
             logger.debug("%s does not tell how it does: %r", copy.id, error)
             return None
@@ -140,7 +147,9 @@ class Readings:
                 counts.subtract(before)
             elif answer["counted_s"] <= PAST_S:  # else it ran long before this server came
                 counts.update(answer["counts"])
+            counts.update(answer.get("samples", {}))
             counts["bytes"] += answer["bytes"]
+            counts[OLDER_WORKER] += "has_arrivals" not in answer
         return {key: n for key, n in counts.items() if n or (key == "bytes" and has_memory)}
 
 

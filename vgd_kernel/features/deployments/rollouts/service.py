@@ -19,7 +19,9 @@ from vgd_kernel.features.deployments.control.catalogue import Catalogue
 from vgd_kernel.features.deployments.control.journals import JournalBook
 from vgd_kernel.features.deployments.copies import copy_id, is_canary, partition_of
 from vgd_kernel.features.deployments.errors import DeploymentStateError
+from vgd_kernel.features.deployments.rollouts.behavior import Behavior
 from vgd_kernel.features.deployments.rollouts.course import Course
+from vgd_kernel.features.deployments.rollouts.ends import ends_of
 from vgd_kernel.features.deployments.rollouts.goals import Goal, goals_of
 from vgd_kernel.features.deployments.rollouts.history import History
 from vgd_kernel.features.deployments.rollouts.judge import Check, Trial, health
@@ -43,6 +45,9 @@ if TYPE_CHECKING:
 
 LOOK_EVERY_S = 1.0
 """How often a rollout is judged."""
+
+BASELINE_S = 2.0
+"""The latency of a revision that is about to be replaced in place is measured this long."""
 
 LONGEST_STEP_S = 5.0
 """Of a longer pause between two looks only so much counts: nobody was judging."""
@@ -412,6 +417,12 @@ class Rollouts:
             when_alone = self._controller.machine.when_alone
             pinned = {partition_of(copy.id) for copy in copies if when_alone(copy) == "here"}
             division = await asyncio.to_thread(splitting, old, new, plan.key, installed(), pinned)
+        ends = await asyncio.to_thread(ends_of, old.flow, new.flow)
+        if not division.sources and any(each.get("messages") for each in readings.past(base)):
+            ids = [end.old for end in ends]
+            await readings.read(known, former, ids)
+            await asyncio.sleep(BASELINE_S)
+            await readings.read(known, former, ids)
         for copy in copies if division.sources else ():
             twin = copy_id(name, canary_partition(new.number, partition_of(copy.id)), copy.replica)
             await asyncio.to_thread(self._store[OutcomeTable].seed_copy, twin, copy.id)
@@ -422,6 +433,7 @@ class Rollouts:
             note=division.note,
             known_problems=tuple(id for copy in copies for id in left_out(copy)),
             trial=Trial.begin(goals, former, readings.past(base)),
+            behavior=Behavior.begin(ends, readings.past(base), is_in_place=not division.sources),
         )
 
     async def _look(self, outcome: Outcome) -> None:
@@ -448,7 +460,7 @@ class Rollouts:
             await self._decide(outcome, lambda course: None)
             return
         goals = await self._goals(name, outcome.revision)
-        reading = await followed.readings.read(known, goals)
+        reading = await followed.readings.read(known, goals, course.timed_ends)
         if name in self._resumed and reading.stable is not None:
             self._resumed.remove(name)  # the server before may have counted some of this
             reading = replace(reading, stable=None, canary=None)
@@ -491,7 +503,8 @@ class Rollouts:
         elif course.note != before.note:
             self._note(outcome.flow, course.note, "warn")
         elif course.ruling == "judging" and has_stepped:
-            self._note(outcome.flow, course.text(outcome.revision))
+            level: LogLevel = "warn" if course.held_for else "info"
+            self._note(outcome.flow, course.text(outcome.revision), level)
 
     async def _conclude(self, outcome: Outcome, course: Course, *, is_stopped: bool) -> None:
         """End a rollout: the revision that stays is the newest, and there is no canary."""

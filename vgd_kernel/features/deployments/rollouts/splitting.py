@@ -67,7 +67,7 @@ def splitting(
     before, after = cut(old.flow, old.placement), cut(new.flow, new.placement)
     keys = {part.placement.partition_key for part in after.partitions} - {""}
     key = key or (keys.pop() if len(keys) == 1 else "")
-    flows = _running(old.flow), _running(new.flow)
+    flows = running_nodes(old.flow), running_nodes(new.flow)
     sources = [{id for id, e in flow.items() if _is_source(e, registry)} for flow in flows]
     remembering = next((e for flow in flows for e in flow.values() if _remembers(e)), None)
     reasons = [
@@ -95,7 +95,7 @@ def splitting(
     return Splitting(tuple(sorted(sources[1])), key, STATE_STAYS if remembering else "")
 
 
-def _running(entries: list[Entry]) -> dict[str, Entry]:
+def running_nodes(entries: list[Entry]) -> dict[str, Entry]:
     """Return the nodes that run, those in subflow instances included."""
     flow = expand(with_ends_marked(entries))
     off = {id for id, container in flow.containers.items() if container.disabled}
@@ -168,4 +168,4 @@ def _called(entry: Entry) -> str:
     return f'the {entry["type"]} node "{entry.get("name") or entry["id"]}"'
 
 
-__all__ = ("STATE_STAYS", "Splitting", "splitting")
+__all__ = ("STATE_STAYS", "Splitting", "running_nodes", "splitting")

@@ -97,6 +97,7 @@ class Rollout(_Part):
     duration_seconds: int | None = None
     shares: list[int] | None = None
     key: str | None = None
+    accept: list[str] | None = None
 
 
 class FlowSpec(_Part):

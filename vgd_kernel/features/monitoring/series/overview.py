@@ -148,7 +148,7 @@ def _by_services(deployment: Mapping[str, Any]) -> list[Verdict]:
     if fitness.get("state") == "unhealthy":
         verdicts.append(("degraded", fitness["text"]))
     if rollout:
-        verdicts.append(("healthy", rollout["text"]))
+        verdicts.append(("degraded" if rollout.get("is_held") else "healthy", rollout["text"]))
     return verdicts
 
 

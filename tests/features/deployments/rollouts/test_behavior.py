@@ -1,0 +1,134 @@
+"""A revision is judged by what it does: simulated rollouts, and the ends of changed flows."""
+
+import json
+import random
+
+import pytest
+from operations.judging import FAULTS, SHAPES, is_stopped, simulate
+
+from vgd_kernel.features.deployments.rollouts.behavior import OLDER_WORKER, Behavior
+from vgd_kernel.features.deployments.rollouts.course import Course, Look
+from vgd_kernel.features.deployments.rollouts.ends import End, ends_of
+from vgd_kernel.features.deployments.rollouts.goals import Goal
+from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
+
+
+@pytest.mark.parametrize("strategy", ["canary", "judged", "ab"])
+@pytest.mark.parametrize("fault", FAULTS)
+def test_a_faulty_revision_is_rolled_back_or_held(strategy, fault):
+    course = simulate(random.Random(1), strategy, 1, step_s=5, fault=fault, shape=SHAPES[0])
+    assert is_stopped(course)
+    assert " against " in (course.reason or course.held_for)
+    is_held = strategy != "judged" and fault not in ("500", "raises")
+    assert (course.phase == "waiting", course.share) == (is_held, 0)
+
+
+@pytest.mark.parametrize("fault", ["500", "404", "drops all", "wrong end", "raises"])
+def test_with_little_traffic_a_canary_that_always_fails_gets_no_larger_share(fault):
+    rng = random.Random(2)
+    for rate in (0.02, 0.1, 0.5):
+        course = simulate(rng, "canary", 1, rate=rate, step_s=5, fault=fault, shape=SHAPES[0])
+        assert (course.stage, course.ruling == "passed") == (0, False)
+
+
+def counts(messages, reached, **more):
+    return {"messages": messages, "received:out": reached, **more}
+
+
+def play(old, new, *, past=(), looks=40, end=None, **plan):
+    ends = [End(name="out", old="out", new="out", **(end or {}))]
+    course = Course(
+        plan=RolloutPlan(strategy="canary", duration_s=30, **plan),
+        base=1,
+        sources=("in",),
+        behavior=Behavior.begin(ends, past, is_in_place=False),
+    )
+    for _ in range(looks):
+        course = Course.model_validate_json(course.model_dump_json())
+        course.step(Look(1, old=old, new=new), [Goal()])
+    return course
+
+
+def test_a_person_accepts_an_intended_change_afterward_or_beforehand():
+    held = play(counts(900, 900), counts(100, 50))
+    assert held.text(2) == (
+        "Revision 2 is held and gets no messages, because it behaves differently: messages that "
+        "reach out: 50 % against 100 % in the old revision. Finish the rollout to accept that, or "
+        "abort it."
+    )
+    held.finish("ada")
+    assert (held.ruling, held.share) == ("accepted", 100)
+    assert "ada accepted the changes (messages that reach out: 50 %" in held.verdict_text(2)
+    assert play(counts(900, 900), counts(100, 50), accept=["outputs"]).ruling == "passed"
+    assert play(counts(900, 900), counts(100, 50), accept=["latency"]).held_for
+
+
+def test_fewer_errors_and_fewer_server_errors_are_no_reason_to_hold_a_canary():
+    old = counts(900, 450, errors=450, status_5xx=450)
+    assert play(old, counts(100, 100)).ruling == "passed"
+
+
+def test_a_share_that_only_moved_with_its_keys_is_no_change():
+    past = [counts(10_000, 9000)]
+    assert play(counts(900, 900), counts(100, 0), past=past, key="topic").ruling == "passed"
+    assert play(counts(900, 810), counts(100, 0), past=past, key="topic").held_for
+
+
+def test_an_end_behind_a_batch_may_differ_but_not_stay_silent():
+    end = {"aggregates": True}
+    assert play(counts(900, 1), counts(100, 1), end=end).ruling == "passed"
+    silent = play(counts(900, 1), counts(100, 0), end=end)
+    assert (silent.phase, silent.share) == ("waiting", 10)
+
+
+def test_a_worker_of_an_older_version_is_judged_by_errors_and_the_rollout_says_so():
+    course = play(counts(900, 900), {"messages": 100, OLDER_WORKER: 1})
+    assert (course.ruling, "older version" in course.note) == ("passed", True)
+
+
+def test_a_rollout_that_an_earlier_version_stored_goes_on():
+    plan = {"strategy": "canary", "duration_s": 30.0, "shares": [10, 25, 50], "key": ""}
+    comparison = {"old": [900, 0, 0], "new": [100, 0, 0], "more": [0] * 5, "fewer": [0] * 5,
+                  "difference": 0.0, "weight": 90.0}  # fmt: skip
+    trial = {"comparisons": {"": comparison}, "new_messages": 100, "judged_s": 25.0}
+    stored = {"plan": plan, "base": 1, "sources": ["in"], "phase": "judging", "trial": trial}
+    course = Course.model_validate_json(json.dumps(stored))
+    for _ in range(5):
+        course.step(Look(1, old={"messages": 500}, new={"messages": 500}), [Goal()])
+    assert course.ruling == "passed"
+
+
+def flow(*nodes):
+    entries = [
+        {"id": id, "type": type, "z": "t", "name": name, "wires": [list(wires)]}
+        for id, type, name, *wires in nodes
+    ]
+    return [{"id": "t", "type": "tab"}, *entries]
+
+
+def test_ends_are_found_again_when_they_are_renamed_replaced_or_extended():
+    old = flow(
+        ("in", "inject", "", "a", "b", "c", "d", "gone", "log"),
+        ("a", "file", "first name"), ("b", "file", "b"), ("c", "mqtt out", "c"),
+        ("d", "function", "d"), ("gone", "udp out", ""), ("log", "debug", ""),
+        ("status", "status", "", "shown"), ("shown", "debug", ""),
+    )  # fmt: skip
+    new = flow(
+        ("in", "inject", "", "a", "added", "b2", "c2", "d"),
+        ("a", "file", "second name"), ("added", "file", "x"), ("b2", "file", "b"),
+        ("c2", "mqtt out", "other"), ("d", "function", "d", "e"), ("e", "tcp out", ""),
+    )  # fmt: skip
+    twins = {end.old: end.new for end in ends_of(old, new)}
+    assert twins == {"a": "a", "b": "b2", "c": "c2", "d": "d", "gone": ""}
+
+
+def test_ends_know_what_holds_messages_before_them_also_across_links():
+    entries = flow(
+        ("in", "inject", "", "wait", "batch"), ("wait", "delay", "", "jump"),
+        ("jump", "link out", ""), ("land", "link in", "", "late"), ("late", "file", ""),
+        ("batch", "batch", "", "sum"), ("sum", "file", ""),
+    )  # fmt: skip
+    entries[3]["links"] = ["land"]
+    assert {end.old: (end.waits, end.aggregates) for end in ends_of(entries, entries)} == {
+        "late": (True, False), "batch": (False, False), "sum": (False, True)
+    }  # fmt: skip

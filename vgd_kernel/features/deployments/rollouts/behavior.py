@@ -1,0 +1,385 @@
+"""Does a new revision do what the old one does? Needs no fitness node. No I/O, no clock.
+
+It compares the classes of HTTP statuses, the share of the messages that reaches each end of the
+flow, and latency. A measure has *changed* when its score passes the number of measures over `ALPHA`
+and stays there for some time. It is *suspect* when it looks changed without that proof; then the
+revision neither gets a larger share nor passes.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass
+
+from pydantic import BaseModel, Field
+
+from vgd_kernel.features.deployments.probe import CROSSING, bucket_of
+from vgd_kernel.features.deployments.questions import SLOW_MS
+from vgd_kernel.features.deployments.rollouts.ends import End
+from vgd_kernel.features.deployments.rollouts.goals import Counts
+from vgd_kernel.features.deployments.rollouts.judge import MOST_SWING, Check, Verdict
+from vgd_kernel.features.deployments.rollouts.measures import (
+    LEAST_MESSAGES,
+    Latency,
+    Rate,
+    Share,
+    Times,
+    score,
+)
+from vgd_kernel.features.deployments.rollouts.model import Aspect
+
+ALPHA = 0.002
+"""Share of rollouts without a difference that all these measures together may stop."""
+
+SUSPECT = 2.0
+"""The score from which a measure is suspect."""
+
+LASTS_S: dict[Aspect, float] = {"status": 3.0, "outputs": 5.0, "latency": 15.0}
+"""How long a difference must stay proven; cold starts and stalls of a worker pass sooner."""
+
+IN_TRANSIT_S = 3.0
+"""A message may be on its way this long, in addition to the latency that was measured."""
+
+SERVER_ERRORS = "HTTP 5xx"
+
+OLDER_WORKER = "older worker"
+"""Key in the counts of a slice in which a worker did not report statuses and arrivals."""
+
+_CLASSES = ("5xx", "4xx", "3xx")
+_IN_NODE = ":node"
+_MOST_MARKS = 64
+
+
+@dataclass(frozen=True, slots=True)
+class _Finding:
+    """One measure now; ``score`` allows for messages in transit, ``is_suspect`` hardly does."""
+
+    key: str
+    name: str
+    old: float
+    new: float
+    text: str
+    score: float = 0.0
+    is_suspect: bool = False
+
+
+class Behavior(BaseModel):
+    """What both revisions have done.
+
+    Attributes:
+        ends: Of the old revision.
+        shares: By class of status, ``errors``, and ``end:ID``.
+        latencies: By id of the end; also until a crossing, and inside of a node.
+        marks: Times, each with the messages of the old and the new revision until then.
+        unpaired: Messages of the new revision in slices in which the old one had none.
+        proven_at_s: By measure, since when its change is proven.
+        is_in_place: The old revision is the one of before the rollout.
+        has_older_worker: Statuses and ends cannot be compared.
+    """
+
+    ends: list[End] = Field(default_factory=list)
+    shares: dict[str, Share] = Field(default_factory=dict)
+    latencies: dict[str, Latency] = Field(default_factory=dict)
+    marks: list[tuple[float, float, float]] = [(0.0, 0.0, 0.0)]
+    unpaired: float = 0.0
+    proven_at_s: dict[str, float] = Field(default_factory=dict)
+    is_in_place: bool = False
+    has_older_worker: bool = False
+
+    @classmethod
+    def begin(cls, ends: list[End], past: Sequence[Counts], *, is_in_place: bool) -> Behavior:
+        """Return the behavior of a rollout that begins, given the old revision's last slices."""
+        self = cls(ends=ends, is_in_place=is_in_place)
+        past = [counts for counts in past if OLDER_WORKER not in counts]
+        for key, source, _ in self._counted():
+            share = self.shares[key] = Share()
+            slices = [(counts.get("messages", 0), counts.get(source, 0)) for counts in past]
+            for messages, events in slices:
+                share.before.add(messages, events)
+            share.swing = _swing(share.before.mean, slices)
+        for counts in past if is_in_place else ():
+            self._add_times(counts, 20.0, is_new=False)
+        if is_in_place:
+            self._fill_baselines()
+        return self
+
+    def _counted(self) -> Iterator[tuple[str, str, str]]:
+        """Yield the key of each share, and its names in the old and the new revision's counts."""
+        for key in ("errors", *(f"status_{each}" for each in _CLASSES)):
+            yield key, key, key
+        for end in self.ends:
+            yield f"end:{end.old}", f"received:{end.old}", f"received:{end.new}"
+
+    def _fill_baselines(self) -> None:
+        """With too few samples, a flow whose nodes are quick and hold nothing is quick."""
+        in_node = self._latency(_IN_NODE).old
+        for end in self.ends:
+            latency, share = self._latency(end.old), self.shares[f"end:{end.old}"]
+            if latency.old.count < LEAST_MESSAGES or not latency.old.is_complete:
+                is_quick = (
+                    not end.waits and share.before.mean < 1.5 and in_node.quantile(0.99) < 0.1
+                )
+                latency.old = in_node.model_copy(deep=True) if is_quick else Times()
+
+    def _latency(self, key: str) -> Latency:
+        if key not in self.latencies:
+            self.latencies[key] = Latency()
+        return self.latencies[key]
+
+    def add(self, old: Counts | None, new: Counts, seconds: float) -> None:
+        """Take one slice; without ``old`` the new revision is compared with the time before."""
+        self.is_in_place = old is None
+        old = old or {}
+        self.has_older_worker |= OLDER_WORKER in old or OLDER_WORKER in new
+        old_messages, new_messages = old.get("messages", 0), new.get("messages", 0)
+        at_s, old_total, new_total = self.marks[-1]
+        self.marks.append((at_s + seconds, old_total + old_messages, new_total + new_messages))
+        if len(self.marks) > _MOST_MARKS:  # the older, the sparser
+            del self.marks[1 : _MOST_MARKS // 2 : 2]
+        self.unpaired += new_messages
+        for key, old_name, new_name in self._counted():
+            share = self.shares[key]
+            share.old.add(old_messages, old.get(old_name, 0))
+            share.new.add(new_messages, new.get(new_name, 0))
+            if old_messages > 0:
+                share.expected += self.unpaired * old.get(old_name, 0) / old_messages
+        if old_messages > 0:
+            self.unpaired = 0.0
+        self._add_times(old, seconds, is_new=False)
+        self._add_times(new, seconds, is_new=True)
+
+    def _add_times(self, counts: Counts, seconds: float, *, is_new: bool) -> None:
+        samples: defaultdict[str, dict[int, float]] = defaultdict(dict)
+        for key, count in counts.items():
+            if key.startswith("took:"):
+                _, bucket, id = key.split(":", 2)
+                samples[id][int(bucket)] = count
+        samples[_IN_NODE] = _in_node(counts, most=max(1.0, 10 * seconds))
+        ids = {end.old: end.new if is_new else end.old for end in self.ends}
+        for key, id in (*ids.items(), (CROSSING, CROSSING), (_IN_NODE, _IN_NODE)):
+            latency = self._latency(key)
+            times = latency.new if is_new else latency.old
+            times.add(samples[id], counts.get(f"untimed:{id}", 0))
+
+    def checks(self, accepted: Collection[Aspect], *, is_keyed: bool, is_over: bool) -> list[Check]:
+        """Return a check for each aspect with data; *too little traffic* stands for suspect.
+
+        Args:
+            accepted: The aspects in which changes are intended.
+            is_keyed: The revisions get different keys.
+            is_over: The time is up.
+        """
+        aspects: dict[Aspect, list[_Finding]] = {"latency": list(self._of_latencies())}
+        if not self.has_older_worker:
+            may_wait = "latency" in accepted
+            aspects = {
+                "status": list(self._of_statuses(is_keyed)),
+                "outputs": [self._of_end(end, is_keyed, may_wait) for end in self.ends],
+                **aspects,
+            }
+        threshold = math.log((len(self.shares) + 2 * len(self.latencies)) / ALPHA)
+        now_s, before, self.proven_at_s = self.marks[-1][0], self.proven_at_s, {}
+        checks = []
+        for aspect, findings in aspects.items():
+            lasts_s = 0.0 if is_over and self.is_in_place else LASTS_S[aspect]
+            changed = []
+            for finding in findings:
+                if finding.score >= threshold:
+                    since_s = self.proven_at_s[finding.key] = before.get(finding.key, now_s)
+                    changed += [finding] * (now_s - since_s >= lasts_s)
+            if findings and self.marks[-1][2]:
+                checks.append(_check(aspect, findings, changed, is_accepted=aspect in accepted))
+        return checks
+
+    def _base(self, share: Share) -> Rate:
+        return share.before if self.is_in_place else share.old
+
+    def _of_statuses(self, is_keyed: bool) -> Iterator[_Finding]:
+        for each in _CLASSES:
+            key, name = f"status_{each}", f"HTTP {each}"
+            share = self.shares[key]
+            old, new = self._base(share).mean, share.new.mean
+            if not old and not new:
+                continue
+            text = f"{name}: {_percent(new)} of the messages against {_percent(old)}"
+            proof, is_suspect = 0.0, False
+            if new > old or name != SERVER_ERRORS:
+                lag_s = max((self._lag_s(end) for end in self.ends), default=0.0)
+                proof, is_suspect = self._compare(share, lag_s, is_keyed, rare_factor=3.0)
+                if new < old and any(map(self._has_unknown_lag, self.ends)):
+                    proof = 0.0
+            yield _Finding(key, name, 100 * old, 100 * new, text, proof, is_suspect)
+
+    def _of_end(self, end: End, is_keyed: bool, may_wait: bool) -> _Finding:
+        share, errors = self.shares[f"end:{end.old}"], self.shares["errors"]
+        old, new = self._base(share).mean, share.new.mean
+        name = f"messages that reach {end.name}" + ("" if end.new else " (removed)")
+        text = f"{name}: {_percent(new)} against {_percent(old)}"
+        more_errors = (errors.new.mean - self._base(errors).mean) * max(1.0, old, new)
+        proof, is_suspect = 0.0, False
+        if end.aggregates and end.new and not self.is_in_place:
+            is_suspect = not share.new.events and share.old.events >= LEAST_MESSAGES
+        elif old != new and more_errors / (old - new) < 0.5:  # errors are judged by themselves
+            proof, is_suspect = self._compare(share, self._lag_s(end), is_keyed, rare_factor=1.5)
+            is_late = self._has_unknown_lag(end) or (
+                may_wait and not self._latency(end.old).new.count
+            )
+            if is_late and end.new and new < old:  # the messages may still come
+                proof = 0.0
+        return _Finding(f"end:{end.old}", name, 100 * old, 100 * new, text, proof, is_suspect)
+
+    def _has_unknown_lag(self, end: End) -> bool:
+        own, crossing = self._latency(end.old).old, self._latency(CROSSING).old
+        is_timed = own.is_complete and (crossing.is_complete or not crossing.untimed)
+        return end.waits and not is_timed and self._base(self.shares[f"end:{end.old}"]).events > 0
+
+    def _lag_s(self, end: End) -> float:
+        """Return how long messages take to an end, in the slower revision."""
+        own, crossing = self._latency(end.old), self._latency(CROSSING)
+        return sum(
+            hops * max(each.old.quantile(0.99), each.new.quantile(0.99))
+            for each, hops in ((own, 1), (crossing, 2))
+        )
+
+    def _compare(
+        self, share: Share, lag_s: float, is_keyed: bool, *, rare_factor: float
+    ) -> tuple[float, bool]:
+        """Return the score that a share has changed, and whether it is suspect."""
+        base, new = self._base(share), share.new
+        high, gap = max(base.mean, new.mean), abs(new.mean - base.mean)
+        factor = rare_factor if gap < 0.05 else 1.25 if high < 0.5 else 1.1
+        if self.is_in_place:
+            factor = max(factor, 1.25) * share.swing
+        variance, is_more = max(base.variance, new.variance), new.mean > base.mean
+
+        def allowing(seconds: float) -> tuple[float, float]:
+            """Return score and gap if the messages of the last seconds are still on their way."""
+            old_recent, new_recent = self._recent(seconds)
+            if is_more:
+                more, fewer = (new.events, new.messages), (base.events, base.messages - old_recent)
+            else:  # the old revision also finishes what it got while it had a larger share
+                more = (
+                    base.events,
+                    base.messages + (0 if self.is_in_place else new_recent),
+                )
+                fewer = new.events, new.messages - new_recent
+            if min(more[1], fewer[1]) <= 0:
+                return 0.0, 0.0
+            own = score(more, fewer, factor, variance)
+            is_enough = min(more[0], more[1], fewer[1]) >= LEAST_MESSAGES
+            return own if is_enough else min(own, SUSPECT), more[0] / more[1] - fewer[0] / fewer[1]
+
+        proof, (hint, visible_gap) = allowing(lag_s + IN_TRANSIT_S)[0], allowing(lag_s)
+        if not self.is_in_place:
+            # the canary's share grows, so a change of the input over time weighs more in it
+            low, top = sorted((new.events, share.expected))
+            if (new.events > share.expected) != is_more or top <= factor * low:
+                proof = hint = 0.0
+            if is_keyed and share.before.messages >= LEAST_MESSAGES:
+                blame = _blame(share, variance)
+                if blame is None:
+                    return 0.0, False
+                proof = proof if blame >= SUSPECT else 0.0
+        is_wide = visible_gap >= 0.3 * max(1.0, high) * (factor if self.is_in_place else 1.0)
+        return proof, hint >= SUSPECT or is_wide
+
+    def _recent(self, seconds: float) -> tuple[float, float]:
+        """Return the messages that each revision got in the last seconds."""
+        now_s, old, new = after = self.marks[-1]
+        for mark in reversed(self.marks):
+            if mark[0] <= now_s - seconds:
+                part = (now_s - seconds - mark[0]) / max(after[0] - mark[0], 1e-9)
+                old_then, new_then = (mark[i] + part * (after[i] - mark[i]) for i in (1, 2))
+                return old - old_then, new - new_then
+            after = mark
+        return old, new
+
+    def _of_latencies(self) -> Iterator[_Finding]:
+        names = {end.old: f"latency to {end.name}" for end in self.ends if not end.aggregates}
+        names[_IN_NODE] = "time in a node"
+        if not any(end.aggregates for end in self.ends):
+            names[CROSSING] = "latency until messages leave a worker"
+        for key, name in names.items():
+            latency = self._latency(key)
+            if not latency.old.count or not latency.new.count:
+                continue
+            median_s = latency.new.quantile(0.5)
+            is_wide = median_s > max(latency.old.quantile(0.5) + 1, latency.old.quantile(0.9))
+            proof, quantile = latency.slowdown(is_in_place=self.is_in_place)
+            if not latency.old.is_complete or latency.new.count < LEAST_MESSAGES:
+                proof = min(proof, SUSPECT)
+            old, new = (1000 * each.quantile(quantile) for each in (latency.old, latency.new))
+            which = "median" if quantile == 0.5 else f"{100 * quantile:.0f}th percentile"
+            text = f"{name} ({which}): {new:,.0f} ms against {old:,.0f} ms"
+            yield _Finding(f"latency:{key}", name, old, new, text, proof, is_wide)
+
+
+def _blame(share: Share, variance: float) -> float | None:
+    """Return the score that both revisions together differ from before.
+
+    None when the difference between them only came with the keys.
+    """
+    old, new, before = share.old, share.new, share.before
+    both = old.events + new.events, old.messages + new.messages
+    blamed = (new.mean - old.mean) * new.messages
+    if not blamed or (both[0] - before.mean * both[1]) / blamed < 0.5:
+        return None
+    then = before.events, before.messages
+    variance = max(variance, before.variance)
+    more, fewer = (both, then) if blamed > 0 else (then, both)
+    is_steady = variance < 0.05 or not before.events or before.mean > 0.99
+    return math.inf if is_steady else score(more, fewer, 1.0, variance)
+
+
+def _swing(mean: float, slices: Sequence[tuple[float, float]]) -> float:
+    ratios = [1.0]
+    for messages, events in slices:
+        if (expected := mean * messages) > 0:
+            low, high = sorted((events, expected))
+            noise = math.sqrt(high)  # a slice of few messages differs by chance
+            ratios.append((high - noise) / (low + noise))
+    return min(max(ratios), MOST_SWING)
+
+
+def _in_node(counts: Counts, *, most: float) -> dict[int, float]:
+    """Return the times that handlers took in a slice, as at most so many samples."""
+    timed = left = counts.get("timed", 0)
+    buckets: Counter[int] = Counter()
+    if timed > 0 and counts.get("slow:100"):
+        for ms in (ms for ms in reversed(SLOW_MS) if ms >= 100):
+            count = min(timed, counts.get(f"slow:{ms:g}", 0)) - (timed - left)
+            if count > 0:
+                buckets[bucket_of(ms / 1000)] += count  # type: ignore[assignment]
+                left -= count
+    pairs = (*buckets.items(), (0, left))
+    return {bucket: count * min(1.0, most / timed) for bucket, count in pairs if count > 0}
+
+
+def _check(
+    aspect: Aspect, findings: list[_Finding], changed: list[_Finding], *, is_accepted: bool
+) -> Check:
+    suspects = [finding for finding in findings if finding.is_suspect or finding.score >= SUSPECT]
+    shown = (changed or suspects)[:3] or [max(findings, key=lambda finding: finding.old)]
+    verdict: Verdict = "worse" if changed else "too little traffic" if suspects else "passed"
+    text = "; ".join(f"{finding.text} in the old revision" for finding in shown)
+    if is_accepted and verdict != "passed":
+        verdict, text = "passed", f"{text} (accepted)"
+    return Check(
+        name=shown[0].name,
+        measure=aspect,
+        verdict=verdict,
+        old=shown[0].old,
+        new=shown[0].new,
+        unit="ms" if aspect == "latency" else "%",
+        evidence=math.exp(min(shown[0].score, 69.0)),
+        text=text,
+    )
+
+
+def _percent(share: float) -> str:
+    return f"{100 * share:,.0f} %" if share >= 1 else f"{100 * share:.3g} %"
+
+
+__all__ = ("OLDER_WORKER", "SERVER_ERRORS", "Behavior")

@@ -1,0 +1,131 @@
+"""The ends of a flow, and which node of a new revision stands for each. Pure."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping
+
+from pydantic import BaseModel
+
+from vgd_kernel.features.deployments.rollouts.splitting import running_nodes
+from vgd_kernel.model.expand import LISTENERS
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.homes import texts_of
+from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.wiring import wires_of
+
+_TIMERS = re.compile(r"setTimeout|setInterval|await|Promise|node\.(after|spawn)")
+
+
+class End(BaseModel):
+    """A node at which messages are counted.
+
+    Attributes:
+        name: What messages to people call it.
+        old: Its id in the old revision.
+        new: And in the new one; empty when it was removed.
+        waits: In the old revision, a node before it may hold messages for any length of time.
+        aggregates: A node before it combines or limits messages, so its share and its latency
+            depend on how much traffic a revision gets.
+    """
+
+    name: str
+    old: str
+    new: str
+    waits: bool = False
+    aggregates: bool = False
+
+
+class _Graph:
+    """The nodes of a revision that the messages of its sources can reach."""
+
+    def __init__(self, flow: list[Entry]) -> None:
+        self.nodes = running_nodes(flow)
+        self._next: defaultdict[str, set[str]] = defaultdict(set)
+        for id, entry in self.nodes.items():
+            self._next[id] |= {to for _, to in wires_of(entry) if to in self.nodes}
+            for other in self.nodes.keys() & texts_of(entry.get("links")):
+                origin, to = (other, id) if has_type(entry, "link in") else (id, other)
+                self._next[origin].add(to)
+        fed = {to for each in self._next.values() for to in each}
+        reached = self._after(
+            id
+            for id, entry in self.nodes.items()
+            if id not in fed and not has_type(entry, *LISTENERS)
+        )
+        self.aggregated = self.after(_aggregates)
+        self.ends = [id for id in self.nodes if id in reached and self._is_end(id)]
+
+    def after(self, is_start: Callable[[Entry], bool]) -> set[str]:
+        """Return the ids of the nodes downstream of some."""
+        return self._after(id for id, entry in self.nodes.items() if is_start(entry))
+
+    def _after(self, ids: Iterable[str]) -> set[str]:
+        reached: set[str] = set()
+        waiting = list(ids)
+        while waiting:
+            new = self._next[waiting.pop()] - reached
+            reached |= new
+            waiting += new
+        return reached
+
+    def _is_end(self, id: str) -> bool:
+        """Debug nodes come and go, so the node before one is an end, too; so is an aggregator."""
+        entry = self.nodes[id]
+        if has_type(entry, "link in", "link out"):
+            return False
+        is_last = all(has_type(self.nodes[to], "debug") for to in self._next[id])
+        return is_last or (_aggregates(entry) and id not in self.aggregated)
+
+
+def _aggregates(entry: Entry) -> bool:
+    if has_type(entry, "delay"):
+        return entry.get("pauseType") in ("rate", "queue", "timed")
+    if has_type(entry, "join"):
+        return entry.get("mode", "auto") == "custom"
+    return has_type(entry, "batch", "rbe", "trigger")
+
+
+def _waits(entry: Entry) -> bool:
+    code = f"{entry.get('func')} {entry.get('code')}"
+    return has_type(entry, "delay", "join", "sort", "link call") or bool(_TIMERS.search(code))
+
+
+def ends_of(old: list[Entry], new: list[Entry]) -> list[End]:
+    """Return the ends of the old revision; one that only the new one has is compared with nothing.
+
+    A node is found again by its id, else by its type and name, else as a new end of its type.
+    """
+    before, after = _Graph(old), _Graph(new)
+    twins = {id: id for id in before.ends if id in after.nodes}
+    added = [id for id in after.ends if id not in before.nodes]
+    for fields in (("type", "name"), ("type",)):
+        for id in (id for id in before.ends if id not in twins):
+            alike = (each for each in added if _same(before.nodes[id], after.nodes[each], fields))
+            if twin := next(alike, ""):
+                twins[id] = twin
+                added.remove(twin)
+    waiting = before.after(_waits)
+    return [
+        End(
+            name=_label(after.nodes[twins[id]] if id in twins else before.nodes[id]),
+            old=id,
+            new=twins.get(id, ""),
+            waits=id in waiting,
+            aggregates=id in before.aggregated,
+        )
+        for id in before.ends
+        if id in twins or not has_type(before.nodes[id], "debug")
+    ]
+
+
+def _same(one: Entry, other: Mapping[str, object], fields: Iterable[str]) -> bool:
+    return all((one.get(field) or "") == (other.get(field) or "") for field in fields)
+
+
+def _label(entry: Entry) -> str:
+    return f'the {entry["type"]} node "{entry.get("name") or entry["id"]}"'
+
+
+__all__ = ("End", "ends_of")
