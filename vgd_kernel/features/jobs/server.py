@@ -35,6 +35,7 @@ def setup(platform: Platform) -> Hooks:
         {**whole_environment(), KERNEL_START_VARIABLE: str(own.kernel_start_s), **environment},
         ClusterRuns(partial(_dask_scheduler, deployments), client, deliver_here, environment),
     )
+    runner.give = platform.secrets.for_other_machine
     schedule = Schedule(
         store,
         runner,
@@ -42,6 +43,9 @@ def setup(platform: Platform) -> Hooks:
         own,
         send=deployments.send,
         may_run=platform.standing.refusal,
+        has_editors=own.space_name.startswith("@")
+        if own.space_name
+        else settings.rights.has_editors,
         leading=deployments.controller.leading,
     )
     platform.provide(schedule=schedule, runner=runner)

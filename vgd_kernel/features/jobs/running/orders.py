@@ -23,24 +23,26 @@ class Order:
     Attributes:
         run: Id of the run.
         target: Path of the notebook or the flow on the server.
-        text: What stands in it.
+        text: Its content; a flow with its secrets.
         folder: Folder of the run on the server.
         parameters: Values of its parameters.
         resume: Id of the run that it goes on with, where the worker sees that one's folder.
         kernel: Name of the kernel that runs a notebook; empty: the one that it names.
         environment: Variables of the run that a worker cannot know: the server, the due time.
         traceparent: The trace that it belongs to, if any.
+        runs_text: Run ``text`` even where the target can be seen. Older servers leave it out.
     """
 
     run: str
     target: str
-    text: bytes
+    text: bytes = field(repr=False)
     folder: str
     parameters: dict[str, Any]
     resume: str | None = None
     kernel: str = ""
     environment: dict[str, str] = field(default_factory=dict, repr=False)
     traceparent: str = ""
+    runs_text: bool = False
 
 
 @pickled_as(_ADDRESS)
