@@ -1,6 +1,7 @@
 """``vgd serve`` answers for its deployments on its own port, wherever they run."""
 
 import os
+import re
 import signal
 
 import httpx
@@ -17,10 +18,14 @@ from vgd_kernel.services.client import Client
 pytestmark = pytest.mark.integration
 
 
-def hook(path, text):
+def hook(path, text, status=""):
     flow = Flow("hook")
     answer = flow.add("template", id="text", template=text)
-    flow.add("http in", id="in", url=path) >> answer >> flow.add("http response", id="out")
+    (
+        flow.add("http in", id="in", url=path)
+        >> answer
+        >> flow.add("http response", id="out", statusCode=status)
+    )
     return flow.entries()
 
 
@@ -72,3 +77,14 @@ def test_webhooks_answer_beside_the_admin_api_through_a_crash_and_a_canary(tmp_p
         answers = set()
         wait_until(lambda: answers.add(http.get(stock).text) or answers >= {"old", "new"})
         assert answers == {"old", "new"}
+
+        # 4. one that answers 500 is rolled back, though nothing raises
+        server.end_rollout("stock", keep=False)
+        wait_until(lambda: server.deployment("stock")["rollout"] is None)
+        server.deploy("stock", hook("/stock", "broken", status="500"), rollout=plan)
+        wait_until(lambda: http.get(stock) and server.deployment("stock")["rollout"] is None)
+        verdict = server.deployment("stock")["verdict"]
+        assert re.search(
+            r"rolled back .* HTTP 5xx: (100|9\d\S*) % of the messages against 0 %", verdict
+        )
+        assert http.get(stock).text == "old"

@@ -353,7 +353,7 @@ async def test_time_in_a_delay_node_before_a_crossing_is_measured_only_in_a_roll
 
     def taps():
         flows = (
-            flow for _, worker in site.workers.values() for flow in worker.host._flows.values()
+            flow for _, worker in site.workers.values() for flow in worker._host._flows.values()
         )
         return sum(len(node.taps) for flow in flows for node in flow.run._nodes.values())
 

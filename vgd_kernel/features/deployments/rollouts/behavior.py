@@ -223,9 +223,7 @@ class Behavior(BaseModel):
             is_suspect = not share.new.events and share.old.events >= LEAST_MESSAGES
         elif old != new and more_errors / (old - new) < 0.5:  # errors are judged by themselves
             proof, is_suspect = self._compare(share, self._lag_s(end), is_keyed, rare_factor=1.5)
-            is_late = self._has_unknown_lag(end) or (
-                may_wait and not self._latency(end.old).new.count
-            )
+            is_late = self._has_unknown_lag(end) or (may_wait and not share.new.events)
             if is_late and end.new and new < old:  # the messages may still come
                 proof = 0.0
         return _Finding(f"end:{end.old}", name, 100 * old, 100 * new, text, proof, is_suspect)

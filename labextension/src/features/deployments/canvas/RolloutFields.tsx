@@ -2,13 +2,14 @@
 
 import type { JSX } from 'react';
 import {
+  ASPECTS,
   checkRollout,
   splits,
   STRATEGIES,
   type RolloutDraft,
   type Strategy
 } from '../model/rollout.js';
-import { ChoiceRow, TextRow } from '../../../canvas/form/rows.js';
+import { CheckRow, ChoiceRow, TextRow } from '../../../canvas/form/rows.js';
 
 export function RolloutFields(props: {
   readonly value: RolloutDraft;
@@ -34,7 +35,7 @@ export function RolloutFields(props: {
           testId="rollout-minutes"
           type="number"
           value={value.minutes}
-          description={`How long errors and the flow’s fitness nodes judge it. Empty: ${minutes}.`}
+          description={`How long the two revisions are compared. Empty: ${minutes}.`}
           finding={checkRollout(value)}
           onChange={text => {
             onChange({ ...value, minutes: text });
@@ -52,6 +53,18 @@ export function RolloutFields(props: {
           }}
         />
       ) : null}
+      {(minutes ? ASPECTS : []).map(([aspect, title]) => (
+        <CheckRow
+          key={aspect}
+          title={title}
+          testId={`rollout-accept-${aspect}`}
+          checked={value.accept.includes(aspect)}
+          onChange={checked => {
+            const others = value.accept.filter(each => each !== aspect);
+            onChange({ ...value, accept: checked ? [...others, aspect] : others });
+          }}
+        />
+      ))}
     </>
   );
 }

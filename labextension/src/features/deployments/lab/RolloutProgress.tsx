@@ -11,7 +11,7 @@ export function RolloutProgress(
   const { deployment, change, rollout } = props;
   const { mayChange } = useCluster();
   const ends = [
-    ['finish', 'Finish', 'Keep the new revision now'],
+    ['finish', 'Finish', 'Keep the new revision now, and accept what it changes'],
     ['abort', 'Abort', 'Go back to the revision before']
   ] as const;
   return (

@@ -20,14 +20,23 @@ export const STRATEGIES = {
 } as const;
 export type Strategy = keyof typeof STRATEGIES;
 
+/** What every rollout compares besides errors, with the label that accepts a change in it. */
+export const ASPECTS = [
+  ['status', 'Accept different HTTP statuses'],
+  ['outputs', 'Accept different outputs'],
+  ['latency', 'Accept higher latency']
+] as const;
+export type Aspect = (typeof ASPECTS)[number][0];
+
 /** As typed into a form; empty texts mean the defaults. */
 export interface RolloutDraft {
   readonly strategy: Strategy;
   readonly minutes: string;
   readonly key: string;
+  readonly accept: readonly Aspect[];
 }
 
-export const AT_ONCE: RolloutDraft = { strategy: 'at-once', minutes: '', key: '' };
+export const AT_ONCE: RolloutDraft = { strategy: 'at-once', minutes: '', key: '', accept: [] };
 
 const MOST_MINUTES = 43_200;
 
@@ -41,11 +50,12 @@ export function checkRollout({ strategy, minutes }: RolloutDraft): string | unde
   return strategy === 'at-once' || fits ? undefined : `Expected up to ${MOST_MINUTES} minutes.`;
 }
 
-export function planOf({ strategy, minutes, key }: RolloutDraft): JsonObject {
+export function planOf({ strategy, minutes, key, accept }: RolloutDraft): JsonObject {
   return {
     strategy,
     ...(strategy !== 'at-once' && minutes ? { duration_s: Number(minutes) * 60 } : {}),
-    ...(splits(strategy) && key.trim() ? { key: key.trim() } : {})
+    ...(splits(strategy) && key.trim() ? { key: key.trim() } : {}),
+    ...(strategy !== 'at-once' && accept.length ? { accept: [...accept] } : {})
   };
 }
 
