@@ -30,7 +30,7 @@ class WireOut(Protocol):
     def send(self, msg: Message) -> None:
         """Take a message, which is the wire's own from now on.
 
-        It is delivered at least once, in order, and kept until the other side has handled it.
+        It is delivered at least once, in order, and stays on disk until the other side has it.
 
         Raises:
             MessageError: It cannot travel, or is too large.
@@ -64,6 +64,9 @@ class Wires(Protocol):
         Raises:
             PlatformError: There is no such wire.
         """
+
+    def when_safe(self, call: Callable[[], None]) -> None:
+        """Call once all that was sent over wires until now is on disk, or acknowledged."""
 
     def shift(self, id: str, keep: Callable[[Message], None], error: OnError) -> ShiftOut:
         """Return a shift; ``keep`` sends a message to the nodes here, the rest is as in `wire`."""

@@ -116,6 +116,11 @@ ToReceiver = Open | Data | Heard
 ToSender = Welcome | Ack | Refuse | Leave | Answer
 
 
+def channel_to(channel: str, copy: int) -> str:
+    """Return the name under which one copy of the receiving part takes a wire."""
+    return f"{channel}#{copy}" if copy else channel
+
+
 @cache
 def _decoder(kinds: Any) -> Any:
     return msgspec.msgpack.Decoder(kinds).decode
@@ -160,6 +165,7 @@ __all__ = (
     "ToReceiver",
     "ToSender",
     "Welcome",
+    "channel_to",
     "read_by_receiver",
     "read_by_sender",
     "write",
