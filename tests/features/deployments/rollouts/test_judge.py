@@ -31,10 +31,10 @@ def judge(goal, slices, *, past=(), is_keyed=False, is_over=False, former=None):
 @pytest.mark.parametrize("strategy", ["canary", "judged"])
 def test_at_most_one_in_a_hundred_rollouts_without_a_difference_is_rolled_back(strategy):
     rng = random.Random(1)
-    rates = (0.5, 100, 100, 5000) * 15
+    rates = (0.5, 100, 100, 5000) * 25
     courses = [simulate(rng, strategy, 1, rate=rate, step_s=20) for rate in rates]
-    assert sum(map(is_stopped, courses)) == 0
-    assert [course.ruling for course in courses].count("passed") > 38
+    assert sum(map(is_stopped, courses)) <= 1
+    assert [course.ruling for course in courses].count("passed") > 65
 
 
 @pytest.mark.parametrize("strategy", ["canary", "judged"])
