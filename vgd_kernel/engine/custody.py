@@ -79,6 +79,7 @@ class Custody:
         positions: For each numbered source, the last message that it has delivered.
         ids: The latest message ids of sources that have no numbers.
         dead_letters: Records of failed messages, oldest first, until a server has stored them.
+        lost: Failed messages for which `dead_letters` had no room.
         checkpoint: Starts a checkpoint soon; None if nothing stores the run's state.
         when_sent: Calls back once all that was sent to other workers is safe.
     """
@@ -114,7 +115,7 @@ class Custody:
         self._removed: Collection[str] = ()
         self._after_restart: list[Callable[[], None]] = []
         self._has_stopped = False
-        self._lost, self._lost_s = 0, 0.0
+        self.lost, self._lost_s = 0, 0.0
         self._restored = logs.pop(PENDING, ())
 
     # sources
@@ -315,16 +316,14 @@ class Custody:
         """Take note of a failed message for which `dead_letters` has no room."""
         if not self.faults():
             self._world.reports.log(None, "error", f"Failed messages are lost: {_NO_ROOM}")
-        self._lost, self._lost_s = self._lost + 1, self._world.clock.now()
+        self.lost, self._lost_s = self.lost + 1, self._world.clock.now()
 
     def faults(self) -> list[Fault]:
         """Return a fault if failed messages were lost recently."""
-        if not self._lost or self._world.clock.now() - self._lost_s > LOSS_SHOWN_S:
+        if not self.lost or self._world.clock.now() - self._lost_s > LOSS_SHOWN_S:
             return []
         return [
-            Fault(
-                "", "", "", "interrupted", f"{self._lost:,} failed messages were lost: {_NO_ROOM}"
-            )
+            Fault("", "", "", "interrupted", f"{self.lost:,} failed messages were lost: {_NO_ROOM}")
         ]
 
     # restarts

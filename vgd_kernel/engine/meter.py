@@ -55,7 +55,8 @@ class Meter:
         self._marked_dropped = self._dropped()
 
     def _dropped(self) -> int:
-        return sum(load.dropped for load in self._world.limits.loads().values())
+        loads = self._world.limits.loads().values()
+        return sum(load.dropped for load in loads) + self._world.custody.lost
 
     def read(self, bounds_s: Sequence[float], *, since_deploy: bool = False) -> dict[str, Any]:
         """Return the counters as a JSON object.

@@ -21,10 +21,6 @@ MOST_MESSAGES = 10_000
 """In the dead-letter queue of one deployment."""
 
 
-MOST_UNDELIVERED = 10_000
-"""With so many in the queue, the messages of a removed wire stay on their worker's disk."""
-
-
 class Quarantine:
     """The lists of all deployments.
 
@@ -90,7 +86,7 @@ class Quarantine:
             sqlite3.Error: The store cannot be written.
         """
         async with self._locks[flow]:
-            if self.counts.get(flow, 0) >= MOST_UNDELIVERED:
+            if self.counts.get(flow, 0) >= MOST_MESSAGES:
                 return False
             await asyncio.to_thread(self._tables.add_messages, flow, messages)
             await self.count()

@@ -36,7 +36,7 @@ _TABLE = (
     Metric("vgd_flow_errors_total", "counter", "errors", _COPY,
            "Errors of its nodes, caught or not."),
     Metric("vgd_flow_lost_total", "counter", "messages", _COPY,
-           "Messages that were lost at the limit of a queue, an outbox or the log of a wire."),
+           "Messages that were lost at the limit of a queue, outbox, wire or dead-letter queue."),
     Metric("vgd_flow_queued", "gauge", "messages", _COPY,
            "Messages that wait or are in flight in the tab that is nearest to its limit."),
     Metric("vgd_flow_queue_limit", "gauge", "messages", _COPY, "The limit of that tab."),

@@ -1,12 +1,15 @@
 """The outbox node; a *file* node whose folder is missing is the receiver that is away."""
 
 import datetime
+from threading import Event
 
 import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 from ports import closed_port
+from waiting import until
 
+from vgd_kernel.features.edge.outbox import Outbox
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.testing import VirtualClock
 
@@ -79,6 +82,26 @@ async def test_every_attempt_has_the_id_that_the_message_came_with(plant, sink, 
         await flow.clock.advance(1)
         await flow.shows("box", "empty")
     assert [(msg["_msgid"], msg["payload"]) for msg in arrived] == [("same", n) for n in (1, 1, 2)]
+
+
+async def test_a_message_is_pending_and_unacknowledged_until_it_is_on_the_disk(plant, monkeypatch):
+    is_writing, may_write, acknowledged, put = Event(), Event(), [], Outbox.put
+
+    def slow_put(self, items):
+        is_writing.set()
+        may_write.wait(60)
+        put(self, items)
+
+    monkeypatch.setattr(Outbox, "put", slow_put)
+    async with plant(outbox(None)) as flow:
+        custody = flow.run.custody
+        custody.accept(lambda: send(flow, [1, 2]), lambda: acknowledged.append(True))
+        await until(is_writing.is_set)
+        pending = [piece["msg"]["payload"] for piece in custody.pending()[0]]
+        before = list(acknowledged)
+        may_write.set()
+        await until(lambda: acknowledged)
+        assert (pending, before, custody.pending()[0]) == ([1, 2], [], [])
 
 
 async def test_values_keep_their_types(plant):

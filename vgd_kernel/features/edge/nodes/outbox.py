@@ -17,6 +17,7 @@ from vgd_kernel.model.errors import PlatformError, QueueFullError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.guard import Reach
+from vgd_kernel.model.holding import Release
 from vgd_kernel.model.js.values import truthy
 from vgd_kernel.model.partitions import WIRE_OUT
 from vgd_kernel.model.platform_context import platform
@@ -157,7 +158,7 @@ class Storing:
         self.changed = asyncio.Event()
         self.resets = self.count = self.dropped = 0
         self._unwritten: list[tuple[Message, float, bytes | None]] = []
-        self._written = asyncio.Event()
+        self._holds: list[Release | None] = []
         self._is_writing = False
         self._release: Callable[[], None] | None = None
         self._busy: Timer | None = None
@@ -185,18 +186,16 @@ class Storing:
                     "the size of the outbox. Make the outbox larger."
                 )
         self._unwritten.append((msg, self._ctx.time(), data))
+        self._holds.append(self._ctx.hold(msg))  # its source must not count it as stored yet
         if len(self._unwritten) > MOST_UNWRITTEN and self._release is None:
             self._release = self._ctx.press()
-        if self._is_writing:
-            # work of its own: a wire from another worker acknowledges the message when it ends
-            self._ctx.spawn(_wait(self._written))
-        else:
+        if not self._is_writing:
             self._is_writing = True
             self._ctx.spawn(self._write())
 
     async def _write(self) -> None:
         batch, self._unwritten = self._unwritten, []
-        written, self._written = self._written, asyncio.Event()
+        holds, self._holds = self._holds, []
         if self._release is not None:
             self._release()
             self._release = None
@@ -213,7 +212,8 @@ class Storing:
                 self._ctx.done(msg)
             else:
                 self._ctx.error(problem, msg)
-        written.set()
+        for release in filter(None, holds):
+            release()
         if batch:
             self._stay_busy()
         self.changed.set()
@@ -262,10 +262,6 @@ class Storing:
 # The way out of an outbox: send, wait for the receipts, forget or try again.
 #
 # Delivered messages leave the file a batch at a time, so a crash repeats up to `BATCH` of them.
-
-
-async def _wait(event: asyncio.Event) -> None:
-    await event.wait()
 
 
 @dataclass(slots=True)
