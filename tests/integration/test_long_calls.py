@@ -77,9 +77,9 @@ async def test_a_call_that_holds_the_gil_ends_and_a_crash_fails_only_its_own_flo
             assert host_pid(service, name) == pid
 
         monkeypatch.setattr(machine, "LOSSES_ALLOWED", 1)
-        await service.put("crash", flow("", at_start="import os\nos._exit(3)"))
+        await service.put("crash", flow("", at_start="import ctypes\nctypes.string_at(0)"))
         await until(lambda: service.describe("crash")["state"] == "failed")
-        assert "ended with code 3" in service.describe("crash")["reason"]
+        assert "ended by signal 11" in service.describe("crash")["reason"]
         await service.remove("sort")
         await answers(service, "pump")
 

@@ -94,7 +94,7 @@ class EmbeddedCluster:
         self._closing = asyncio.Event()
         self._may_spawn = asyncio.Event()  # the scheduler is there, or we close
         self._pids: dict[str, int] = {}
-        self._children: dict[str, Process] = {}  # the last process of each name
+        self._children: dict[str, list[Process]] = {}  # by name: the last one and its successor
         self._names: set[str] = set()  # of the workers that are to run
         self._most: int | None = None
 
@@ -229,7 +229,8 @@ class EmbeddedCluster:
 
     async def _live(self, name: str, *, is_replacement: bool) -> bool:
         """Run a worker until it ends; tell whether it was killed when it was ready."""
-        child = self._children[name] = await self._spawn(name)
+        child = await self._spawn(name)
+        self._children[name] = [*self._children.get(name, [])[-1:], child]
         with contextlib.suppress(psutil.NoSuchProcess):
             self._note(name, psutil.Process(child.pid))
         if (
@@ -286,8 +287,8 @@ class EmbeddedCluster:
 
     async def exit_code(self, card: WorkerCard) -> int | None:
         """Return the exit code of a worker that has just ended; None if it is not known."""
-        child = self._children.get(card.name)
-        if child is None or child.pid != card.pid:
+        child = next((c for c in self._children.get(card.name, ()) if c.pid == card.pid), None)
+        if child is None:
             return None
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(child.wait(), EXIT_LIMIT_S)
