@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 from collections.abc import Callable, Iterable
 from typing import Any, Protocol
 
 from vgd_kernel.features.deployments.condition import faults_of
+from vgd_kernel.features.deployments.control.backlogs import BacklogBook
 from vgd_kernel.features.deployments.control.journals import JournalBook
 from vgd_kernel.features.deployments.control.legacy_faults import with_faults
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
@@ -52,7 +54,9 @@ class Commander(Protocol):
 
     machine: PlacementMachine
     links: dict[str, Link]
+    backlogs: BacklogBook
     give: Callable[[Iterable[Entry]], list[Entry]]
+    confine: Callable[[Revision, list[Entry]], tuple[list[Entry], dict[str, Any]]]
     models: Registry | None
 
     def post(self, event: ClusterEvent) -> asyncio.Event:
@@ -95,8 +99,13 @@ class Orders:
 
     def confirm(self, name: str, epoch: int, version: int) -> None:
         """Tell the worker of a copy that its state is committed up to a version."""
+
+        async def send(link: Link) -> None:
+            with contextlib.suppress(VgdError):  # the replica has stopped meanwhile
+                await link.request("committed", name=name, epoch=epoch, version=version)
+
         if (link := self._link_of(name, epoch)) is not None:
-            self._tasks.spawn(self._ask(link, "committed", name=name, epoch=epoch, version=version))
+            self._tasks.spawn(send(link))
 
     def follow_again(self, name: str, epoch: int) -> None:
         """Have the whole state of a copy sent in a while, since a part could not be written."""
@@ -126,6 +135,7 @@ class Orders:
             return  # the worker is lost or the deployment removed: the machine hears of it
         try:
             flow, crossings = await self._flow_or_stop(order, revision, link)
+            flow, sandbox = await asyncio.to_thread(self._controller.confine, revision, flow)
             outdated = problems_of_old_worker(revision.origin, link.card)
             for problem in outdated:
                 journal.note(str(problem), level="warn")
@@ -156,6 +166,7 @@ class Orders:
                 strict=revision.strict,
                 origin=revision.origin.dated(revision.created).to_json(),
                 is_local=link.card.embedded,
+                sandbox=sandbox,
                 kind=order.kind,
                 when_alone=order.when_alone,
                 seen=journal.seen(order.name),
@@ -163,6 +174,8 @@ class Orders:
                 state_interval_s=self._contexts.state_interval_s,
                 stores=self._contexts.kept_stores(replicated=is_declared(revision.flow)),
             )
+            if crossings:
+                await self._controller.backlogs.after_start(link, self._controller.links.values())
         except VgdError as error:
             if not link.is_lost:  # or the machine starts it again, as it may not be the cause
                 self._controller.post(Refused(order.name, order.epoch, str(error)))
@@ -217,6 +230,7 @@ class Orders:
         link = self._controller.links.get(order.address)
         if link is not None:
             await self._ask(link, "stop", name=order.name, epoch=order.epoch)
+            await self._controller.backlogs.look(link)  # what it left goes before its successor's
 
     async def _ask(self, link: Link, op: str, **fields: Any) -> None:
         try:

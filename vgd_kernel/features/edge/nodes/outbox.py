@@ -16,10 +16,13 @@ from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Timer, t
 from vgd_kernel.model.errors import PlatformError, QueueFullError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.js.values import truthy
+from vgd_kernel.model.partitions import WIRE_OUT
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.receipts import Receipt, Route, route_behind
 from vgd_kernel.model.type_names import builtin_type
+from vgd_kernel.model.wires import Wires
 from vgd_kernel.nodes.storage._files import located
 from vgd_kernel.nodes.storage._opened import Opened
 from vgd_kernel.system.retry import backoff_s
@@ -40,14 +43,15 @@ HOPELESS = frozenset({400, 413, 422})
 class Outbox(Node):
     """Keeps messages on disk until the nodes behind it have delivered them.
 
-    Put it before *mqtt out*, *http request*, *influxdb out* or your own code, on the same worker.
+    Put it before *mqtt out*, *http request*, *influxdb out* or your own code, on the same worker
+    (a wire to another worker has a log of its own, and counts as delivery).
     It needs no wire back. What cannot be delivered is tried again, after 1 s and then less often,
     up to once a minute; the messages behind it wait, for weeks if need be, and survive restarts.
 
     **Input**: any message. `msg.reset` empties the outbox.
 
     **Output**: the messages in their order, each at least once. `msg.outbox` has its `number`, the
-    time when it was `stored` (ms) and the `attempt`. A receiver finds repetitions by the number.
+    time when it was `stored` (ms) and the `attempt`. Repeats have the same number and `_msgid`.
 
     A message is **delivered** when all nodes behind the outbox that talk to the outside (or else
     the last ones) have finished with it without an error. So switches and filters belong before
@@ -64,6 +68,7 @@ class Outbox(Node):
         color="#DEB887",
         icon="envelope",
         reaches="files",
+        guarded=True,
         reaches_if="file",
         hears="receipt",
         tags=("store and forward", "offline", "queue", "buffer", "retry", "edge", "disk"),
@@ -78,6 +83,7 @@ class Outbox(Node):
             "timeout_s": hint(section="Delivery"),
         },
     )
+    matches_ids: ClassVar[bool] = True
     defers_done: ClassVar[bool] = True
 
     size_mib: float = Field(default=256, gt=0, le=1 << 20, title="Size (MiB)")
@@ -101,7 +107,13 @@ class Outbox(Node):
         title="Wait for an answer (s)",
         description="Doubles with each attempt that gets none.",
     )
-    file: Text = text_field("", title="File", description="Empty: one in the state folder.")
+    file: Text = text_field(
+        "", title="File", description="Stored as the folder FILE.log. Empty: in the state folder."
+    )
+
+    def reach(self) -> Reach:
+        """Return its file."""
+        return Reach(write=[self.file] if self.file else [])
 
     def start(self, ctx: Context) -> Receive:
         """Open the file, and send what waits in it."""
@@ -121,7 +133,7 @@ class Outbox(Node):
         return receive
 
 
-# The way into an outbox: what arrives while the disk is busy is written in one transaction.
+# The way into an outbox: what arrives while the disk is busy is written in one commit.
 
 
 class Storing:
@@ -258,7 +270,7 @@ async def _wait(event: asyncio.Event) -> None:
 
 @dataclass(slots=True)
 class _Delivery:
-    """A message on its way; ``open`` has, by ``_msgid`` of each attempt, the ends that are due."""
+    """A message on its way; ``open`` has, by its ``_msgid``, the ends that are due."""
 
     item: Stored
     attempts: int = 0
@@ -283,7 +295,7 @@ class Forwarding:
         self._under_way: dict[str, _Delivery] = {}
         self._finished: list[int] = []
         self._route = Route({}, frozenset())
-        self._resets = 0
+        self._resets = self._damaged = self._counted = 0
         self._problem = ""
         self._shown: tuple[object, ...] = ()
         self._busy_since_s = math.inf
@@ -299,7 +311,8 @@ class Forwarding:
         """Take the word of a node about a message."""
         msgid = str(receipt.msg.get("_msgid"))
         delivery = self._under_way.get(msgid)
-        if delivery is None:
+        mark = receipt.msg.get("outbox")
+        if delivery is None or (isinstance(mark, Mapping) and self._is_late(mark, delivery)):
             return
         status = self._status_of(receipt)
         if receipt.error is None and status < 400:
@@ -315,6 +328,10 @@ class Forwarding:
             delivery.is_hopeless = status in HOPELESS
         delivery.is_waiting = False
         self._storing.changed.set()
+
+    def _is_late(self, mark: Mapping[str, Any], delivery: _Delivery) -> bool:
+        """Tell whether a receipt is for an earlier message that had the same id."""
+        return mark.get("number") != delivery.item.number and mark.get("number") in self._finished
 
     def _status_of(self, receipt: Receipt) -> int:
         config = self._route.nodes.get(receipt.node)
@@ -337,6 +354,10 @@ class Forwarding:
                 self._show(str(error))
                 await self._wait(5.0)
                 continue
+            if damaged := self._damaged - self._counted:
+                self._counted += damaged
+                self._ctx.count({"dropped": damaged})
+                self._ctx.error(f"{damaged:,} messages in the outbox are damaged. Check the disk.")
             if not items:
                 storing.dropped = 0
             self._show("")
@@ -349,12 +370,17 @@ class Forwarding:
                     break
 
     def _read(self, queue: Queue) -> list[Stored]:
-        self._storing.count = queue.count
-        return queue.first(max(BATCH, self._at_once))
+        items = queue.first(max(BATCH, self._at_once))
+        self._storing.count, self._damaged = queue.count, queue.damaged
+        return items
 
     async def _forget(self) -> None:
         numbers, self._finished = self._finished, []
         if numbers:
+            if any(it and it.spec.type == WIRE_OUT for it in self._route.nodes.values()):
+                is_safe = asyncio.Event()  # the log of a wire takes over from this one
+                self._ctx.service(Wires).when_safe(is_safe.set)  # type: ignore[type-abstract]
+                await is_safe.wait()
             await self._storing.file.do(lambda queue: queue.remove(numbers))
 
     async def _deliver(self, group: list[_Delivery]) -> bool:
@@ -398,8 +424,6 @@ class Forwarding:
                 doubt = "may hold messages back, which then never count as delivered. Put it before"
             elif kind == "mqtt out" and str(getattr(config, "qos", "")) == "0":
                 doubt = "has QoS 0 and drops messages while its broker is away. Set QoS 1 behind"
-            elif config is not None and config.spec.hidden:
-                doubt = "leads to another worker, whose failures are not seen. Place it beside"
             else:
                 continue
             self._ctx.log(f'The node "{id}" {doubt} the outbox.', level="warn")
@@ -414,7 +438,9 @@ class Forwarding:
     def _send(self, delivery: _Delivery) -> None:
         delivery.attempts += 1
         msg = self._message(delivery)
-        msgid = msg["_msgid"] = self._ctx.new_id()
+        msgid = str(msg.get("_msgid") or "")
+        if not msgid or self._under_way.get(msgid, delivery) is not delivery:
+            msgid = msg["_msgid"] = self._ctx.new_id()  # receipts are matched by it
         ends = [self._route.nodes[id] for id in self._route.ends]
         if not msg.get("qos") and any(it and it.spec.type == "mqtt out" for it in ends):
             msg["qos"] = 1

@@ -14,8 +14,10 @@ from vgd_server.watching import MOST_NAME, StoredWatch
 from vgd_kernel.features.audit.differences import Facts
 from vgd_kernel.features.jobs.model import JobPlan, trigger_text
 from vgd_kernel.features.jobs.preview import defaults
+from vgd_kernel.features.jobs.sandboxes import JobSandboxes
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.jobs.store.jobs import JobTable
+from vgd_kernel.services.confinement.grants import Grants
 
 
 class JobFields(Body):
@@ -78,13 +80,15 @@ class JobHandler(VGDHandler):
         """Change fields of a job; absent ones stay."""
         fields = await _fields(self)
         schedule = (await self.platform())[Schedule]
-        await schedule.change(id, fields)
+        await schedule.change(id, fields, by=self.user)
         self.answer(await _changed(schedule, id))
 
     @allowed("jobs:change")
     async def delete(self, id: str) -> None:
         """Cancel what runs of a job and forget it."""
-        await (await self.platform())[Schedule].remove(id)
+        platform = await self.platform()
+        await platform[Schedule].remove(id)
+        await asyncio.to_thread(platform[JobSandboxes].forget, id)
         self.set_status(204)
         self.finish()
 
@@ -100,6 +104,57 @@ async def _fields(handler: VGDHandler) -> dict[str, Any]:
 async def _changed(schedule: Schedule, id: str) -> dict[str, Any]:
     """Return a job after a change, with what may be a slip."""
     return {**await schedule.describe(id), **await schedule.remarks(id)}
+
+
+class SandboxBody(Body):
+    """A change of a sandbox; what is absent stays."""
+
+    enabled: bool | None = None
+    grants: Grants | None = None
+
+
+class SandboxHandler(VGDHandler):
+    """``/jobs/{id}/sandbox``."""
+
+    @allowed("jobs:read", share="job")
+    async def get(self, id: str) -> None:
+        """Return the access of a job of a flow."""
+        platform = await self.platform()
+        target = (await platform[Schedule].get(id)).target
+        self.answer(await asyncio.to_thread(platform[JobSandboxes].describe, id, target))
+
+    @allowed("jobs:change")
+    async def patch(self, id: str) -> None:
+        """Switch the sandbox or replace the grants; closed to guests."""
+        body, platform = self.body(SandboxBody), await self.platform()
+        sandboxes, target = platform[JobSandboxes], (await platform[Schedule].get(id)).target
+        await asyncio.to_thread(sandboxes.change, id, target, body.enabled, body.grants)
+        self.answer(await asyncio.to_thread(sandboxes.describe, id, target))
+
+
+class ApprovalBody(Body):
+    """An approval; ``digest`` is that of the review which it follows."""
+
+    digest: str = ""
+
+
+class ApprovalHandler(VGDHandler):
+    """``/jobs/{id}/approval``."""
+
+    @allowed("jobs:change", share="job")
+    async def get(self, id: str) -> None:
+        """Return what has changed since the job's code was approved."""
+        schedule = (await self.platform())[Schedule]
+        self.answer(await asyncio.to_thread(schedule.approvals.review, await schedule.get(id)))
+
+    @allowed("jobs:change", share="job")
+    async def post(self, id: str) -> None:
+        """Let the job run its files as they are now."""
+        schedule, digest = (await self.platform())[Schedule], self.body(ApprovalBody).digest
+        await asyncio.to_thread(
+            schedule.approvals.approve, await schedule.get(id), self.user, digest
+        )
+        self.answer(await schedule.describe(id))
 
 
 class PauseHandler(VGDHandler):
@@ -157,6 +212,8 @@ ROUTES = [
     ("/jobs/check", CheckHandler),
     ("/jobs/form", FormHandler),
     ("/jobs/{id}", JobHandler),
+    ("/jobs/{id}/sandbox", SandboxHandler),
+    ("/jobs/{id}/approval", ApprovalHandler),
     ("/jobs/{id}/pause", PauseHandler),
     ("/jobs/{id}/resume", ResumeHandler),
 ]
