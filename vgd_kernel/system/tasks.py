@@ -67,6 +67,7 @@ async def awake_timeout(limit_s: float) -> AsyncIterator[None]:
     Use it to wait for a peer: a loop that was blocked could not have heard the answer.
     """
     loop, step_s = asyncio.get_running_loop(), min(0.5, limit_s / 4)
+    timer: asyncio.TimerHandle
     async with asyncio.timeout(None) as timeout:
 
         def step(left_s: float) -> None:
