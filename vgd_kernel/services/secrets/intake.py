@@ -37,6 +37,9 @@ VALUE = "value"
 VARIABLES = "env."
 """Prefix of the places that hold the environment variables of deployments."""
 
+PARAMETERS = "param."
+"""Prefix of the places that hold the secret parameters of jobs."""
+
 _RANDOM_DIGITS = 10
 
 
@@ -83,11 +86,21 @@ class Intake:
             for name, value in variables.items()
         }
 
+    def parameter(self, name: str, value: str, *, is_secret: bool) -> str:
+        """Return a job's parameter with references for the secrets in it, or for all of it."""
+
+        def replace(_: str, secret: str) -> str:
+            return self._reference(PARAMETERS + _word(name), secret)
+
+        if is_secret and is_literal(value) and not references_in(value):
+            return replace(name, value)
+        return str(replace_literals({name: value}, None, replace)[name])
+
     def _marking(self, entry: Entry) -> Entry:
         values, names = secrets_of(entry), marked(entry)
         if not any(map(is_literal, values.values())):
             return entry
-        if names and not _was_moved(entry):
+        if names and not has_moved_mark(entry):
             return _without(entry, names)
         if not _is_flat(entry):
             return entry
@@ -130,9 +143,25 @@ def unmarked(entry: Entry, names: Collection[str]) -> Entry:
     return entry | {"vgd": entry["vgd"] | {"secrets": rest} if rest else own}
 
 
+def has_moved_mark(entry: Mapping[str, Any]) -> bool:
+    """Tell whether an entry is marked with secrets that were not typed into its form."""
+    return bool(marked(entry)) and place_of(entry) != entry["id"] and "@" in place_of(entry)
+
+
+def has_moved_secrets(entry: Mapping[str, Any]) -> bool:
+    """Tell whether literal secrets were taken out of an entry."""
+    return has_moved_mark(entry) or bool(references_in(entry))
+
+
 def overriding(entry: Mapping[str, Any]) -> dict[str, str]:
     """Return the secrets in a marked entry that take precedence over its stored ones."""
-    return secrets_of(entry) if _was_moved(entry) else {}
+    return secrets_of(entry) if has_moved_mark(entry) else {}
+
+
+def foreign_references(name: str, value: Any) -> list[str]:
+    """Return the references in a parameter that `Intake.parameter` has not made for it."""
+    own = f"{PARAMETERS}{_word(name)}-"
+    return [each for each in references_in(value) if not each.startswith(own)]
 
 
 def outline(entries: list[Entry], registry: Registry) -> list[Entry]:
@@ -145,10 +174,6 @@ def outline(entries: list[Entry], registry: Registry) -> list[Entry]:
         )
         for entry in map(intake.entry, entries)
     ]
-
-
-def _was_moved(entry: Mapping[str, Any]) -> bool:
-    return place_of(entry) != entry["id"] and "@" in place_of(entry)
 
 
 def _is_flat(entry: Entry) -> bool:
@@ -187,9 +212,13 @@ def _word(name: str) -> str:
 
 
 __all__ = (
+    "PARAMETERS",
     "VALUE",
     "VARIABLES",
     "Intake",
+    "foreign_references",
+    "has_moved_mark",
+    "has_moved_secrets",
     "marked",
     "outline",
     "overriding",
