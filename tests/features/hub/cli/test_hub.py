@@ -2,6 +2,7 @@
 
 import re
 import socket
+import sqlite3
 import tomllib
 from contextlib import closing
 from pathlib import Path
@@ -13,6 +14,8 @@ from traitlets.config import PyFileConfigLoader
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.hub import creating
 from vgd_kernel.features.hub.api import HubApi
+from vgd_kernel.features.hub.folder import ADMIN_SERVICE, SERVICE, TOKENS, HubFolder
+from vgd_kernel.features.hub.renewing import rotate_tokens
 from vgd_kernel.model.errors import PlatformError, ServerError
 from vgd_kernel.services.client import Client
 from vgd_kernel.settings import read_settings
@@ -157,3 +160,17 @@ def test_a_broken_configuration_is_refused_before_anything_is_changed(hub, capsy
     assert "nothing was stopped" in capsys.readouterr().err
     assert (hub / "keys/admin-token").read_text() == token
     assert main(["hub", "status"]) == 1
+
+
+def test_rotation_renews_the_tokens_and_revokes_only_those_of_the_hubs_own_services(hub):
+    folder = HubFolder(hub)
+    before = {folder.key(name) for name in TOKENS}
+    with closing(sqlite3.connect(hub / "hub.sqlite", isolation_level=None)) as database:
+        database.execute("CREATE TABLE services (id, name)")
+        database.execute("CREATE TABLE api_tokens (service_id)")
+        for id, name in enumerate((SERVICE, ADMIN_SERVICE, "culler")):
+            database.execute("INSERT INTO services VALUES (?, ?)", (id, name))
+            database.execute("INSERT INTO api_tokens VALUES (?)", (id,))
+        rotate_tokens(folder, f"sqlite:///{hub}/hub.sqlite")
+        assert database.execute("SELECT * FROM api_tokens").fetchall() == [(2,)]
+    assert not before & {folder.key(name) for name in TOKENS}
