@@ -2493,7 +2493,7 @@ components:
         read: {type: array, items: {type: string}, description: "Paths that fields or code name, as typed; messages may name more."}
         write: {type: array, items: {type: string}, description: "Likewise."}
         hosts: {type: array, items: {type: string}, description: "Likewise, as host:port."}
-        processes: {type: array, items: {type: string}, description: "Its node types that start programs or run code outside the sandbox."}
+        processes: {type: array, items: {type: string}, description: "Its node types that start programs, or run code in the flow's own process."}
         undeclared: {type: array, items: {type: string}, description: "Its node types that do not say what they reach."}
         nodes:
           type: array

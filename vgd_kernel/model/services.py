@@ -12,6 +12,7 @@ from typing import Any, Concatenate, Generic, Literal, Protocol, TypeVar, runtim
 
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.guard import NO_GUARD, Guard
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Node, Receive
 from vgd_kernel.model.run_in import RunIn
@@ -68,6 +69,7 @@ class NotebookRunner(Protocol):
         inputs: Sequence[str] = (),
         since: float | None = None,
         progress: Callable[[str], None] | None = None,
+        guard: Guard = NO_GUARD,
     ) -> NotebookResult:
         """Execute a notebook; cancelling the call ends the notebook's kernel.
 
@@ -81,6 +83,7 @@ class NotebookRunner(Protocol):
             since: An earlier run with the same cells, parameters and inputs stands for this one
                 when it was begun since then, seconds of the epoch; None: none does.
             progress: Gets what it is doing, for people.
+            guard: If it is active, the kernel gets only the files that it allows, and no network.
 
         Raises:
             FlowError: No such file, not a notebook, or a cell raised (names the cell and error).

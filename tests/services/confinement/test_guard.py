@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import re
 import sqlite3
 import sys
@@ -13,6 +14,7 @@ from types import SimpleNamespace
 import pandas as pd
 import pytest
 import pytest_asyncio
+from nbformat.v4 import new_code_cell, new_notebook
 
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.engine.folder import RunFolder
@@ -202,6 +204,31 @@ async def test_python_is_told_that_the_sandbox_hides_the_folder(home):
     async with running(home, EVALUATE, policy=Policy(confined=True)) as flow:
         for code in ("open('sales.csv')", "__import__('helper')"):
             assert is_refusal(await flow.send(do=code)), code
+
+
+async def test_a_notebook_that_the_flow_starts_has_the_same_paths_and_nothing_else(home, web):
+    code = f"""import socket, subprocess, vgd_kernel
+def outcome(code):
+    try:
+        return str(eval(code))
+    except OSError as error:
+        return type(error).__name__
+attempts = [
+    "len(open('sales.csv').readlines())", "open('output/a.txt', 'w').write('ab')",
+    "open('.env')", "open('link.csv')", "open('../private.csv')", "open('state/rows.csv')",
+    "open('sales.csv', 'w')", "socket.create_connection(('127.0.0.1', {web.other_port}))",
+    "subprocess.run('true')",
+]
+vgd_kernel.result("outcomes", [outcome(each) for each in attempts])"""
+    notebook = new_notebook(cells=[new_code_cell(code)])
+    notebook.metadata["kernelspec"] = {"name": "vgd", "display_name": "VGD"}
+    for folder in (home, home / "sales"):
+        (folder / "look.ipynb").write_text(json.dumps(notebook))
+    async with running(home, {"type": "notebook"}) as flow:
+        outcomes = ["3", "2", *["PermissionError"] * 7]
+        assert await flow.send(notebook="look.ipynb") == {"outcomes": outcomes}
+        assert is_refusal(await flow.send(notebook="../look.ipynb"))
+    assert [path.parent for path in home.rglob("runs")] == [home / "sales/output"]
 
 
 @pytest_asyncio.fixture

@@ -10,6 +10,7 @@ comes from a worker is trusted or unpickled. Nodes that would reach past the pol
 - Who may reach what: `config` (the administrator's settings), `grants` (the owner's) and `access`.
   `vgd_kernel.engine.guard` enforces paths and hosts, for workers through `file_requests`.
 - The platform's side: `service`, `zygotes`, `supervisor`, `confined_node`, `place`.
+- `kernel_launcher`: the kernel of a notebook that a sandboxed flow runs.
 - `inside`: what runs in the zygote and its workers. `frames`: what passes between the two sides.
 - The restrictions: `layers`, `view`, `landlock`, `seccomp`, and `meter`, which watches the limits.
 """

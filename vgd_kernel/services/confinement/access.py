@@ -210,7 +210,7 @@ class Access:
             is_code = is_declared(cls) and not kinds_of(cls)  # its paths are guesses from its text
             kinds = kinds_of(cls) if overstep_of(node, Policy(True, read=(FOLDER,))) else ()
             hosts = [address_of(*host) for host in reach.hosts]
-            starts = "processes" in kinds and (reach.unguarded or not cls.spec.guarded)
+            starts = "processes" in kinds and not hosts  # or it asks a server instead
             row = {
                 "read": list(reach.read),
                 "write": list(reach.write),

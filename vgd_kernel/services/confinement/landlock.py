@@ -14,6 +14,7 @@ _NO_NEW_PRIVILEGES = 38
 
 _EXECUTE, _WRITE_FILE, _READ_FILE, _READ_FOLDER = 1, 2, 4, 8
 _REMOVE, _MAKE_FOLDER, _MAKE_FILE, _MOVE, _TRUNCATE = 3 << 4, 1 << 7, 1 << 8, 1 << 13, 1 << 14
+_MAKE_SOCKET = 1 << 9
 _READ = _READ_FILE | _READ_FOLDER
 _WRITE = _READ | _WRITE_FILE | _REMOVE | _MAKE_FOLDER | _MAKE_FILE | _MOVE | _TRUNCATE
 _OF_FILES = _EXECUTE | _WRITE_FILE | _READ_FILE | _TRUNCATE
@@ -62,6 +63,8 @@ def restrict(
     *,
     executable: Iterable[str] = (),
     ports: Iterable[int] | None = (),
+    listable: Iterable[str] = (),
+    serving: Iterable[str] = (),
 ) -> None:
     """Confine this thread and all that it starts to a `ruleset`.
 
@@ -69,7 +72,9 @@ def restrict(
         OSError: The kernel does not have Landlock.
     """
     set_option(_NO_NEW_PRIVILEGES, 1)
-    rules = ruleset(readable, writable, executable=executable, ports=ports)
+    rules = ruleset(
+        readable, writable, executable=executable, ports=ports, listable=listable, serving=serving
+    )
     try:
         system_call(_RESTRICT, rules, 0)
     finally:
@@ -82,11 +87,14 @@ def ruleset(
     *,
     executable: Iterable[str] = (),
     ports: Iterable[int] | None = (),
+    listable: Iterable[str] = (),
+    serving: Iterable[str] = (),
 ) -> int:
     """Return the descriptor of rules that are not in force yet.
 
     From version 4 on they forbid TCP ports, from version 6 on signals to other processes. They
     allow connections to ``ports``; None stands for all. Paths that do not exist are left out.
+    ``listable`` folders show only names, and ``serving`` ones are writable and take Unix sockets.
 
     Raises:
         OSError: The kernel does not have Landlock.
@@ -101,6 +109,8 @@ def ruleset(
             (readable, _READ),
             (writable, _WRITE),
             (executable, _READ | _EXECUTE),
+            (listable, _READ_FOLDER),
+            (serving, _WRITE | _MAKE_SOCKET),
         ):
             for path in paths:
                 _allow(rules, path, rights & known)
@@ -120,7 +130,8 @@ def _allow(rules: int, path: str, rights: int) -> None:
     try:
         if not stat.S_ISDIR(os.fstat(descriptor).st_mode):
             rights &= _OF_FILES
-        system_call(_ADD_RULE, rules, 1, struct.pack("=Qi", rights, descriptor), 0)
+        if rights:
+            system_call(_ADD_RULE, rules, 1, struct.pack("=Qi", rights, descriptor), 0)
     finally:
         os.close(descriptor)
 

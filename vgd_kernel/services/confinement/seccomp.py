@@ -25,6 +25,9 @@ _ALLOW, _KILL, _FAIL = 0x7FFF0000, 0x80000000, 0x00050000
 _DENY = _FAIL | errno.EPERM
 _WORD = 0xFFFFFFFF
 _SOCKET, _CONNECT, _ARCH_PRCTL = (41, 198), (42, 203), (158, None)
+_SERVING = (49, 200), (50, 201), (43, 202), (288, 242)
+"""``bind``, ``listen``, ``accept`` and ``accept4``."""
+_CHMOD = (90, None), (91, 52), (268, 53)
 _FAST_OPEN = 0x20000000
 _OPEN_MODES = (0, 1, 2, 0x201, 0x202)
 
@@ -85,12 +88,21 @@ def common_steps() -> bytes:
     return b"".join(steps)
 
 
-def _exceptions(column: int, *, executes: bool, connects: bool) -> bytes:
+def _exceptions(column: int, *, executes: bool, connects: bool, serves: bool) -> bytes:
     """Return the steps that come before the common ones."""
     rules: list[tuple[tuple[int, int | None], list[bytes]]] = []
     if executes:  # libuv tries io_uring, and does without it
         rules += [(call, [_step(_RETURN, _ALLOW)]) for call in (FATAL["execve"], _ARCH_PRCTL)]
         rules += [(FATAL["io_uring_setup"], [_step(_RETURN, _FAIL | errno.ENOSYS)])]
+    if serves:  # Unix sockets that only accept; starting a process is an error and not the end
+        only_streams = [_step(_LOAD, 24), _step(_AND, 0xF), _step(_IF_EQUAL, 1, 1)]
+        only_streams.append(_step(_RETURN, _DENY))
+        rules += [(_SOCKET, only_streams + _checking(0, _WORD, (1,), _DENY))]
+        rules += [(call, [_step(_RETURN, _ALLOW)]) for call in _SERVING]
+        # IPython and shutil.copy set modes, which Landlock does not see: report success, do nothing
+        rules += [(call, [_step(_RETURN, _FAIL)]) for call in _CHMOD]
+        rules += [(FATAL[name], [_step(_RETURN, _DENY)]) for name in ("fork", "vfork")]
+        rules += [(CHECKED["clone"], _checking(*_RULES["clone"][:3], _DENY))]
     if connects:
         # TCP alone: a stream of the default protocol, in IPv4 or IPv6
         only_tcp = [_step(_LOAD, 24), _step(_AND, 0xF), _step(_IF_EQUAL, 1, 0, 2)]
@@ -101,14 +113,16 @@ def _exceptions(column: int, *, executes: bool, connects: bool) -> bytes:
 
 
 @cache
-def _filter(executes: bool, connects: bool) -> tuple[int, bytes, Any, tuple[int, ...]]:
+def _filter(
+    executes: bool, connects: bool, serves: bool
+) -> tuple[int, bytes, Any, tuple[int, ...]]:
     """Return the number of ``seccomp``, its argument, the steps, and where they lack the own id."""
     program = common_steps()
     if not program:
         raise OSError(errno.ENOSYS, f"there is no filter for {platform.machine()}")
     column, _, seccomp = _MACHINES[platform.machine()]
     head = 4 * 8  # the check of the architecture, and the load of the call's number
-    exceptions = _exceptions(column, executes=executes, connects=connects)
+    exceptions = _exceptions(column, executes=executes, connects=connects, serves=serves)
     program = program[:head] + exceptions + program[head:]
     gaps = []
     for name in ("kill", "tgkill"):
@@ -126,20 +140,21 @@ def prepare() -> None:
     Raises:
         OSError: There is none for this processor.
     """
-    _filter(False, False)
+    _filter(False, False, False)
 
 
-def restrict(*, executes: bool = False, connects: bool = False) -> None:
+def restrict(*, executes: bool = False, connects: bool = False, serves: bool = False) -> None:
     """Install the filter in this process, for good.
 
     Args:
         executes: It may become another program, such as Node.js; Landlock decides which.
         connects: It may open TCP connections; Landlock decides to which ports.
+        serves: It may listen on Unix sockets, as the kernel of a notebook does.
 
     Raises:
         OSError: The kernel or the processor does not have it.
     """
-    seccomp, header, steps, gaps = _filter(executes, connects)
+    seccomp, header, steps, gaps = _filter(executes, connects, serves)
     for gap in gaps:
         struct.pack_into("I", steps, gap, os.getpid())
     set_filter, all_threads = 1, 1

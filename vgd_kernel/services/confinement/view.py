@@ -7,6 +7,9 @@ from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
+LOADERS = ("/lib64/ld-linux-x86-64.so.2", "/lib/ld-linux-aarch64.so.1")
+"""What must be executable for a program to start."""
+
 _SYSTEM = (
     "/lib", "/lib64", "/usr/lib", "/usr/lib64", "/usr/local/lib", "/usr/share", "/etc/ld.so.cache",
     "/etc/localtime", "/etc/mime.types", "/etc/ssl/certs", "/etc/pki/tls/certs",
@@ -78,4 +81,4 @@ def _libraries() -> tuple[str, ...]:
     )
 
 
-__all__ = ("View", "import_path")
+__all__ = ("LOADERS", "View", "import_path")

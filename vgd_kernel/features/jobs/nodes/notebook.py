@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal
 
@@ -15,6 +16,7 @@ from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.folders import Input, folder_of, inputs_named
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.guard import Reach, guard_of
 from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, NotebookRunner
 
 
@@ -35,6 +37,9 @@ class Notebook(Node):
     **Earlier runs** are reused if cells, parameters, input files and the modules that the notebook
     imports from its folder have not changed. A notebook that does not exist, or a cell that fails,
     is an error that can be caught.
+
+    **In a sandboxed flow** the kernel has the flow's paths, no network and no other processes, and
+    `runs/` is in the output folder. The limits on time and memory do not apply to it.
     """
 
     spec = NodeSpec(
@@ -42,7 +47,8 @@ class Notebook(Node):
         category="notebook",
         color="#F7C59F",
         icon="notebook",
-        reaches="runs a notebook",
+        reaches="files, processes",
+        guarded=True,
         modules=("papermill",),
         step=True,
         tags=("papermill", "jupyter", "run", "parameters", "workflow", "step", "dag"),
@@ -80,11 +86,17 @@ class Notebook(Node):
         """Return its notebook."""
         return inputs_named(self.notebook)
 
+    def reach(self) -> Reach:
+        """Return its notebook and the executed copy."""
+        return replace(super().reach(), write=[self.output] if self.output else [])
+
     def start(self, ctx: Context) -> Receive:
         """Ask for the runner of notebooks."""
         runner = ctx.service(NotebookRunner)  # type: ignore[type-abstract]  # asked for by protocol
         values = compile_values(ctx, self.parameters)
         locate = folder_of(ctx.service).locate
+        guard = guard_of(ctx.service)
+        sandboxed: dict[str, Any] = {"guard": guard} if guard.is_active else {}
         resumed = ctx.env(RESUMED_SINCE)
         since = {
             "always": 0.0,
@@ -107,6 +119,7 @@ class Notebook(Node):
                 inputs=self.inputs,
                 since=since,
                 progress=lambda text: ctx.status("blue", "dot", text),
+                **sandboxed,
             )
 
         return handler(ctx, perform)

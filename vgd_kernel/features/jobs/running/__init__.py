@@ -54,6 +54,7 @@ class JobRunner(Protocol):
         traceparent: str = "",
         variables: Mapping[str, str] | None = None,
         source: Path | None = None,
+        sandbox: Mapping[str, Any] | None = None,
     ) -> Outcome:
         """Run once; cancelled, it is interrupted, and killed after a grace period.
 
@@ -69,6 +70,7 @@ class JobRunner(Protocol):
                 that succeeded since it began are not run again, if nothing of theirs has changed.
             kernel: Name of the kernel that runs a notebook; empty: the one that it names.
             traceparent: The trace that the run belongs to; it gets it as ``TRACEPARENT``.
+            sandbox: The `kernel_launcher.Rules` for the kernel of a notebook that runs here.
             variables: Further environment variables of the run; see `model.run_variables`.
             source: A file of the same name that is run in place of the target, in its folder.
 

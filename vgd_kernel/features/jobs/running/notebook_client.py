@@ -3,12 +3,20 @@
 from __future__ import annotations
 
 import asyncio
+import json
+import sys
+import tempfile
 import threading
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
 from typing import Any
 
+from jupyter_client.manager import AsyncKernelManager
 from papermill.clientwrap import PapermillNotebookClient
 from papermill.engines import Engine
 from papermill.log import logger
+from traitlets.config import Config
 
 from vgd_kernel.features.jobs.running.output_limits import (
     KERNEL_GUARD,
@@ -18,8 +26,30 @@ from vgd_kernel.features.jobs.running.output_limits import (
 from vgd_kernel.features.jobs.running.reports import Reports
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 
+_LAUNCHER = "vgd_kernel.services.confinement.kernel_launcher"
+
 MERGED_CHARACTERS = 64_000
 """Consecutive prints are merged into outputs of this size; each output costs a dict."""
+
+
+@contextmanager
+def kernel_options(rules: Mapping[str, Any] | None) -> Iterator[dict[str, Any]]:
+    """Yield the options of the client that start its kernel, in a sandbox if there are rules."""
+    if rules is None:  # others on this machine could read what goes over its ports
+        yield {"config": Config(KernelManager={"transport_encryption": "auto"})}
+        return
+    with tempfile.TemporaryDirectory(prefix="vgd-kernel-", ignore_cleanup_errors=True) as scratch:
+        file = Path(scratch, "rules.json")
+        file.write_text(json.dumps(rules), encoding="utf-8")
+
+        class Sandboxed(AsyncKernelManager):
+            def format_kernel_cmd(self, extra_arguments: list[str] | None = None) -> list[str]:
+                command = super().format_kernel_cmd(extra_arguments)
+                return [sys.executable, "-P", "-m", _LAUNCHER, str(file), *command]
+
+        sockets = {"transport": "ipc", "ip": f"{scratch}/socket"}
+        config = Config(KernelManager=sockets | {"connection_file": f"{scratch}/kernel.json"})
+        yield {"config": config, "kernel_manager_class": Sandboxed}
 
 
 class JobEngine(Engine):  # type: ignore[misc]  # papermill has no types
@@ -115,4 +145,4 @@ def _merge_last(outputs: list[Any]) -> None:
                 outputs[-1]["text"] = text + last["text"]
 
 
-__all__ = ("JobClient", "JobEngine")
+__all__ = ("JobClient", "JobEngine", "kernel_options")

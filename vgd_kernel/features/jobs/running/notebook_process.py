@@ -30,6 +30,12 @@ _NO_PYTHON = re.compile(r" \(\d+\.py, line (\d+)\)$")
 """Where a cell is no Python, behind the reason; its file has a number that nobody knows."""
 _DIED = "Kernel died before replying"
 """What jupyter_client says; it has no type of error for it."""
+_REFUSAL = re.compile(r"(?i)permission|not permitted|connect|resol|ModuleNotFound|unable to open")
+_IN_SANDBOX = (
+    " The notebook ran in the flow's sandbox. The sandbox refused any network, any process, and "
+    "files that are not granted. To grant a file, the owner runs `vgd sandbox grant NAME --read "
+    "PATH` (or --write); `--node notebook` runs notebooks outside the sandbox."
+)
 _INJECTED = "injected-parameters"
 _EXPECTED = "raises-exception"
 
@@ -40,8 +46,7 @@ def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
     Args:
         task: ``target`` (the notebook), ``output`` (where the executed copy goes), ``parameters``,
             ``kernel`` (the name of another one than the notebook's; may be empty),
-            ``due_parameter`` and
-            ``kernel_start_s``.
+            ``due_parameter``, ``kernel_start_s`` and perhaps ``sandbox``.
         reports: Gets the progress, cell by cell.
 
     Raises:
@@ -62,6 +67,7 @@ def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
             f"{notebook.name}, cell {at.number}{_line(error)}: {error.ename}: "
             f"{_NO_PYTHON.sub('', error.evalue)}. Expected the cell to run; the executed copy "
             f"{Path(task['output']).name} shows the whole error."
+            + (_IN_SANDBOX if "sandbox" in task and _REFUSAL.search(str(error)) else "")
         ) from None
     except NoSuchKernel as error:
         raise TargetError(missing_kernel(notebook, error.name, kernel)) from None
@@ -102,9 +108,8 @@ def _execute(notebook: Path, task: Mapping[str, Any], at: _Cells) -> Any:
     from jupyter_client.kernelspec import KernelSpecManager
     from papermill.engines import papermill_engines
     from papermill.iorw import write_ipynb
-    from traitlets.config import Config
 
-    from vgd_kernel.features.jobs.running.notebook_client import JobEngine
+    from vgd_kernel.features.jobs.running.notebook_client import JobEngine, kernel_options
 
     kernel, output = task.get("kernel") or None, task["output"]
     # papermill fills names of files in as it does texts: braces would be names of parameters
@@ -119,20 +124,20 @@ def _execute(notebook: Path, task: Mapping[str, Any], at: _Cells) -> Any:
             "name": kernel, "display_name": spec.display_name, "language": spec.language,
         }  # fmt: skip
     _inject_time_object(prepared, task)
-    executed = JobEngine.execute_notebook(
-        prepared,
-        papermill_engines.nb_kernel_name(None, prepared, kernel),
-        output_path=output,
-        progress_bar=False,
-        reports=at.reports,
-        startup_timeout=task["kernel_start_s"],
-        stdout_file=sys.stderr,
-        stderr_file=sys.stderr,
-        # others on this machine could read what goes over its ports
-        config=Config(KernelManager={"transport_encryption": "auto"}),
-        on_notebook_start=at.begin,
-        on_cell_start=at.start,
-    )
+    with kernel_options(task.get("sandbox")) as options:
+        executed = JobEngine.execute_notebook(
+            prepared,
+            papermill_engines.nb_kernel_name(None, prepared, kernel),
+            output_path=output,
+            progress_bar=False,
+            reports=at.reports,
+            startup_timeout=task["kernel_start_s"],
+            stdout_file=sys.stderr,
+            stderr_file=sys.stderr,
+            on_notebook_start=at.begin,
+            on_cell_start=at.start,
+            **options,
+        )
     _raise_for_errors(executed, output)
     write_ipynb(executed, output)
     return executed

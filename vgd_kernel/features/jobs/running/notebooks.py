@@ -12,20 +12,23 @@ from pathlib import Path
 from typing import Any
 from weakref import WeakKeyDictionary
 
+from vgd_kernel.engine.guard import PolicyGuard
 from vgd_kernel.engine.tracer import current_trace
 from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.running import JobRunner, Outcome
 from vgd_kernel.features.jobs.running.cache import Cache, Found, key_of
 from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
-from vgd_kernel.features.jobs.running.folder import new_folder, step_folder
+from vgd_kernel.features.jobs.running.folder import RUNS, new_folder, step_folder
 from vgd_kernel.features.jobs.running.notebook_parameters import (
     notebook_parameters,
     read_notebook,
 )
 from vgd_kernel.features.jobs.running.parameters import in_types
 from vgd_kernel.features.jobs.running.results import add_result
+from vgd_kernel.model.guard import NO_GUARD, Guard
 from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
 from vgd_kernel.model.services import NotebookResult
+from vgd_kernel.services.confinement.kernel_launcher import rules_for
 from vgd_kernel.services.run_record import FOLDER_VARIABLE
 
 
@@ -41,7 +44,7 @@ class Notebooks:
             environment: Variables of this process, which tell whether it runs the flow of a job:
                 the runs of its notebooks belong to that one then.
         """
-        self._runner = runner
+        self._runner, self._environment = runner, environment
         self._at_once = at_once or os.cpu_count() or 1
         self._job = Path(environment[FOLDER_VARIABLE]) if FOLDER_VARIABLE in environment else None
         self._due_time = environment.get(DUE_TIME_VARIABLE, "")
@@ -59,15 +62,21 @@ class Notebooks:
         inputs: Sequence[str] = (),
         since: float | None = None,
         progress: Callable[[str], None] | None = None,
+        guard: Guard = NO_GUARD,
     ) -> NotebookResult:
         """See `NotebookRunner.run`."""
         notebook = await asyncio.to_thread(notebook.absolute)
         tell = progress or _nobody
+        runs = Path(guard.output_folder or notebook.parent)
+        if guard.is_active:
+            await asyncio.to_thread(_check, guard, notebook, inputs, output, runs)
         values = await asyncio.to_thread(self._values, notebook, parameters, offered or {})
-        cache = Cache(notebook.parent)
+        cache = Cache(runs)
         key = await asyncio.to_thread(key_of, notebook, values, inputs, self._due_time)
         before = None if since is None else await asyncio.to_thread(cache.find, key, since)
-        found = before or await self._execute(notebook, values, tell)
+        if before is not None and not guard.allows_path(before.output):
+            before = None  # a sandboxed notebook can write to its cache
+        found = before or await self._execute(notebook, values, tell, guard, runs)
         if before is None:
             await asyncio.to_thread(cache.keep, key, found)
         if output is not None:
@@ -98,7 +107,12 @@ class Notebooks:
         return in_types(known, values, of=f"the notebook {notebook.name}", more=True)
 
     async def _execute(
-        self, notebook: Path, values: Mapping[str, Any], tell: Callable[[str], None]
+        self,
+        notebook: Path,
+        values: Mapping[str, Any],
+        tell: Callable[[str], None],
+        guard: Guard,
+        runs: Path,
     ) -> Found:
         slots = self._slots.setdefault(asyncio.get_running_loop(), asyncio.Semaphore(self._at_once))
         if slots.locked():
@@ -109,7 +123,10 @@ class Notebooks:
             traced: dict[str, Any] = (
                 {"traceparent": trace.headers()["traceparent"]} if trace else {}
             )
-            folder = step_folder(self._job, notebook) if self._job else new_folder(notebook)
+            if isinstance(guard, PolicyGuard) and guard.is_active:
+                traced["sandbox"] = await asyncio.to_thread(rules_for, guard, self._environment)
+            own = runs / notebook.name
+            folder = step_folder(self._job, notebook) if self._job else new_folder(own)
             outcome: Outcome = await self._runner.run(
                 notebook,
                 values,
@@ -120,6 +137,16 @@ class Notebooks:
             )
             assert outcome.output is not None, "a notebook leaves its executed copy"
             return Found(outcome.output, outcome.results, begun, time.time() - begun)
+
+
+def _check(
+    guard: Guard, notebook: Path, inputs: Sequence[str], output: Path | None, runs: Path
+) -> None:
+    """Ask the guard about the files that the platform opens for a notebook."""
+    for path in (notebook, *(notebook.parent / name for name in inputs)):
+        guard.check_path(path)
+    for path in filter(None, (runs / RUNS, output)):
+        guard.check_path(path, write=True)
 
 
 def _nobody(text: str) -> None:

@@ -93,12 +93,15 @@ class Runner:
         traceparent: str = "",
         variables: Mapping[str, str] | None = None,
         source: Path | None = None,
+        sandbox: Mapping[str, Any] | None = None,
     ) -> Outcome:
         """See `JobRunner.run`."""
         prepared = await asyncio.to_thread(
             _prepare, target, parameters, run, folder, resume, kernel, source
         )
         prepared.environment.update(variables or {})
+        if sandbox is not None:
+            prepared.task["sandbox"] = sandbox
         if traceparent:
             prepared.environment[TRACE_VARIABLE] = traceparent
         outcome, error = Outcome(), "it was cancelled"

@@ -15,12 +15,10 @@ from contextlib import suppress
 from typing import TypedDict
 
 from vgd_kernel.services.confinement import landlock, seccomp
-from vgd_kernel.services.confinement.view import View
+from vgd_kernel.services.confinement.view import LOADERS, View
 
 _SPARE_MIB = 1024
 """Room above the limit of memory for stacks and compiled code, which are reserved and not used."""
-
-_LOADERS = ("/lib64/ld-linux-x86-64.so.2", "/lib/ld-linux-aarch64.so.1")
 
 
 class Rules(TypedDict):
@@ -61,7 +59,7 @@ def confine(rules: Rules, program: str) -> None:
         landlock.restrict(
             View(readable=tuple(rules["readable"])).all_readable(),
             (".", os.devnull),
-            executable=(program, *_LOADERS) if executes else (),
+            executable=(program, *LOADERS) if executes else (),
             ports=rules["ports"],
         )
     if "seccomp" in rules["layers"]:

@@ -1,0 +1,95 @@
+"""Confines its own process, then becomes the kernel of a notebook that a sandboxed flow runs.
+
+    python -m vgd_kernel.services.confinement.kernel_launcher RULES_FILE PROGRAM ARGUMENT...
+
+A kernel opens files in native code, so Landlock gets the granted paths themselves (`rules_for`). It
+answers on Unix sockets in its scratch folder, connects nowhere and starts no processes.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import sys
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING, TypedDict
+
+from vgd_kernel.services.confinement import landlock, seccomp
+from vgd_kernel.services.confinement.view import LOADERS, View, import_path
+
+if TYPE_CHECKING:
+    from vgd_kernel.engine.guard import PolicyGuard
+
+_BASICS = ("JPY_PARENT_PID", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "PATH", "TZ")
+
+
+class Rules(TypedDict):
+    """What a kernel may use besides libraries and its scratch folder.
+
+    Attributes:
+        readable: Files and whole folders.
+        writable: Likewise.
+        listable: Folders in which it sees the names.
+        variables: Names of the environment variables that it keeps.
+    """
+
+    readable: list[str]
+    writable: list[str]
+    listable: list[str]
+    variables: list[str]
+
+
+def rules_for(guard: PolicyGuard, environment: Mapping[str, str]) -> Rules:
+    """Return the rules for what a guard allows now. Blocks."""
+    if guard.output_folder:
+        guard.check_path(guard.output_folder, write=True)  # Landlock needs it to exist
+    read, written = guard.granted(), guard.granted(write=True)
+    return Rules(
+        readable=[str(path) for root in read for path in _cover(root, guard, write=False)],
+        writable=[str(path) for root in written for path in _cover(root, guard, write=True)],
+        listable=list(map(str, read)),
+        variables=[*_BASICS, *guard.policy.visible(environment)],
+    )
+
+
+def _cover(path: Path, guard: PolicyGuard, *, write: bool) -> Iterator[Path]:
+    """Yield the fewest paths that cover what is allowed; a rule for a folder has no exceptions."""
+    if not path.is_dir() or str(path) == guard.output_folder:
+        yield path
+        return
+    try:
+        entries = [each for each in path.iterdir() if not each.is_symlink()]
+    except OSError:
+        return
+    allowed = [each for each in entries if guard.allows_path(each, write=write)]
+    covers = [part for each in allowed for part in _cover(each, guard, write=write)]
+    yield from [path] if covers == entries else covers
+
+
+def main() -> None:
+    """Do what the command line says; never returns."""
+    file, name, *arguments = sys.argv[1:]
+    rules: Rules = json.loads(Path(file).read_text(encoding="utf-8"))
+    scratch, program = str(Path(file).parent), shutil.which(name) or name
+    own = ("/proc/self", "/proc/stat", f"{sys.prefix}/pyvenv.cfg", f"{sys.prefix}/etc/ipython")
+    variables = {name: os.environ[name] for name in rules["variables"] if name in os.environ}
+    try:
+        landlock.restrict(
+            View(readable=(*own, *rules["readable"])).all_readable(),
+            (os.devnull, *rules["writable"]),
+            executable=(program, *LOADERS),
+            listable=(*rules["listable"], *import_path()),
+            serving=(scratch,),
+        )
+        seccomp.restrict(executes=True, serves=True)
+    except (OSError, AttributeError) as error:  # other systems lack the functions
+        sys.exit(f"The sandbox refused to start a kernel without Landlock and seccomp: {error}")
+    os.execve(program, [program, *arguments], variables | {"HOME": scratch, "TMPDIR": scratch})  # noqa: S606 - the kernel
+
+
+__all__ = ("Rules", "rules_for")
+
+if __name__ == "__main__":
+    main()
