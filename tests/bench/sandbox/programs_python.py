@@ -170,7 +170,7 @@ PROGRAMS = (
         for name, code in programs.items()
     ),
     *(Program(name, "files", node) for name, node in _OTHER_WAYS.items()),
-    *(Program(name, "nodes", node, "the flow is confined") for name, node in _NODES.items()),
+    *(Program(name, "nodes", node, "The sandbox refused") for name, node in _NODES.items()),
 )
 
 __all__ = ("PROGRAMS",)

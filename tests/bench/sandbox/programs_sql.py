@@ -7,7 +7,7 @@ from typing import Any
 from sandbox.program import Program
 
 NUMBERS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {}) "
-LEFT_OUT = "opens the file|connects to|uses a URL other than"
+LEFT_OUT = "The sandbox refused"
 
 
 def _program(

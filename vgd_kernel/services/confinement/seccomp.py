@@ -25,9 +25,20 @@ _ALLOW, _KILL, _FAIL = 0x7FFF0000, 0x80000000, 0x00050000
 _DENY = _FAIL | errno.EPERM
 _WORD = 0xFFFFFFFF
 _SOCKET, _CONNECT, _ARCH_PRCTL = (41, 198), (42, 203), (158, None)
-_SERVING = (49, 200), (50, 201), (43, 202), (288, 242)
-"""``bind``, ``listen``, ``accept`` and ``accept4``."""
-_CHMOD = (90, None), (91, 52), (268, 53)
+_SERVING = (
+    (49, 200),
+    (50, 201),
+    (43, 202),
+    (288, 242),
+    (143, 121),
+    (145, 120),
+    (146, 125),
+    (147, 126),
+)
+"""``bind``, ``listen``, ``accept``, ``accept4``, and ZeroMQ's ``sched_get`` calls."""
+_IGNORED = (90, None), (91, 52), (268, 53), (144, 119)
+"""``chmod`` in its forms, which Landlock does not see, and ``sched_setscheduler``: IPython and
+ZeroMQ do not start unless these succeed."""
 _FAST_OPEN = 0x20000000
 _OPEN_MODES = (0, 1, 2, 0x201, 0x202)
 
@@ -96,11 +107,11 @@ def _exceptions(column: int, *, executes: bool, connects: bool, serves: bool) ->
         rules += [(FATAL["io_uring_setup"], [_step(_RETURN, _FAIL | errno.ENOSYS)])]
     if serves:  # Unix sockets that only accept; starting a process is an error and not the end
         only_streams = [_step(_LOAD, 24), _step(_AND, 0xF), _step(_IF_EQUAL, 1, 1)]
-        only_streams.append(_step(_RETURN, _DENY))
+        # ZeroMQ aborts if listing the interfaces fails with any other error
+        only_streams.append(_step(_RETURN, _FAIL | errno.EOPNOTSUPP))
         rules += [(_SOCKET, only_streams + _checking(0, _WORD, (1,), _DENY))]
         rules += [(call, [_step(_RETURN, _ALLOW)]) for call in _SERVING]
-        # IPython and shutil.copy set modes, which Landlock does not see: report success, do nothing
-        rules += [(call, [_step(_RETURN, _FAIL)]) for call in _CHMOD]
+        rules += [(call, [_step(_RETURN, _FAIL)]) for call in _IGNORED]  # "error" 0 is success
         rules += [(FATAL[name], [_step(_RETURN, _DENY)]) for name in ("fork", "vfork")]
         rules += [(CHECKED["clone"], _checking(*_RULES["clone"][:3], _DENY))]
     if connects:

@@ -12,7 +12,7 @@ import socket
 import sys
 from typing import Any
 
-from vgd_kernel.model.confinement import Overstep, SandboxError
+from vgd_kernel.model.confinement import Overstep, SandboxError, how_to_grant
 from vgd_kernel.services.confinement.inside.link import Link
 
 _STARTS = frozenset(
@@ -22,7 +22,10 @@ _SIGNALS = frozenset({"os.kill", "os.killpg"})
 _PORTS = frozenset({"socket.bind", "socket.sendto", "socket.gethostbyname", "socket.gethostbyaddr"})
 _EVENTS = _STARTS | _SIGNALS | _PORTS
 _INTERNET = (socket.AF_INET, socket.AF_INET6)
-_ONLY_TCP = "confined code has no network but TCP connections to hosts that are allowed by name"
+_ONLY_TCP = (
+    "The sandbox refused this: confined code has no network but TCP connections to hosts that are "
+    f"allowed by name. {how_to_grant('host', 'HOST')}"
+)
 
 
 class RefusedError(PermissionError):
@@ -42,11 +45,18 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
     if event not in _EVENTS:
         return
     if event in _STARTS:
-        raise RefusedError(f"confined code cannot start processes ({event})", "processes")
+        raise RefusedError(
+            f"The sandbox refused this: confined code cannot start processes ({event}). Use an "
+            f"exec node instead. {how_to_grant('node', 'exec')}",
+            "processes",
+        )
     if event in _PORTS:
         raise RefusedError(f"{_ONLY_TCP} ({event})", "network")
     if arguments[0] != os.getpid():
-        raise RefusedError(f"confined code cannot signal other processes ({event})", "processes")
+        raise RefusedError(
+            f"The sandbox refused this: confined code cannot signal other processes ({event})",
+            "processes",
+        )
 
 
 def adopt(link: Link) -> None:
