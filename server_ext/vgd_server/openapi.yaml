@@ -579,7 +579,7 @@ paths:
     parameters:
       - {name: path, in: path, required: true, schema: {type: string}, description: May contain slashes.}
     get:
-      summary: A flow file.
+      summary: A flow file, without literal secrets.
       operationId: getFlow
       x-permission: flows:read
       responses:
@@ -589,6 +589,7 @@ paths:
         "404": {$ref: "#/components/responses/Refused"}
     put:
       summary: Save a flow file, unless somebody else has saved another one meanwhile.
+      description: Literal secrets move to the secret store; the answer has the flow as it was saved.
       operationId: putFlow
       x-permission: flows:change
       requestBody:
@@ -999,7 +1000,7 @@ paths:
     parameters:
       - {$ref: "#/components/parameters/name"}
     post:
-      summary: End the rollout in progress, and keep the new revision.
+      summary: End the rollout in progress and keep the new revision. This accepts the changes of a held canary.
       operationId: finishRollout
       x-permission: deployments:change
       responses:
@@ -1302,7 +1303,7 @@ paths:
       - {$ref: "#/components/parameters/name"}
       - {name: revision, in: path, required: true, schema: {type: integer, minimum: 1}, description: As the list of revisions tells it.}
     get:
-      summary: One revision with its flow.
+      summary: One revision with its flow, which names its secrets and holds no values.
       operationId: getRevision
       x-permission: deployments:read
       responses:
@@ -2819,6 +2820,7 @@ components:
             duration_s: {type: number, minimum: 0, maximum: 2592000, description: "Default: 120 judged, 300 canary, 3600 ab."}
             shares: {type: array, maxItems: 20, items: {type: integer, minimum: 1, maximum: 99}, description: Rising percentages of the messages.}
             key: {type: string, description: "Property of msg; messages with one value go to one revision, in order."}
+            accept: {type: array, maxItems: 20, items: {enum: [status, outputs, latency]}, description: "Intended changes: HTTP status classes, the share of messages that reaches each end of the flow, latency."}
     Rollout:
       type: object
       required: [revision, base, strategy, phase, share, progress, text, note, checks]
@@ -2830,6 +2832,7 @@ components:
         phase: {enum: [starting, judging, waiting, handing over, updating, returning, over]}
         share: {type: integer, description: Percentage of the messages that the new revision gets.}
         progress: {type: number, minimum: 0, maximum: 1}
+        is_held: {type: boolean, description: The canary behaves differently and gets no messages until the rollout is finished or aborted.}
         text: {type: string}
         note: {type: string, description: "Why the flow is not split, or what splitting costs."}
         checks: {type: array, items: {$ref: "#/components/schemas/FitnessCheck"}}
@@ -2839,7 +2842,7 @@ components:
       additionalProperties: false
       properties:
         name: {type: string}
-        measure: {enum: [errors, latency, cpu, memory, cost, value]}
+        measure: {enum: [errors, latency, cpu, memory, cost, value, status, outputs]}
         verdict: {enum: [worse, better, passed, too little traffic, no data]}
         old: {type: [number, "null"]}
         new: {type: [number, "null"]}

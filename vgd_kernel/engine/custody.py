@@ -31,7 +31,7 @@ from vgd_kernel.engine.streams import Stream
 from vgd_kernel.engine.timers import Soon
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.faults import Fault
-from vgd_kernel.model.holding import Release, message_in
+from vgd_kernel.model.holding import Release, group_in, message_in
 from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.network import HttpResponse
 
@@ -79,6 +79,7 @@ class Custody:
         positions: For each numbered source, the last message that it has delivered.
         ids: The latest message ids of sources that have no numbers.
         dead_letters: Records of failed messages, oldest first, until a server has stored them.
+        lost: Failed messages for which `dead_letters` had no room.
         checkpoint: Starts a checkpoint soon; None if nothing stores the run's state.
         when_sent: Calls back once all that was sent to other workers is safe.
     """
@@ -114,7 +115,7 @@ class Custody:
         self._removed: Collection[str] = ()
         self._after_restart: list[Callable[[], None]] = []
         self._has_stopped = False
-        self._lost, self._lost_s = 0, 0.0
+        self.lost, self._lost_s = 0, 0.0
         self._restored = logs.pop(PENDING, ())
 
     # sources
@@ -233,6 +234,10 @@ class Custody:
             pieces = [piece | {"crashes": -1} for piece in pieces]
         return pieces, is_complete
 
+    def copies(self) -> set[int]:
+        """Return the identities of the pending messages that are copies, and so never change."""
+        return {id(msg) for _, msg, _ in self._in_hand.values()}
+
     def _messages(self, queued: Iterable[tuple[Target, Any]]) -> Iterator[tuple[str, Message]]:
         for target, item in queued:
             if isinstance(item, dict):
@@ -315,16 +320,14 @@ class Custody:
         """Take note of a failed message for which `dead_letters` has no room."""
         if not self.faults():
             self._world.reports.log(None, "error", f"Failed messages are lost: {_NO_ROOM}")
-        self._lost, self._lost_s = self._lost + 1, self._world.clock.now()
+        self.lost, self._lost_s = self.lost + 1, self._world.clock.now()
 
     def faults(self) -> list[Fault]:
         """Return a fault if failed messages were lost recently."""
-        if not self._lost or self._world.clock.now() - self._lost_s > LOSS_SHOWN_S:
+        if not self.lost or self._world.clock.now() - self._lost_s > LOSS_SHOWN_S:
             return []
         return [
-            Fault(
-                "", "", "", "interrupted", f"{self._lost:,} failed messages were lost: {_NO_ROOM}"
-            )
+            Fault("", "", "", "interrupted", f"{self.lost:,} failed messages were lost: {_NO_ROOM}")
         ]
 
     # restarts
@@ -375,10 +378,9 @@ class Custody:
             for piece in pieces:
                 if (msg := message_in(piece)) is not None:
                     yield node, msg
-                elif isinstance(piece, dict) and "places" in piece:
-                    items = piece["values"] or [item for _, item in piece["items"]]
+                elif (group := group_in(piece)) is not None:
                     why = "it was changed or removed while it held this incomplete group"
-                    self.give_up(node, {**piece["msg"], "payload": items}, why)
+                    self.give_up(node, group, why)
 
     def _deliver(self, pairs: Iterable[tuple[str, Message]]) -> None:
         entries: list[Any] = []

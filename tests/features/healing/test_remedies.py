@@ -3,10 +3,11 @@
 import asyncio
 
 import pytest
-from waiting import until
+from waiting import until, until_value
 
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.healing.monitor import ask_copy
+from vgd_kernel.features.healing.questions import RunRepairs
 from vgd_kernel.model.errors import FlowError
 
 pytestmark = pytest.mark.asyncio
@@ -145,12 +146,10 @@ async def test_a_limit_is_raised_and_sources_are_paused_until_that_is_undone(pla
     pausing = await plant.do("pause_source", "Main")
     await plant.handled()
     count, ticks = await received("n"), await received("clock")
-    while await received("clock") < ticks + 3:
-        await asyncio.sleep(0.01)
+    await until_value(lambda: received("clock"), lambda now: now >= ticks + 3)
     assert await received("n") == count
     await plant.undo(pausing)
-    while await received("n") == count:
-        await asyncio.sleep(0.01)
+    await until_value(lambda: received("n"), lambda now: now != count)
 
 
 async def test_copies_are_restarted_moved_and_scaled_and_workers_added_and_replaced(plant):
@@ -188,3 +187,28 @@ async def test_copies_are_restarted_moved_and_scaled_and_workers_added_and_repla
     await plant.do("restart_worker")
     await until(lambda: len(workers()) == 2 and home not in workers())
     assert plant.state["state"] == "running"
+
+
+async def test_what_a_removed_replica_held_goes_to_the_dead_letter_queue(plant, monkeypatch):
+    runs, prepare = [], RunRepairs.prepare
+    monkeypatch.setattr(RunRepairs, "prepare", lambda *args: runs.append(args[1]) or prepare(*args))
+    delay = {"id": "d", "type": "delay", "z": "t", "pauseType": "delay", "timeout": "9999"}
+    entries = [{"id": "t", "type": "tab"}, {**delay, "wires": [[]]}]
+    await plant.deploy(entries)
+    service = plant.platform.deployments
+    await service.scale("plant", "main", 2)
+    item = service.controller.machine.items["plant"]
+    await until(lambda: [copy.phase for copy in item.wanted()] == ["running"] * 2)
+    run = runs[-1]
+    stored = asyncio.Event()
+    run.custody.accept(lambda: run.send("d", {"payload": 7}), stored.set)
+    await stored.wait()
+    await service.scale("plant", "main", 1)
+
+    async def letters():
+        await plant.healing.quarantine.collect("plant")
+        return await plant.healing.quarantine.messages("plant")
+
+    (letter,) = await until(letters)
+    assert (letter["node"], letter["msg"]["payload"]) == ("d", 7)
+    assert "removed" in letter["reason"]

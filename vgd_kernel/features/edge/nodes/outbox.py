@@ -17,6 +17,7 @@ from vgd_kernel.model.errors import PlatformError, QueueFullError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.guard import Reach
+from vgd_kernel.model.holding import Release
 from vgd_kernel.model.js.values import truthy
 from vgd_kernel.model.partitions import WIRE_OUT
 from vgd_kernel.model.platform_context import platform
@@ -51,7 +52,7 @@ class Outbox(Node):
     **Input**: any message. `msg.reset` empties the outbox.
 
     **Output**: the messages in their order, each at least once. `msg.outbox` has its `number`, the
-    time when it was `stored` (ms) and the `attempt`. A receiver finds repetitions by the number.
+    time when it was `stored` (ms) and the `attempt`. Repeats have the same number and `_msgid`.
 
     A message is **delivered** when all nodes behind the outbox that talk to the outside (or else
     the last ones) have finished with it without an error. So switches and filters belong before
@@ -157,7 +158,7 @@ class Storing:
         self.changed = asyncio.Event()
         self.resets = self.count = self.dropped = 0
         self._unwritten: list[tuple[Message, float, bytes | None]] = []
-        self._written = asyncio.Event()
+        self._holds: list[Release | None] = []
         self._is_writing = False
         self._release: Callable[[], None] | None = None
         self._busy: Timer | None = None
@@ -185,18 +186,16 @@ class Storing:
                     "the size of the outbox. Make the outbox larger."
                 )
         self._unwritten.append((msg, self._ctx.time(), data))
+        self._holds.append(self._ctx.hold(msg))  # its source must not count it as stored yet
         if len(self._unwritten) > MOST_UNWRITTEN and self._release is None:
             self._release = self._ctx.press()
-        if self._is_writing:
-            # work of its own: a wire from another worker acknowledges the message when it ends
-            self._ctx.spawn(_wait(self._written))
-        else:
+        if not self._is_writing:
             self._is_writing = True
             self._ctx.spawn(self._write())
 
     async def _write(self) -> None:
         batch, self._unwritten = self._unwritten, []
-        written, self._written = self._written, asyncio.Event()
+        holds, self._holds = self._holds, []
         if self._release is not None:
             self._release()
             self._release = None
@@ -213,7 +212,8 @@ class Storing:
                 self._ctx.done(msg)
             else:
                 self._ctx.error(problem, msg)
-        written.set()
+        for release in filter(None, holds):
+            release()
         if batch:
             self._stay_busy()
         self.changed.set()
@@ -264,13 +264,9 @@ class Storing:
 # Delivered messages leave the file a batch at a time, so a crash repeats up to `BATCH` of them.
 
 
-async def _wait(event: asyncio.Event) -> None:
-    await event.wait()
-
-
 @dataclass(slots=True)
 class _Delivery:
-    """A message on its way; ``open`` has, by ``_msgid`` of each attempt, the ends that are due."""
+    """A message on its way; ``open`` has, by its ``_msgid``, the ends that are due."""
 
     item: Stored
     attempts: int = 0
@@ -311,7 +307,8 @@ class Forwarding:
         """Take the word of a node about a message."""
         msgid = str(receipt.msg.get("_msgid"))
         delivery = self._under_way.get(msgid)
-        if delivery is None:
+        mark = receipt.msg.get("outbox")
+        if delivery is None or (isinstance(mark, Mapping) and self._is_late(mark, delivery)):
             return
         status = self._status_of(receipt)
         if receipt.error is None and status < 400:
@@ -327,6 +324,10 @@ class Forwarding:
             delivery.is_hopeless = status in HOPELESS
         delivery.is_waiting = False
         self._storing.changed.set()
+
+    def _is_late(self, mark: Mapping[str, Any], delivery: _Delivery) -> bool:
+        """Tell whether a receipt is for an earlier message that had the same id."""
+        return mark.get("number") != delivery.item.number and mark.get("number") in self._finished
 
     def _status_of(self, receipt: Receipt) -> int:
         config = self._route.nodes.get(receipt.node)
@@ -433,7 +434,9 @@ class Forwarding:
     def _send(self, delivery: _Delivery) -> None:
         delivery.attempts += 1
         msg = self._message(delivery)
-        msgid = msg["_msgid"] = self._ctx.new_id()
+        msgid = str(msg.get("_msgid") or "")
+        if not msgid or self._under_way.get(msgid, delivery) is not delivery:
+            msgid = msg["_msgid"] = self._ctx.new_id()  # receipts are matched by it
         ends = [self._route.nodes[id] for id in self._route.ends]
         if not msg.get("qos") and any(it and it.spec.type == "mqtt out" for it in ends):
             msg["qos"] = 1
