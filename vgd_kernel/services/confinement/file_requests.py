@@ -9,6 +9,7 @@ flow's files, and asks for each one (`inside.files`). Every argument may be forg
 from __future__ import annotations
 
 import errno
+import io
 import os
 import stat
 from collections.abc import Callable
@@ -17,10 +18,6 @@ from typing import Any
 from vgd_kernel.engine.guard import PolicyGuard
 
 _WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_APPEND
-
-
-class Descriptor(int):
-    """An open file that is handed to a worker and then closed."""
 
 
 class FileRequests:
@@ -59,7 +56,7 @@ class FileRequests:
             raise OSError(errno.EPERM, "The sandbox removes and renames only plain files")
         return real
 
-    def _open(self, name: str, flags: int) -> Descriptor:
+    def _open(self, name: str, flags: int) -> io.FileIO:
         path = self._path(name, write=bool(flags & _WRITING))
         flags = flags & (_WRITING | os.O_EXCL) | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_NOCTTY
         descriptor = os.open(path, flags, 0o666)
@@ -67,7 +64,7 @@ class FileRequests:
             os.close(descriptor)
             number = errno.EISDIR if stat.S_ISDIR(mode) else errno.EPERM
             raise OSError(number, os.strerror(number))
-        return Descriptor(descriptor)
+        return io.FileIO(descriptor)  # which is closed even if the worker is gone by then
 
     def _list(self, name: str) -> list[tuple[str, bool]]:
         with os.scandir(self._path(name)) as entries:
@@ -88,4 +85,4 @@ def _status(status: os.stat_result) -> list[Any]:
     return [list(status), times]
 
 
-__all__ = ("Descriptor", "FileRequests")
+__all__ = ("FileRequests",)

@@ -80,7 +80,7 @@ def main() -> None:
             View(readable=(*own, *rules["readable"])).all_readable(),
             (os.devnull, *rules["writable"]),
             executable=(program, *LOADERS),
-            listable=(*rules["listable"], *import_path(), "/proc"),  # it looks for children
+            listable=(*rules["listable"], *import_path()),
             serving=(scratch,),
         )
         seccomp.restrict(executes=True, serves=True)

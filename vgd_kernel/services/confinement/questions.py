@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import errno
-import os
+import io
 import socket
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
@@ -16,7 +16,6 @@ from vgd_kernel.engine.guard import check_host
 from vgd_kernel.model.confinement import Policy, SandboxError
 from vgd_kernel.model.errors import MessageError, VgdError
 from vgd_kernel.services.confinement.connection import Outlet
-from vgd_kernel.services.confinement.file_requests import Descriptor
 from vgd_kernel.services.confinement.frames import ANSWER, Codec
 
 CONNECT_S = 10.0
@@ -45,7 +44,9 @@ class Answers:
             return self._refuse(error)
         if not isawaitable(value):
             return self._send(value)
-        self._waiting = asyncio.ensure_future(self._later(asyncio.ensure_future(value)))
+        work = asyncio.ensure_future(value)
+        work.add_done_callback(lambda _: work.cancelled() or work.exception())  # nobody may wait
+        self._waiting = asyncio.ensure_future(self._later(work))
         return None
 
     def close(self) -> None:
@@ -63,12 +64,7 @@ class Answers:
             self._waiting = None
 
     def _send(self, value: Any) -> None:
-        if isinstance(value, Descriptor):
-            with suppress(OSError):
-                socket.send_fds(self._end, [self._codec.write(ANSWER, 0, {})], [value])
-            os.close(value)
-            return
-        if isinstance(value, socket.socket):
+        if isinstance(value, socket.socket | io.FileIO):
             with value, suppress(OSError):
                 socket.send_fds(self._end, [self._codec.write(ANSWER, 0, {})], [value.fileno()])
             return

@@ -75,7 +75,7 @@ def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
             say(f"vgd: error: {problem}", error=True)
     watcher = _Watcher(folder)
     directory = RunFolder(Path.cwd(), checks_inputs=True)  # the process is in the flow's folder
-    services = {Policy: read_settings(Path.cwd()).sandbox.policy("jobs")}
+    services: dict[type, Any] = {Policy: read_settings(Path.cwd()).sandbox.policy("jobs")}
     options = RunOptions(name=file.name, observer=watcher, folder=directory, services=services)
     runner = asyncio.Runner()
     stop = _Stop(runner.get_loop())

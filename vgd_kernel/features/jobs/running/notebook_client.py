@@ -45,6 +45,9 @@ def kernel_options(rules: Mapping[str, Any] | None) -> Iterator[dict[str, Any]]:
         class Sandboxed(AsyncKernelManager):
             def format_kernel_cmd(self, extra_arguments: list[str] | None = None) -> list[str]:
                 command = super().format_kernel_cmd(extra_arguments)
+                if self.kernel_spec is not None and self.kernel_spec.language == "python":
+                    # at its end it would log a traceback, because it cannot look for children
+                    command.append("--Application.log_level=CRITICAL")
                 return [sys.executable, "-P", "-m", _LAUNCHER, str(file), *command]
 
         sockets = {"transport": "ipc", "ip": f"{scratch}/socket"}

@@ -41,7 +41,7 @@ class Files:
 
     def install(self) -> None:
         """Replace the functions in this process."""
-        vars(builtins)["open"] = vars(io)["open"] = partial(self._open_file)
+        vars(builtins)["open"] = vars(io)["open"] = _Open(self._open_file)
         vars(os).update(
             open=self._open,
             stat=partial(self._stat, os.stat),
@@ -209,6 +209,15 @@ def _with_refusal(error: OSError, refusal: SandboxError) -> OSError:
     explained = type(error)(error.errno, str(refusal))
     explained.refusal = refusal  # type: ignore[attr-defined]  # `failures` reads it
     return explained
+
+
+class _Open(partial[Any]):
+    """Stands for the built-in `open`: it is no method in a class, and is pickled by its name."""
+
+    __module__ = "io"
+
+    def __reduce__(self) -> str:  # type: ignore[override]  # pickle takes a name too
+        return "open"
 
 
 class _Loader(SourceLoader):

@@ -16,7 +16,11 @@ function refusal(kind, what, advice) {
 }
 
 const noNetwork = what =>
-  refusal('network', what, 'Only TCP to hosts that its policy names is allowed.');
+  refusal(
+    'network',
+    what,
+    'Only TCP to hosts that its policy names is allowed. The owner grants one with `vgd sandbox grant NAME --host HOST`.'
+  );
 
 function unlessAllowed(host, port) {
   const isAllowed = typeof host === 'string' && border.ask('allows', host, Number(port) || 0);
@@ -83,7 +87,8 @@ function enforce() {
 
 function refusalBehind(error) {
   const { code, permission, resource, path, cause } = error;
-  const scratch = 'It may use its scratch folder, which is the current one.';
+  const scratch =
+    'It may use its scratch folder, which is the current one. The sandbox grants other files only to nodes such as file in.';
   if (String(cause?.code).startsWith('sandbox-')) return cause;
   if (code === 'EFBIG') return refusal('files', 'write a file of that size', 'Write less.');
   if (code === 'EACCES' && error.syscall === 'connect')
