@@ -22,7 +22,7 @@ from vgd_kernel.services.confinement.view import LOADERS, View, import_path
 if TYPE_CHECKING:
     from vgd_kernel.engine.guard import PolicyGuard
 
-_BASICS = ("JPY_PARENT_PID", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "PATH", "TZ")
+_BASICS = ("LANG", "LC_ALL", "LD_LIBRARY_PATH", "PATH", "TZ")
 
 
 class Rules(TypedDict):
@@ -32,13 +32,13 @@ class Rules(TypedDict):
         readable: Files and whole folders.
         writable: Likewise.
         listable: Folders in which it sees the names.
-        variables: Names of the environment variables that it keeps.
+        variables: Its whole environment.
     """
 
     readable: list[str]
     writable: list[str]
     listable: list[str]
-    variables: list[str]
+    variables: dict[str, str]
 
 
 def rules_for(guard: PolicyGuard, environment: Mapping[str, str]) -> Rules:
@@ -50,7 +50,8 @@ def rules_for(guard: PolicyGuard, environment: Mapping[str, str]) -> Rules:
         readable=[str(path) for root in read for path in _cover(root, guard, write=False)],
         writable=[str(path) for root in written for path in _cover(root, guard, write=True)],
         listable=list(map(str, read)),
-        variables=[*_BASICS, *guard.policy.visible(environment)],
+        variables={name: environment[name] for name in _BASICS if name in environment}
+        | guard.policy.visible(environment),
     )
 
 
@@ -74,7 +75,7 @@ def main() -> None:
     rules: Rules = json.loads(Path(file).read_text(encoding="utf-8"))
     scratch, program = str(Path(file).parent), shutil.which(name) or name
     own = ("/proc/self", "/proc/stat", f"{sys.prefix}/pyvenv.cfg", f"{sys.prefix}/etc/ipython")
-    variables = {name: os.environ[name] for name in rules["variables"] if name in os.environ}
+    variables = rules["variables"] | {"JPY_PARENT_PID": str(os.getppid())}  # it ends with that
     try:
         landlock.restrict(
             View(readable=(*own, *rules["readable"])).all_readable(),

@@ -18,7 +18,7 @@ from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.running import JobRunner, Outcome
 from vgd_kernel.features.jobs.running.cache import Cache, Found, key_of
 from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
-from vgd_kernel.features.jobs.running.folder import RUNS, new_folder, step_folder
+from vgd_kernel.features.jobs.running.folder import NOTEBOOK_VARIABLE, RUNS, new_folder, step_folder
 from vgd_kernel.features.jobs.running.notebook_parameters import (
     notebook_parameters,
     read_notebook,
@@ -124,7 +124,9 @@ class Notebooks:
                 {"traceparent": trace.headers()["traceparent"]} if trace else {}
             )
             if isinstance(guard, PolicyGuard) and guard.is_active:
-                traced["sandbox"] = await asyncio.to_thread(rules_for, guard, self._environment)
+                rules = await asyncio.to_thread(rules_for, guard, self._environment)
+                rules["variables"][NOTEBOOK_VARIABLE] = str(notebook)  # for its canvas changes
+                traced["sandbox"] = rules
             own = runs / notebook.name
             folder = step_folder(self._job, notebook) if self._job else new_folder(own)
             outcome: Outcome = await self._runner.run(
