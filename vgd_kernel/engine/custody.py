@@ -319,6 +319,8 @@ class Custody:
         """Take note of a failed message for which `dead_letters` has no room."""
         if not self.faults():
             self._world.reports.log(None, "error", f"Failed messages are lost: {_NO_ROOM}")
+        if (load := next(iter(self._world.limits.loads().values()), None)) is not None:
+            load.dropped += 1  # for the metric of lost messages, which sums all tabs
         self._lost, self._lost_s = self._lost + 1, self._world.clock.now()
 
     def faults(self) -> list[Fault]:

@@ -272,6 +272,15 @@ async def test_failed_and_orphaned_messages_are_dead_letters_that_survive_a_cras
     assert "ZeroDivisionError" in why_failed
 
 
+async def test_a_loss_at_the_limit_of_dead_letters_is_counted_and_shown(worker, monkeypatch):
+    monkeypatch.setattr("vgd_kernel.features.healing.failures.MOST_HELD", 1)
+    await worker.deploy(chain(("python", {"code": "raise ValueError"})))
+    await worker.send(1, 2, 3)
+    (fault,) = worker.run.custody.faults()
+    assert "2 failed messages were lost" in str(fault.to_json())
+    assert worker.run.load("n0").dropped == 2
+
+
 async def test_a_message_that_is_in_work_at_each_crash_becomes_a_dead_letter(worker):
     await worker.deploy(chain(("slow", {})))
     await worker.send(1)

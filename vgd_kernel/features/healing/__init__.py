@@ -16,6 +16,7 @@ knowledge of what has helped. Remedies can open the circuit breaker that all out
 - Execute: `remedies` applies and undoes them. `telling` reports incidents to logs and alerts.
 - Inside a run on a worker: `questions` answers the loop and applies remedies, `inventory` lists
   the run's data, and `failures` holds failed messages until `quarantine` has stored them.
+  `leftovers` reads those of replicas that no longer run.
 """
 
 from vgd_kernel.feature import Feature
