@@ -1,0 +1,50 @@
+/** What a flow reaches and what its sandbox allows, as labeled lines. */
+
+import type * as Rest from '../generated/rest.js';
+
+export type Line = readonly [label: string, value: string];
+
+function lines(lists: readonly (readonly [string, readonly string[]])[]): Line[] {
+  return lists.flatMap(([label, values]) =>
+    values.length > 0 ? [[label, [...new Set(values)].join(', ')] as const] : []
+  );
+}
+
+export function reachLines(reach: Rest.Reach): Line[] {
+  const unnamed = (kind: 'files' | 'network'): string[] =>
+    reach.nodes
+      .filter(node => node.kinds.includes(kind))
+      .filter(node => (kind === 'files' ? [...node.read, ...node.write] : node.hosts).length === 0)
+      .map(node => node.name || node.type);
+  return lines([
+    ['Reads', reach.read],
+    ['Writes', reach.write],
+    ['Other files, through', unnamed('files')],
+    ['Connects to', reach.hosts],
+    ['Other network use, through', unnamed('network')],
+    ['Starts programs, through', reach.processes],
+    ['Does not declare its access', reach.undeclared]
+  ]);
+}
+
+export function accessLines(sandbox: Rest.Sandbox): Line[] {
+  if (!sandbox.enabled) return [['Sandbox', 'Off: the flow has all the access of its account.']];
+  return [
+    ['Sandbox', sandbox.required ? 'On, required by the administrator' : 'On'],
+    ...lines([
+      ['May read', sandbox.read],
+      ['May write', sandbox.write],
+      ['May connect to', sandbox.hosts],
+      ['Unrestricted node types', sandbox.nodes]
+    ])
+  ];
+}
+
+const LISTS = { read: 'read', write: 'write', host: 'hosts', node: 'nodes' } as const;
+
+export type Refusal = Rest.Reach['refused'][number];
+
+/** The grants with the one that lifts a refusal. */
+export function granting(grants: Rest.Grants, { kind, value }: Refusal): Rest.Grants {
+  return { ...grants, [LISTS[kind]]: [...(grants[LISTS[kind]] ?? []), value] };
+}
