@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 
 import pytest
@@ -72,5 +73,41 @@ def test_a_cell_s_canvas_deploys_and_schedules_as_a_document_s_does(lab: Lab, pa
     (job,) = (each for each in jobs if each["target"] == "plant.flow.json")
     assert job["trigger"]["cron"] == "0 6 29 2 *"
     lab.fetch(f"vgd/api/jobs/{job['id']}", "DELETE")  # other tests share this server
+
+    # 5. Import shows what a flow reaches, and its switch brings a sandbox node.
+    reader = {"id": "reader", "type": "file in", "filename": "../private.csv",
+              "filenameType": "str", "x": 300, "y": 200, "wires": [[]]}  # fmt: skip
+    editor.focus()
+    page.keyboard.press("Control+i")
+    editor.get_by_test_id("import-text").fill(json.dumps([reader]))
+    reach = editor.get_by_test_id("reach")
+    expect(reach).to_contain_text("Reads../private.csv")
+    reach.get_by_test_id("sandbox-switch").check()
+    expect(reach.get_by_test_id("refusal")).to_contain_text("private.csv")
+    picture(page, "import-sandbox")
+    editor.get_by_test_id("import-done").click()
+    expect(editor.get_by_text("2 imported.")).to_be_visible()
+    editor.focus()
+    page.keyboard.press("Control+z")
+    expect(editor.get_by_test_id("node-reader")).to_have_count(0)
+    page.keyboard.press("Control+i")
+    editor.get_by_test_id("import-text").fill(json.dumps([reader]))
+    editor.get_by_test_id("import-done").click()
+    expect(editor.get_by_text("1 imported.")).to_be_visible()
+
+    # 6. Deploy has the switch too, and grants what the sandbox would refuse.
+    editor.locator(".react-flow__pane").click(button="right", position={"x": 60, "y": 200})
+    editor.get_by_test_id("menu-for-tab").click()
+    editor.get_by_test_id("menu-deploy-to").click()
+    reach.get_by_test_id("sandbox-switch").check()
+    expect(reach.get_by_test_id("refusal")).to_be_visible()
+    found += violations(page, "the sandbox in the dialog of a deployment")
+    picture(page, "deploy-sandbox")
+    reach.get_by_role("button", name="Allow ../private.csv").click()
+    expect(reach).to_contain_text(re.compile("May read.*private.csv"))
+    editor.get_by_test_id("deploy-now").click()
+    expect(state).to_contain_text("revision 3")
+    sandbox = lab.fetch("vgd/api/deployments/plant/sandbox")
+    assert (sandbox["enabled"], sandbox["grants"]["read"]) == (True, ["../private.csv"])
     lab.fetch("vgd/api/deployments/plant", "DELETE")
     assert found == [], "\n".join(found)

@@ -16,7 +16,10 @@ export function fakeHost(parts: Partial<Host> = {}): Host {
     runPart: nothing,
     deploy: nothing,
     extras: () => Promise.reject(new Error('there are no extras here')),
-    ask: () => Promise.reject(new Error('nobody answers here')),
+    ask: question =>
+      question === 'editor.reach'
+        ? Promise.resolve(null)
+        : Promise.reject(new Error('nobody answers here')),
     ...parts
   };
 }

@@ -6,6 +6,7 @@ import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from uuid import uuid4
 
@@ -20,6 +21,7 @@ from vgd_kernel.model.folders import FlowFolder
 from vgd_kernel.model.parts import nodes_of, starts_of
 from vgd_kernel.model.preview import preview
 from vgd_kernel.notebook.drawn.flow_edits import edit_questions
+from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.pinning import pinned_bytes, why_pins_are_ignored
 from vgd_kernel.services.inspection import Ask, Questions, choice_questions, editor_questions
@@ -86,7 +88,11 @@ class Desk:
         self.hosting: RemoteRun | None = None
         self.secrets = secret_store(flow.registry)
         self.questions = Questions(
-            {"tests.run": self._run_tests, "pin.run": self._run_and_pin},
+            {
+                "tests.run": self._run_tests,
+                "pin.run": self._run_and_pin,
+                "editor.reach": self._reach,
+            },
             editor_questions(flow.registry, self.secrets),
             choice_questions(flow.registry, self.secrets.give, self.services),
             _revision_questions(flow),
@@ -213,6 +219,20 @@ class Desk:
         folder = RunFolder.of_file(self.flow.anchor_file())
         folder.on_warning = lambda text: None  # a run reports them
         return {**runtime_services(), FlowFolder: folder}
+
+    async def _reach(self, flow: list[Any], sandbox: bool | None = None) -> dict[str, Any]:
+        """Return what a flow that is being imported reaches."""
+        from vgd_kernel.notebook.reach import preview_reach
+
+        return await asyncio.to_thread(
+            preview_reach, flow, self.folder, place="imported", name=self.flow.name, sandbox=sandbox
+        )
+
+    @property
+    def folder(self) -> Path:
+        """The folder at which the flow's relative paths start."""
+        file = self.flow.source_file() or notebook_elsewhere()
+        return file.parent if file else Path.cwd()
 
     async def _run_tests(self, names: Sequence[str] | None = None) -> list[dict[str, Any]]:
         """Play test cases that the flow carries, all of them or by name."""

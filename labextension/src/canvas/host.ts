@@ -36,8 +36,8 @@ export type Part = 'this' | 'from' | 'to';
 export interface Placing {
   /** What the flow as a whole asks of its workers. */
   placement(): JsonObject | Promise<JsonObject>;
-  /** Deploys the flow with another placement, which stays for later deployments. */
-  deploy(placement: JsonObject, rollout: JsonObject, space?: string): void;
+  /** Deploys the flow with another placement, which stays for later deployments, as `access` does. */
+  deploy(placement: JsonObject, rollout: JsonObject, space?: string, access?: JsonObject): void;
   /** In a hub: where it is deployed (empty: in one's own space), and the groups it can go to. */
   spaces?(): Promise<{ readonly space: string; readonly groups: readonly string[] }>;
   /** Keeps the new revision of the rollout in progress, or goes back to the old one. */

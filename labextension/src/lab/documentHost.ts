@@ -64,10 +64,10 @@ export class DocumentHost implements Host {
     });
     this.placing = {
       ...this.deployment.placing,
-      deploy: (placement, rollout, space) => {
+      deploy: (...choices) => {
         this.endTrying();
         this.options.edits.start();
-        this.deployment.placing.deploy(placement, rollout, space);
+        this.deployment.placing.deploy(...choices);
       }
     };
     this.kernel = new KernelRun({
@@ -133,7 +133,7 @@ export class DocumentHost implements Host {
   }
 
   ask(question: string, args: JsonObject = {}): Promise<Json> {
-    if (question.startsWith(OF_SERVER) || serverQuestion(question))
+    if (question.startsWith(OF_SERVER) || question === 'hosting.reach' || serverQuestion(question))
       return this.deployment.ask(question, args);
     if (ABOUT_FLOW.test(question)) return this.kernel.ask(question, args, true);
     if (isKernelQuestion(question)) return this.kernel.ask(question, args, false);

@@ -75,10 +75,11 @@ export function hostOf(
     placing: {
       placement,
       spaces,
-      deploy: (chosen, rollout, space) => {
+      deploy: (chosen, rollout, space, access) => {
         command('deploy', {
           placement: chosen,
           rollout,
+          ...access,
           ...(space === undefined ? {} : { space })
         });
       },

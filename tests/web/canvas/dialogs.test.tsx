@@ -84,7 +84,9 @@ describe('the import dialog', () => {
     expect(text('import-summary')).toContain('node-red-contrib-s7');
     expect(text('import-clashes')).toContain('conflicts with “Alpha”');
     type('import-choice-a', 'replace');
-    click('import-done');
+    await act(async () => {
+      click('import-done');
+    });
     expect(ids()).toEqual(['t', 'a', 'b', 'n']);
     expect(doc.getSnapshot().byId.get('a')).toMatchObject({
       name: 'other',
@@ -95,6 +97,19 @@ describe('the import dialog', () => {
       doc.undo();
     });
     expect(doc.getSnapshot().byId.get('a')).toMatchObject({ name: 'Alpha' });
+  });
+
+  it('imports nothing while the policy for imports is unknown', async () => {
+    show(ENTRIES, { ask: () => Promise.reject(new Error('the kernel is dead')) });
+    run('import-flow');
+    type('import-text', '[{"id": "c", "type": "broker"}]');
+    await waitFor(() => {
+      expect(text('reach')).toContain('the kernel is dead');
+    });
+    await act(async () => {
+      click('import-done');
+    });
+    expect(doc.getSnapshot().byId.has('c')).toBe(false);
   });
 
   it('hands secrets to the kernel or server; the flow holds only that they are set', async () => {

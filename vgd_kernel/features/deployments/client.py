@@ -100,9 +100,19 @@ class DeploymentCalls(BaseClient):
         )
         return self._call("PUT", url_path("deployments", name), json=body)
 
-    def reach(self, name: str, entries: list[Entry], *, source: str | Path | None = None) -> Json:
-        """Return what a flow would reach as a deployment, and what its sandbox would refuse."""
-        body = {"flow": installed().pinned(entries), **({"source": str(source)} if source else {})}
+    def reach(
+        self,
+        name: str,
+        entries: list[Entry],
+        *,
+        source: str | Path | None = None,
+        folder: str | Path | None = None,
+        sandbox: bool | None = None,
+        grants: Mapping[str, Sequence[str]] | None = None,
+    ) -> Json:
+        """Return what a flow would reach and be refused after `deploy` with these arguments."""
+        body: Json = {"flow": installed().pinned(entries), "sandbox": sandbox, "grants": grants}
+        body |= {key: str(path) for key, path in (("source", source), ("folder", folder)) if path}
         return self._call("POST", url_path("deployments", name, "reach"), json=body)
 
     def sandbox(self, name: str, *, job: bool = False) -> Json:

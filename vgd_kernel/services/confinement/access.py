@@ -31,7 +31,7 @@ from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.services.confinement.config import Place, SandboxSettings
-from vgd_kernel.services.confinement.entries import asked_by
+from vgd_kernel.services.confinement.entries import asked_by, confined
 from vgd_kernel.services.confinement.grants import Grants, SandboxChoice
 
 Json = dict[str, Any]
@@ -195,6 +195,13 @@ class Access:
     def _shown(self, path: Path) -> str:
         root = self._root.resolve()
         return (path.relative_to(root) if path.is_relative_to(root) else path).as_posix()
+
+    def preview(self, subject: Subject) -> Json:
+        """Return `reach`, and as ``sandbox_node`` the entry that applies the policy to the flow."""
+        added = confined(subject.entries, self.policy(subject), subject.place)[
+            len(subject.entries) :
+        ]
+        return {**self.reach(subject), "sandbox_node": added[0] if added else None}
 
     def reach(self, subject: Subject) -> Json:
         """Return what a document reaches, and what of it the sandbox would refuse."""

@@ -1,6 +1,7 @@
 /** Takes a flow in: pasted, dropped or from a file; shows what comes before it comes. */
 
 import { useEffect, useMemo, useState, type JSX } from 'react';
+import type * as Rest from '../../generated/rest.js';
 import { configLabel } from '../../model/configs.js';
 import { isPlaced, isTab, labelOf, tabOf, type Entry } from '../../model/entry.js';
 import { nodeLabel } from '../../model/labels.js';
@@ -13,12 +14,17 @@ import {
   type Preview
 } from '../../model/importing.js';
 import { useEditor, useSnapshot } from '../context.js';
+import { useAnswer } from '../watch/asking.js';
 import { Dialog } from './Dialog.js';
+import { ReachSection } from './ReachSection.js';
 import { reasonOf } from '../../model/reason.js';
 import { withSecrets } from '../../model/secrets.js';
 import type { Scope } from '../commands/command.js';
 
 type Read = { readonly entries: readonly Entry[] } | { readonly problem: string };
+
+/** What an import reaches, and the sandbox node that applies the `imported` policy to it. */
+const REACH = 'editor.reach';
 
 const CHOICES: readonly (readonly [Choice, string])[] = [
   ['copy', 'add a copy'],
@@ -27,7 +33,7 @@ const CHOICES: readonly (readonly [Choice, string])[] = [
 ];
 
 export function ImportDialog({ initial }: { readonly initial: string }): JSX.Element {
-  const { ui, store, palette, scope } = useEditor();
+  const { ui, store, palette, scope, host, live } = useEditor();
   const { byId } = useSnapshot(store);
   const [text, setText] = useState(initial);
   const [read, setRead] = useState<Read>({ problem: '' });
@@ -55,6 +61,21 @@ export function ImportDialog({ initial }: { readonly initial: string }): JSX.Ele
   const close = (): void => {
     ui.set({ dialog: null });
   };
+  const [sandbox, setSandbox] = useState<boolean>();
+  const [isBusy, setBusy] = useState(false);
+  const draft = {
+    flow: preview?.entries.map(withoutCredentials) ?? [],
+    ...(sandbox ? { sandbox } : {})
+  };
+  const reach = useAnswer(preview ? REACH : '', draft, 0);
+  // nothing is imported unless the policy is known
+  const importFlow = async (entries: readonly Entry[]): Promise<void> => {
+    const answer = (await host.ask(REACH, draft)) as Rest.Reach | null;
+    const added = answer?.sandbox_node ? [answer.sandbox_node as Entry] : [];
+    const whole = previewOf([...entries, ...added], store.getSnapshot().byId, palette);
+    takeIn(scope(), whole, target === 'new' ? '' : ui.tab, choices);
+    close();
+  };
   return (
     <Dialog
       title="Import a flow"
@@ -69,11 +90,14 @@ export function ImportDialog({ initial }: { readonly initial: string }): JSX.Ele
             type="button"
             className="vgd-button vgd-button-primary"
             data-testid="import-done"
-            disabled={!preview}
+            disabled={!preview || isBusy}
             onClick={() => {
-              if (!preview) return;
-              takeIn(scope(), preview, target === 'new' ? '' : ui.tab, choices);
-              close();
+              if (!('entries' in read)) return;
+              setBusy(true);
+              importFlow(read.entries).catch((error: unknown) => {
+                setBusy(false);
+                live.say('error', `Nothing was imported: ${reasonOf(error)}`);
+              });
             }}
           >
             Import
@@ -131,6 +155,13 @@ export function ImportDialog({ initial }: { readonly initial: string }): JSX.Ele
       {preview ? (
         <>
           <Summary preview={preview} />
+          <ReachSection
+            reach={reach.value as Rest.Reach | null}
+            problem={reach.reason}
+            chosen={sandbox}
+            title="Run in a sandbox (applies to the whole flow)"
+            onSwitch={setSandbox}
+          />
           {preview.tabs === 0 ? (
             <fieldset className="vgd-radios">
               <legend>Import to</legend>
@@ -265,6 +296,12 @@ function Clashes(props: {
   );
 }
 
+function withoutCredentials(entry: Entry): Entry {
+  return Object.fromEntries(
+    Object.entries(entry).filter(([key]) => key !== 'credentials')
+  ) as Entry;
+}
+
 // Carries out an import: one step of undo; secrets go to the kernel or server.
 
 function takeIn(
@@ -277,10 +314,7 @@ function takeIn(
   const secrets = new Map(preview.secrets.map(entry => [entry.id, secretsOf(entry)]));
   const bare: Preview = {
     ...preview,
-    entries: preview.entries.map(entry => {
-      const fields = Object.entries(entry).filter(([key]) => key !== 'credentials');
-      return Object.fromEntries(fields) as typeof entry;
-    })
+    entries: preview.entries.map(withoutCredentials)
   };
   // a clash names its entry as it was read
   const clashes = preview.clashes.map(clash => ({

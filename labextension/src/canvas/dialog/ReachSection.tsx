@@ -18,7 +18,14 @@ interface Props {
   readonly onGrant?: (refusal: Refusal) => void;
 }
 
-export function ReachSection({ reach, problem, chosen, title, onSwitch, onGrant }: Props): JSX.Element {
+export function ReachSection({
+  reach,
+  problem,
+  chosen,
+  title,
+  onSwitch,
+  onGrant
+}: Props): JSX.Element {
   const reaches = reach ? reachLines(reach) : [];
   return (
     <section className="vgd-reach" aria-label="Access" data-testid="reach">
@@ -33,7 +40,9 @@ export function ReachSection({ reach, problem, chosen, title, onSwitch, onGrant 
         />
       )}
       {reach ? <Lines lines={accessLines(reach.sandbox)} /> : null}
-      {reach?.sandbox.notes.map(note => <p key={note}>{note}</p>)}
+      {reach?.sandbox.notes.map(note => (
+        <p key={note}>{note}</p>
+      ))}
       {reach?.refused.map(refusal => (
         <p key={`${refusal.node} ${refusal.message}`} className="vgd-finding" data-testid="refusal">
           {refusal.name || refusal.type}: {refusal.message}{' '}

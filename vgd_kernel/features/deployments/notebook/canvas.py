@@ -44,6 +44,7 @@ class Hosting(RemoteRun):
         """Show nothing until the canvas asks, or the flow is deployed."""
         super().__init__()
         self._flow = desk.flow
+        self._folder = lambda: desk.folder
         self._post = desk.post
         self._notify = desk.notify
         self._name = ""
@@ -58,6 +59,7 @@ class Hosting(RemoteRun):
                 "hosting.placement": self._placement,
                 "hosting.name": lambda: self._name,
                 "hosting.labels": self._labels,
+                "hosting.reach": self._reach,
             }
         )
 
@@ -116,7 +118,27 @@ class Hosting(RemoteRun):
             placement=command.get("placement"),
             rollout=command.get("rollout") or "at-once",
             space=str(command.get("space", self.space)),
+            sandbox=command.get("sandbox"),
+            grants=command.get("grants"),
         )
+
+    async def _reach(self, space: str | None = None, **access: Any) -> dict[str, Any]:
+        """Return what the flow would reach as a deployment, with a switch and grants."""
+        from vgd_kernel.notebook.reach import preview_reach
+        from vgd_kernel.services.confinement.grants import Grants
+
+        space, flow = self.space if space is None else space, self._flow
+        origin = {} if space else flow._origin()
+        client = await asyncio.to_thread(lambda: connect(space=space) if space else known_server())
+        if client is not None:
+            return await asyncio.to_thread(
+                client.reach, flow.name, flow.entries(), **origin, **access
+            )
+        grants = Grants(**access["grants"]) if "grants" in access else None
+        return await asyncio.to_thread(
+            preview_reach, flow.entries(), self._folder(), place="deployments", name=flow.name,
+            sandbox=access.get("sandbox"), grants=grants,
+        )  # fmt: skip
 
     async def _placement(self) -> dict[str, Any]:
         """Return what the flow as a whole asks of its workers; from now on show its deployment."""

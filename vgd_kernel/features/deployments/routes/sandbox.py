@@ -16,7 +16,6 @@ from vgd_kernel.features.deployments.routes.deployments import guard_stage
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.services.confinement.access import Subject
-from vgd_kernel.services.confinement.entries import confined
 from vgd_kernel.services.confinement.grants import Grants, SandboxChoice
 
 
@@ -46,21 +45,20 @@ class ReachBody(DraftBody):
 class ReachHandler(VGDHandler):
     """``/sandbox/reach``."""
 
-    @allowed("flows:read")
+    @allowed("flows:read", share="any")
     async def post(self) -> None:
         """Return what a flow reaches, and the sandbox node that applies the policy to it."""
         body = self.body(ReachBody)
         deployments = (await self.platform())[Deployments]
         access, entries = deployments.sandboxes.access, FlowDocument(body.flow).entries()
-        choice = access.changed(body.place, SandboxChoice(), body.sandbox, body.grants)
-        origin = await deployments.origin_of(body.source, body.folder) or Origin()
+        is_guest = person_of(self).is_guest
+        choice = access.changed(
+            body.place, SandboxChoice(), body.sandbox, body.grants, is_guest=is_guest
+        )
+        place = (None, None) if is_guest else (body.source, body.folder)
+        origin = await deployments.origin_of(*place) or Origin()
         subject = Subject(body.place, PurePath(origin.source).name, origin.folder, entries, choice)
-
-        def answer() -> dict[str, Any]:
-            added = confined(entries, access.policy(subject), body.place)[len(entries) :]
-            return {**access.reach(subject), "sandbox_node": added[0] if added else None}
-
-        self.answer(await asyncio.to_thread(answer))
+        self.answer(await asyncio.to_thread(access.preview, subject))
 
 
 class DeploymentReachHandler(VGDHandler):

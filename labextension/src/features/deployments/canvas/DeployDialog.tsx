@@ -1,6 +1,10 @@
 /** Deploys the flow at once or step by step, to workers that are chosen by what they are. */
 
 import { useEffect, useState, type JSX } from 'react';
+import type * as Rest from '../../../generated/rest.js';
+import { granting } from '../../../model/reach.js';
+import { ReachSection } from '../../../canvas/dialog/ReachSection.js';
+import { useAnswer } from '../../../canvas/watch/asking.js';
 import type { JsonObject } from '../../../model/entry.js';
 import { checkPlacement } from '../model/placement.js';
 import { reasonOf } from '../../../model/reason.js';
@@ -20,6 +24,15 @@ export function DeployDialog({ placing }: { readonly placing: Placing }): JSX.El
   const [rollout, setRollout] = useState(AT_ONCE);
   const [groups, setGroups] = useState<readonly string[]>([]);
   const [space, setSpace] = useState<string>();
+  /** The switch and the grants, as far as the user has changed them. */
+  const [access, setAccess] = useState<{ sandbox?: boolean; grants?: Rest.Grants }>({});
+  const changes = access as JsonObject;
+  const answer = useAnswer(
+    'hosting.reach',
+    space === undefined ? changes : { ...changes, space },
+    0
+  );
+  const reach = answer.value as Rest.Reach | null;
   useEffect(() => {
     let over = false;
     placing.spaces?.().then(
@@ -67,8 +80,7 @@ export function DeployDialog({ placing }: { readonly placing: Placing }): JSX.El
             onClick={() => {
               close();
               deployChecked(scope(), () => {
-                const where: [string?] = space === undefined ? [] : [space];
-                if (placement) placing.deploy(placement, planOf(rollout), ...where);
+                if (placement) placing.deploy(placement, planOf(rollout), space, changes);
               });
             }}
           >
@@ -84,9 +96,24 @@ export function DeployDialog({ placing }: { readonly placing: Placing }): JSX.El
           value={space}
           choices={[['', 'your own'], ...groups.map(group => [group, group] as const)]}
           description="In a group’s space its members see it, and it uses their files and secrets."
-          onChange={setSpace}
+          onChange={chosen => {
+            setSpace(chosen);
+            setAccess({});
+          }}
         />
       )}
+      <ReachSection
+        reach={reach}
+        problem={answer.reason}
+        chosen={access.sandbox}
+        title="Run in a sandbox"
+        onSwitch={sandbox => {
+          setAccess({ sandbox });
+        }}
+        onGrant={refusal => {
+          setAccess({ ...access, grants: granting(reach?.sandbox.grants ?? {}, refusal) });
+        }}
+      />
       <RolloutFields value={rollout} onChange={setRollout} />
       <p className="vgd-description vgd-form-intro">
         The placement below applies to the whole flow, now and when it is deployed again. Tabs,

@@ -8,6 +8,7 @@ import { Item } from '../../../lab/sidebar/Item.js';
 import { Pages } from '../../../lab/sidebar/Pages.js';
 import { Removing } from '../../../lab/sidebar/Removing.js';
 import { useHub, useSharePage } from '../../../lab/spaces.js';
+import { Access } from './Access.js';
 import { LogLines } from './LogLines.js';
 import { Parts } from './Parts.js';
 import { Promoting } from './Promoting.js';
@@ -23,8 +24,14 @@ export function DeploymentItem({ deployment }: { readonly deployment: Deployment
   const store = useClusterStore();
   const change = useChange(store);
   const sharePage = useSharePage(store, 'deployment', name, permissions);
+  const { sandbox } = deployment;
   const ailment = health?.state === 'unhealthy' ? health.text : '';
-  const about = [worker ? `on ${worker}` : '', `revision ${revision}`, owner];
+  const about = [
+    worker ? `on ${worker}` : '',
+    `revision ${revision}`,
+    sandbox?.enabled ? 'sandboxed' : '',
+    owner
+  ];
   return (
     <Item
       name={name}
@@ -56,6 +63,7 @@ export function DeploymentItem({ deployment }: { readonly deployment: Deployment
           ['parts', 'Parts', () => <Parts deployment={deployment} change={change} />],
           ['log', 'Log', () => <LogLines deployment={deployment} change={change} />],
           ['revisions', 'Revisions', () => <Revisions deployment={deployment} change={change} />],
+          ...(sandbox ? [['access', 'Access', () => <Access sandbox={sandbox} />] as const] : []),
           ...(permissions.has('deployments:promote')
             ? [
                 [

@@ -12,7 +12,7 @@ import {
   type Deployment,
   type Workers
 } from '../model/cluster.js';
-import { isObject, type Json, type JsonObject } from '../../../model/entry.js';
+import { isObject, textOf, type Json, type JsonObject } from '../../../model/entry.js';
 import { placesOf } from '../model/places.js';
 import { reasonOf } from '../../../model/reason.js';
 import { groupsWith, parseBelonging, parsePermissions } from '../../../model/spaces.js';
@@ -70,10 +70,10 @@ export class DeploymentHost implements Deployer {
       if (this.options.visit) return { space: this.space, groups: [] };
       return { space: this.space, groups: await this.groups() };
     },
-    deploy: (placement, rollout, space = this.space) => {
+    deploy: (placement, rollout, space = this.space, access = {}) => {
       if (space !== this.space) this.disconnect();
       this.space = space;
-      this.put({ placement, rollout });
+      this.put({ placement, rollout, ...access });
     },
     endRollout: verb => {
       void this.carryOut(async () => {
@@ -158,13 +158,39 @@ export class DeploymentHost implements Deployer {
     this.put({ placement: this.placement });
   }
 
+  private draft(space: string, fields: JsonObject): JsonObject {
+    const { flow, visit } = this.options;
+    // a group's space does not have the files of one's own
+    const source = visit || !space ? this.options.source?.() : undefined;
+    return { flow: flow(), ...(source ? { source } : {}), ...fields };
+  }
+
+  /** What the flow would reach if it were deployed to a space. */
+  private reach({ space = this.space, ...access }: JsonObject): Promise<unknown> {
+    const { api, name } = this.options;
+    const body = this.draft(textOf(space), access);
+    return api.inSpace(textOf(space)).request('POST', ['deployments', name(), 'reach'], body);
+  }
+
+  private async reachOfImport(args: JsonObject): Promise<Json> {
+    try {
+      return (await this.options.api.request(
+        'POST',
+        ['sandbox', 'reach'],
+        this.draft('', args)
+      )) as Json;
+    } catch (error) {
+      // without the server extension there is no policy, and editing still works
+      if (error instanceof ApiError && error.status === 404) return null;
+      throw error;
+    }
+  }
+
   private put(fields: JsonObject): void {
     void this.carryOut(async () => {
-      const { name, flow, visit } = this.options;
+      const { name, visit } = this.options;
       const { space, groupKey } = this;
-      // a group's space does not have the files of one's own
-      const source = visit || !space ? this.options.source?.() : undefined;
-      const body = { flow: flow(), ...(source ? { source } : {}), ...fields };
+      const body = this.draft(space, fields);
       await this.showChange(this.api.request('PUT', ['deployments', name()], body), true);
       if (!visit) rememberIds(groupKey, space ? [space] : []);
     });
@@ -193,6 +219,8 @@ export class DeploymentHost implements Deployer {
     const askServer = serverQuestion(question);
     if (askServer) return await askServer(this.options.api, question, args);
     if (question === 'hosting.name') return this.options.name();
+    if (question === 'hosting.reach') return (await this.reach(args)) as Json;
+    if (question === 'editor.reach') return await this.reachOfImport(args);
     if (!question.startsWith(EDITOR)) return await this.asking.ask(question, args);
     // these need no run: the server answers them itself
     const { api, visit } = this.options;

@@ -112,7 +112,9 @@ describe('the placement of the whole flow', () => {
     press('deploy-now');
     expect(deploy).toHaveBeenCalledWith(
       { labels: { site: 'plant-1' } },
-      { strategy: 'canary', duration_s: 30, key: 'topic' }
+      { strategy: 'canary', duration_s: 30, key: 'topic' },
+      undefined,
+      {}
     );
     expect(screen.queryByTestId('deploy-dialog')).toBeNull();
   });
