@@ -14,7 +14,7 @@ MECHANISMS = [
         "system.files.atomic_writer",
         r"\bos\.replace\(|\b(draft|beside|temp\w*|tmp\w*|part|unfinished)\.(replace|rename)\("
         r"[^,\n]*\)|delete=False",
-        (),
+        ("confinement/file_requests.py",),  # it renames for confined code
     ),
     ("system.files.sync_folder", r"\bos\.fsync\(", ("audit/log.py",)),  # it appends
     # the port pool locks single bytes, one per port
