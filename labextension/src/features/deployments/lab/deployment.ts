@@ -162,7 +162,7 @@ export class DeploymentHost implements Deployer {
     const { flow, visit } = this.options;
     // a group's space does not have the files of one's own
     const source = visit || !space ? this.options.source?.() : undefined;
-    return { flow: flow(), ...(source ? { source } : {}), ...fields };
+    return { flow: flow() as Json, ...(source ? { source } : {}), ...fields };
   }
 
   /** What the flow would reach if it were deployed to a space. */
