@@ -27,20 +27,22 @@ from vgd_kernel.model.file_style import FileStyle
 from vgd_kernel.model.flow import Entry, parse_entries
 from vgd_kernel.model.literal_secrets import reference_to, references_in, replace_references
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.secrecy import conceal
 from vgd_kernel.services.json_text import read_json, write_json
 from vgd_kernel.services.secrets.cipher import decrypt, encrypt
 from vgd_kernel.services.secrets.credentials import CredentialSet
 from vgd_kernel.services.secrets.external import ExternalSecrets
 from vgd_kernel.services.secrets.intake import (
+    PARAMETERS,
     VALUE,
     VARIABLES,
     Intake,
+    has_moved_mark,
     marked,
     overriding,
     place_of,
     unmarked,
 )
-from vgd_kernel.services.shared_files import wait_until_shared
 from vgd_kernel.system.files import locked, write_private
 
 _FILE = "secrets.json"
@@ -123,12 +125,25 @@ class SecretStore:
         with_own = self._with_references(self._with_own(entries))
         return with_own if self._external is None else self._external.resolve(with_own)
 
+    def resolve(self, text: str) -> str:
+        """Return a string with the values of its references; raises as `give` does."""
+        return str(self._with_references([{"id": "", "type": "", "text": text}])[0]["text"])
+
     def for_other_machine(self, entries: list[Entry]) -> list[Entry]:
         """Return entries with their secrets, and without marks if none of those is missing."""
         lacking = {problem.node for problem in self.missing(entries)}
         return [
             unmarked(entry, marked(entry)) if entry["id"] not in lacking else entry
             for entry in self.give(entries)
+        ]
+
+    def with_moved_secrets(self, entries: list[Entry]) -> list[Entry]:
+        """Return entries with the literal secrets that `take_out` has moved, and with no others."""
+        return [
+            self.for_other_machine([entry])[0]
+            if has_moved_mark(entry)
+            else self._with_references([entry])[0]
+            for entry in entries
         ]
 
     def _with_own(self, entries: Iterable[Entry]) -> list[Entry]:
@@ -156,6 +171,8 @@ class SecretStore:
             stored = {**entry, "env": None, "credentials": {n: kept[n][VALUE] for n in names}}
             if self._external is not None:
                 (stored,) = self._external.resolve([stored])
+            for name in (name for name in names if name.startswith(PARAMETERS)):
+                conceal(stored["credentials"][name])
             resolved: Entry = replace_references(entry, stored["credentials"].get)
             return resolved
 
@@ -175,21 +192,21 @@ class SecretStore:
         given = list(entries)
         return self.take_in(scope, lambda intake: [intake.entry(entry) for entry in given])
 
-    def take_out_of_file(self, content: bytes, file: Path) -> bytes:
+    def take_out_of_file(self, content: bytes, file: Path, scope: str = "") -> bytes:
         """Return the content of a file, after `take_out` if it is a flow; its formatting stays.
+
+        The scope is the file unless another one is given.
 
         Raises:
             PlatformError: The secrets cannot be read or written; nothing was changed.
         """
         entries = flow_in(content, file)
-        if (taken := self.take_out(entries, file)) == entries:
+        if (taken := self.take_out(entries, scope or file)) == entries:
             return content
         return FileStyle(content.decode()).write(taken).encode("utf-8", "backslashreplace")
 
     def take_in(self, scope: Path | str, work: Callable[[Intake], ResultT]) -> ResultT:
         """Call a pure function that moves secrets, store them, and return its result.
-
-        With several servers this returns when a majority has the secrets.
 
         Raises:
             PlatformError: The secrets cannot be read or written; nothing was changed.
@@ -205,8 +222,6 @@ class SecretStore:
             result = work(intake)
             if intake.added:
                 self._write(kept | intake.added)
-        if intake.added:
-            wait_until_shared(self.folder)
         return result
 
     def with_variables(self, variables: Mapping[str, str]) -> dict[str, str]:
