@@ -27,13 +27,17 @@ export function reachLines(reach: Rest.Reach): Line[] {
   ]);
 }
 
+function named(path: string): string {
+  return path === '.' ? 'the root folder' : path;
+}
+
 export function accessLines(sandbox: Rest.Sandbox): Line[] {
   if (!sandbox.enabled) return [['Sandbox', 'Off: the flow has all the access of its account.']];
   return [
     ['Sandbox', sandbox.required ? 'On, required by the administrator' : 'On'],
     ...lines([
-      ['May read', sandbox.read],
-      ['May write', sandbox.write],
+      ['May read', sandbox.read.map(named)],
+      ['May write', sandbox.write.map(named)],
       ['May connect to', sandbox.hosts],
       ['Unrestricted node types', sandbox.nodes]
     ])
