@@ -83,7 +83,7 @@ def _aggregates(entry: Entry) -> bool:
     if has_type(entry, "delay"):
         return entry.get("pauseType") in ("rate", "queue", "timed")
     if has_type(entry, "join"):
-        return entry.get("mode", "auto") == "custom"
+        return bool(entry.get("mode", "auto") == "custom")
     return has_type(entry, "batch", "rbe", "trigger")
 
 
