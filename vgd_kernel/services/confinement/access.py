@@ -17,6 +17,7 @@ from vgd_kernel.model.confinement import FOLDER, TRUSTED, Policy
 from vgd_kernel.model.confinement_rules import (
     address_of,
     allowed_as,
+    allows_class,
     is_declared,
     kinds_of,
     overstep_of,
@@ -165,9 +166,7 @@ class Access:
         policy, notes = guard.policy, []
         classes = _classes(subject.entries) if policy.confined else ()
         unlimited = [
-            allowed_as(cls)
-            for cls in classes
-            if kinds_of(cls) and policy.allows_type(allowed_as(cls))
+            allowed_as(cls) for cls in classes if kinds_of(cls) and allows_class(policy, cls)
         ]
         if unlimited:
             notes.append(
@@ -255,7 +254,7 @@ def _nodes(entries: Sequence[Entry]) -> Iterable[tuple[Entry, Node]]:
 def _for_guests(policy: Policy, entries: Sequence[Entry]) -> tuple[str, ...]:
     """Return the allowed types of a flow without the built-in ones that open the owner's files."""
     classes = (c for c in _classes(entries) if not builtin_type(c) or kinds_of(c) == ("network",))
-    return tuple(filter(policy.allows_type, map(allowed_as, classes)))
+    return tuple(allowed_as(cls) for cls in classes if allows_class(policy, cls))
 
 
 __all__ = ("Access", "GrantError", "Subject")
