@@ -108,9 +108,16 @@ def allowed_as(cls: type[Node]) -> str:
     return cls.spec.type if builtin is None or builtin.spec.gives_way else qualified_name(cls)
 
 
+def allows_class(policy: Policy, cls: type[Node]) -> bool:
+    """Tell whether a policy allows a type by its name, or a community node as ``npm:PACKAGE``."""
+    return policy.allows_type(allowed_as(cls)) or (
+        issubclass(cls, Guest) and policy.allows_type(f"npm:{cls.origin.name}")
+    )
+
+
 def is_allowed(node: Node, policy: Policy) -> bool:
     """Tell whether a policy allows the type of a node by name, which lifts its guard."""
-    return policy.allows_type(allowed_as(type(node)))
+    return allows_class(policy, type(node))
 
 
 def refusals(
@@ -210,6 +217,7 @@ __all__ = (
     "WITH_FIELD",
     "address_of",
     "allowed_as",
+    "allows_class",
     "is_allowed",
     "is_declared",
     "kinds_of",
