@@ -55,7 +55,13 @@ class Meter:
         self._marked_dropped = self._dropped()
 
     def _dropped(self) -> int:
-        return sum(load.dropped for load in self._world.limits.loads().values())
+        loads = self._world.limits.loads().values()
+        return sum(load.dropped for load in loads) + self._world.custody.lost
+
+    def add(self, id: str, amounts: Mapping[str, float]) -> None:
+        """Add to the totals of a node, if it still runs."""
+        if id in self._world.nodes:
+            self._world.reports.count(self._world.nodes[id], amounts)
 
     def read(self, bounds_s: Sequence[float], *, since_deploy: bool = False) -> dict[str, Any]:
         """Return the counters as a JSON object.

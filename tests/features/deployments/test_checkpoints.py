@@ -278,7 +278,7 @@ async def test_a_loss_at_the_limit_of_dead_letters_is_counted_and_shown(worker, 
     await worker.send(1, 2, 3)
     (fault,) = worker.run.custody.faults()
     assert "2 failed messages were lost" in str(fault.to_json())
-    assert worker.run.load("n0").dropped == 2
+    assert worker.run.custody.lost == 2
 
 
 async def test_a_message_that_is_in_work_at_each_crash_becomes_a_dead_letter(worker):

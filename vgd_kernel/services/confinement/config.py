@@ -54,7 +54,8 @@ class SandboxSettings(BaseModel):
     sandbox_network: str = ""
     """Hosts that confined flows may connect to: `example.org:443, *.example.org`."""
     sandbox_nodes: str = ""
-    """Node types that run in confined flows without limits on their paths and hosts."""
+    """Node types that run in confined flows without limits on their paths and hosts; `npm:PACKAGE`
+    stands for all community nodes of a package."""
     sandbox_variables: str = ""
     """Variables of the process that confined flows see: `TZ, PLANT_*`."""
     sandbox_time_s: Seconds = Field(default=TRUSTED.time_s, gt=0, le=1e6)
