@@ -283,3 +283,19 @@ async def test_a_loss_at_the_limit_is_counted_logged_and_a_fault(cluster):
     Hold.gate.set()
     await cluster.until_settled()
     assert 0 < len(cluster.got["b"]) == 140 - lost
+
+
+async def test_a_backlog_enters_the_receiving_run_a_part_at_a_time(cluster):
+    bounds = Bounds(group_bytes=5000)
+    crossing = await cluster.start([node("a", "b"), node("b", at="x")], tap=["b"], bounds=bounds)
+    receiving, take = cluster.run_of("b"), cluster.homes[crossing.to]._receivers
+    (receiver,) = take.values()
+    taken, hear = [], receiver._take
+    receiver._take = lambda messages, done: (taken.extend(messages), hear(messages, done))
+    receiving.debugger.pause()
+    cluster.run_of("a").send_all("a", [{"payload": number} for number in range(10_000)])
+    await until(lambda: len(taken) == 10_000)
+    assert receiving.queued < 3000
+    receiving.debugger.unpause()
+    await until(lambda: len(cluster.got["b"]) == 10_000)
+    assert [msg["payload"] for msg in cluster.got["b"]] == list(range(10_000))

@@ -48,6 +48,11 @@ from vgd_kernel.services.wires.receiver import Delivery, Receiver
 from vgd_kernel.services.wires.shift import RECALLED, Shift
 from vgd_kernel.services.wires.wire import Wire
 
+SHORT_QUEUE = 2000
+"""A backlog enters a run while its queue is shorter than this: every checkpoint stores it."""
+
+QUEUE_CHECK_S = 0.002
+
 LOSS_LOGGED_S = 10.0
 """A wire that keeps losing messages logs their number this often."""
 
@@ -274,16 +279,31 @@ class RunWires:
         self.leave(id)
         held: deque[Callable[[], None]] = deque()
 
+        timer: asyncio.TimerHandle | None = None
+        turn = 0  # when the run has handled so many, a batch enters however long the queue is
+
         def take(messages: list[Message], done: Callable[[], None]) -> None:
-            # in a circle of full workers each would wait for the next one
-            if self._ends[id].looped or (load.has_room and not held):
-                self._hand_on(id, messages, done)
-            else:
-                held.append(partial(self._hand_on, id, messages, done))
+            held.append(partial(self._hand_on, id, messages, done))
+            go_on(True)
 
         def go_on(room: bool) -> None:
-            while held and load.has_room:
+            nonlocal timer, turn
+            run = self._run
+            # in a circle of full workers each would wait for the next one
+            while held and (self._ends[id].looped or load.has_room):
+                if run.queued >= SHORT_QUEUE and run.handled < turn:
+                    if timer is not None:
+                        timer.cancel()
+                    timer = asyncio.get_running_loop().call_later(QUEUE_CHECK_S, go_on, True)
+                    return
                 held.popleft()()
+                turn = run.handled + run.queued
+
+        stop_listening = load.listen(go_on)
+
+        def forget() -> None:
+            held.clear()
+            stop_listening()
 
         receiver = self._exchange.receive(channel_to(self._channel(id), self._copy), take)
         receiver.on_unreadable = lambda error: self._run.custody.give_up(
@@ -291,7 +311,7 @@ class RunWires:
             {"payload": None},
             f"its batch from another worker cannot be read here ({error!r:.200})",
         )
-        self._receivers[id] = _End(receiver, load, load.listen(go_on))
+        self._receivers[id] = _End(receiver, load, forget)
 
     def _hand_on(self, id: str, messages: list[Message], done: Callable[[], None]) -> None:
         if isinstance(done, Delivery):  # a checkpoint may have them, though they were sent again
