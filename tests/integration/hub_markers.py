@@ -361,6 +361,7 @@ def no_secret_is_found(
     day.work()
     found = day.search(day.month.log_in("mia"), guest)
     own = {place: secrets for place, secrets in found.items() if OWN_FILES.fullmatch(place)}
-    assert {place: secrets for place, secrets in found.items() if place not in own} == {}
+    leaks = [f"{place}: {sorted(secrets)}" for place, secrets in found.items() if place not in own]
+    assert not leaks, "\n".join(leaks)
     # the search works: it finds what the administrator wrote, even inside the backup
     assert any("!" in place and PASSWORD in secrets for place, secrets in own.items())
