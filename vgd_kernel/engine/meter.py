@@ -58,6 +58,11 @@ class Meter:
         loads = self._world.limits.loads().values()
         return sum(load.dropped for load in loads) + self._world.custody.lost
 
+    def add(self, id: str, amounts: Mapping[str, float]) -> None:
+        """Add to the totals of a node, if it still runs."""
+        if id in self._world.nodes:
+            self._world.reports.count(self._world.nodes[id], amounts)
+
     def read(self, bounds_s: Sequence[float], *, since_deploy: bool = False) -> dict[str, Any]:
         """Return the counters as a JSON object.
 
