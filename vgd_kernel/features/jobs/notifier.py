@@ -79,14 +79,17 @@ class Notifier:
                 level=logging.ERROR if notice.on == "failure" else logging.INFO,
                 attachments=attachments,
             )
-            record = partial(asyncio.to_thread, self._record, notice)
+            record = partial(self._record, notice)
             if await self.courier.deliver(letter, record):
                 await record("")
             await asyncio.to_thread(self._table.remove, number)
         finally:
             del self._telling[number]
 
-    def _record(self, notice: Notice, problem: str) -> None:
+    async def _record(self, notice: Notice, problem: str) -> None:
+        await asyncio.to_thread(self._write_problem, notice, problem)
+
+    def _write_problem(self, notice: Notice, problem: str) -> None:
         """Report a problem to the job's owner, in the run's record and its log; empty: none."""
         if problem and notice.run.folder:
             log = self._root / notice.run.folder / LOG
