@@ -17,6 +17,7 @@ from vgd_kernel.model.confinement import FOLDER, TRUSTED, Policy
 from vgd_kernel.model.confinement_rules import (
     address_of,
     allowed_as,
+    allows_class,
     is_declared,
     kinds_of,
     overstep_of,
@@ -31,7 +32,7 @@ from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.services.confinement.config import Place, SandboxSettings
-from vgd_kernel.services.confinement.entries import asked_by
+from vgd_kernel.services.confinement.entries import asked_by, confined
 from vgd_kernel.services.confinement.grants import Grants, SandboxChoice
 
 Json = dict[str, Any]
@@ -165,9 +166,7 @@ class Access:
         policy, notes = guard.policy, []
         classes = _classes(subject.entries) if policy.confined else ()
         unlimited = [
-            allowed_as(cls)
-            for cls in classes
-            if kinds_of(cls) and policy.allows_type(allowed_as(cls))
+            allowed_as(cls) for cls in classes if kinds_of(cls) and allows_class(policy, cls)
         ]
         if unlimited:
             notes.append(
@@ -195,6 +194,13 @@ class Access:
     def _shown(self, path: Path) -> str:
         root = self._root.resolve()
         return (path.relative_to(root) if path.is_relative_to(root) else path).as_posix()
+
+    def preview(self, subject: Subject) -> Json:
+        """Return `reach`, and as ``sandbox_node`` the entry that applies the policy to the flow."""
+        added = confined(subject.entries, self.policy(subject), subject.place)[
+            len(subject.entries) :
+        ]
+        return {**self.reach(subject), "sandbox_node": added[0] if added else None}
 
     def reach(self, subject: Subject) -> Json:
         """Return what a document reaches, and what of it the sandbox would refuse."""
@@ -255,7 +261,7 @@ def _nodes(entries: Sequence[Entry]) -> Iterable[tuple[Entry, Node]]:
 def _for_guests(policy: Policy, entries: Sequence[Entry]) -> tuple[str, ...]:
     """Return the allowed types of a flow without the built-in ones that open the owner's files."""
     classes = (c for c in _classes(entries) if not builtin_type(c) or kinds_of(c) == ("network",))
-    return tuple(filter(policy.allows_type, map(allowed_as, classes)))
+    return tuple(allowed_as(cls) for cls in classes if allows_class(policy, cls))
 
 
 __all__ = ("Access", "GrantError", "Subject")
