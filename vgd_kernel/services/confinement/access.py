@@ -32,7 +32,7 @@ from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.services.confinement.config import Place, SandboxSettings
-from vgd_kernel.services.confinement.entries import asked_by
+from vgd_kernel.services.confinement.entries import asked_by, confined
 from vgd_kernel.services.confinement.grants import Grants, SandboxChoice
 
 Json = dict[str, Any]
@@ -195,6 +195,13 @@ class Access:
         root = self._root.resolve()
         return (path.relative_to(root) if path.is_relative_to(root) else path).as_posix()
 
+    def preview(self, subject: Subject) -> Json:
+        """Return `reach`, and as ``sandbox_node`` the entry that applies the policy to the flow."""
+        added = confined(subject.entries, self.policy(subject), subject.place)[
+            len(subject.entries) :
+        ]
+        return {**self.reach(subject), "sandbox_node": added[0] if added else None}
+
     def reach(self, subject: Subject) -> Json:
         """Return what a document reaches, and what of it the sandbox would refuse."""
         services = self._services(subject)
@@ -209,7 +216,7 @@ class Access:
             is_code = is_declared(cls) and not kinds_of(cls)  # its paths are guesses from its text
             kinds = kinds_of(cls) if overstep_of(node, Policy(True, read=(FOLDER,))) else ()
             hosts = [address_of(*host) for host in reach.hosts]
-            starts = "processes" in kinds and (reach.unguarded or not cls.spec.guarded)
+            starts = "processes" in kinds and not hosts  # or it asks a server instead
             row = {
                 "read": list(reach.read),
                 "write": list(reach.write),
