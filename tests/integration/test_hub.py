@@ -111,6 +111,7 @@ def test_a_new_hub_keeps_spaces_apart_enforces_roles_confines_code_and_leaks_no_
     an_operator_needs_no_administrator_and_a_guest_gets_no_home(month, month.log_in("ben"), ada)
     the_service_sends_the_mail(month, ada)
     no_secret_is_found(Day(month, ada, tmp_path_factory.mktemp("own")), eve, monkeypatch, capsys)
+    ben_loses_his_role(month, month.log_in("ben"), ada)
     month.stop()
 
 
@@ -332,6 +333,7 @@ def a_report_is_shared(month: Month, ada: Person, ben: Person, eve: Person, sam:
 
 def ben_loses_his_role(month: Month, ben: Person, ada: Person) -> None:
     his, hers = month.space(ben, "@plant"), month.space(ada, "@plant")
+    others = {d["name"]: d["desired"] for d in hers.deployments()}
     his.save_flow("count.flow.json", FLOW)
     job = his.create_job("count.flow.json")["id"]
     for name in ("his", "hers"):
@@ -341,7 +343,7 @@ def ben_loses_his_role(month: Month, ben: Person, ada: Person) -> None:
     why = "stopped his: ben may not run deployments any more"
     wait_until(lambda: noted(month.folder, space="@plant", what=why))
     assert {d["name"]: d["desired"] for d in hers.deployments()} == {
-        "his": "stopped", "hers": "running", "pump": "running",
+        "his": "stopped", "hers": "running", **others,
     }  # fmt: skip
     assert "ben, whose job this is, may not run jobs" in run(hers, job)["error"]
     wait_until(lambda: "jobs:run" not in his.me()["permissions"])
