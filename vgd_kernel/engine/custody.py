@@ -11,7 +11,8 @@ A checkpoint begins when a barrier reports that messages are handled, or after `
 is slow. It writes only what changed; a flow without state that keeps up writes nothing.
 
 Pending messages are delivered again, in order, when their node or the run restarts. What a node
-held goes to its successor. Messages that no node can take become *dead letters*.
+held goes to its successor. Messages that no node can take become *dead letters*. A message that
+cannot be stored leaves a placeholder, so that the next run counts its loss.
 
 All this is off until a source calls `enable`, and stays on after a restart from a checkpoint.
 """
@@ -31,7 +32,7 @@ from vgd_kernel.engine.streams import Stream
 from vgd_kernel.engine.timers import Soon
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.faults import Fault
-from vgd_kernel.model.holding import Release, group_in, message_in
+from vgd_kernel.model.holding import Release, group_in, loss_in, message_in
 from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.network import HttpResponse
 
@@ -51,9 +52,13 @@ MOST_IDS = 128
 """Ids of delivered messages that are remembered; a broker has 20 in flight by default."""
 
 LOSS_SHOWN_S = 600.0
-"""A run has a fault for this long after it has lost a failed message."""
+"""A run has a fault for this long after it has lost a message."""
 
 _NO_ROOM = "the dead-letter queue is full. Fix the cause, then resend or drop its messages."
+_UNSAVED = "they could not be stored before a restart. The log names them and the causes."
+
+MOST_LOSSES_LOGGED = 20
+"""Messages lost in one restart that the log names one by one."""
 
 MOST_CRASHES = 3
 """A message that a node was working on at this many crashes in a row is a dead letter."""
@@ -79,7 +84,9 @@ class Custody:
         positions: For each numbered source, the last message that it has delivered.
         ids: The latest message ids of sources that have no numbers.
         dead_letters: Records of failed messages, oldest first, until a server has stored them.
-        lost: Failed messages for which `dead_letters` had no room.
+        lost: Failed messages for which `dead_letters` had no room, and those that the previous
+            run could not store.
+        has_stored_work: Pending messages may be acknowledged already, since they were stored.
         checkpoint: Starts a checkpoint soon; None if nothing stores the run's state.
         when_sent: Calls back once all that was sent to other workers is safe.
     """
@@ -116,7 +123,10 @@ class Custody:
         self._after_restart: list[Callable[[], None]] = []
         self._has_stopped = False
         self.lost, self._lost_s = 0, 0.0
+        self._losses: dict[str, int] = {}  # by cause
+        self._unsaved = _take_placeholders(logs)
         self._restored = logs.pop(PENDING, ())
+        self.has_stored_work = bool(self._restored)
 
     # sources
 
@@ -196,8 +206,16 @@ class Custody:
     @property
     def hides_messages(self) -> bool:
         """Whether there may be messages that no barrier sees."""
-        is_holding = bool(self._world.contexts.holders)
-        return is_holding or self._has_stopped or any(held() for held in self._backlogs.values())
+        return self._has_stopped or self._may_hold
+
+    @property
+    def owes_messages(self) -> bool:
+        """Whether pending messages may be ones that their source no longer has."""
+        return self.has_stored_work or self._may_hold
+
+    @property
+    def _may_hold(self) -> bool:
+        return bool(self._world.contexts.holders) or any(held() for held in self._backlogs.values())
 
     @property
     def is_busy(self) -> bool:
@@ -318,17 +336,30 @@ class Custody:
 
     def count_lost(self) -> None:
         """Take note of a failed message for which `dead_letters` has no room."""
-        if not self.faults():
+        if _NO_ROOM not in self._losses or not self.faults():
             self._world.reports.log(None, "error", f"Failed messages are lost: {_NO_ROOM}")
-        self.lost, self._lost_s = self.lost + 1, self._world.clock.now()
+        self._count(_NO_ROOM, 1)
+
+    def _count(self, cause: str, number: int) -> None:
+        self._losses[cause] = self._losses.get(cause, 0) + number
+        self.lost, self._lost_s = self.lost + number, self._world.clock.now()
+
+    def _report_unsaved(self) -> None:
+        unsaved, self._unsaved = self._unsaved, []
+        for node, text in unsaved[:MOST_LOSSES_LOGGED]:
+            self._world.reports.log(self._world.nodes.get(node), "error", text)
+        if unsaved:
+            self._count(_UNSAVED, len(unsaved))
 
     def faults(self) -> list[Fault]:
-        """Return a fault if failed messages were lost recently."""
+        """Return a fault if messages were lost recently."""
         if not self.lost or self._world.clock.now() - self._lost_s > LOSS_SHOWN_S:
             return []
-        return [
-            Fault("", "", "", "interrupted", f"{self.lost:,} failed messages were lost: {_NO_ROOM}")
-        ]
+        texts = (
+            f"{number:,} {'failed ' * (cause == _NO_ROOM)}messages were lost: {cause}"
+            for cause, number in self._losses.items()
+        )
+        return [Fault("", "", "", "interrupted", " ".join(texts))]
 
     # restarts
 
@@ -393,6 +424,7 @@ class Custody:
 
     def resume(self) -> None:
         """Deliver the pending messages of the last checkpoint; the nodes have started."""
+        self._report_unsaved()
         restored, self._restored = self._restored, ()
         pairs, seen = list(self._orphans()), set()
         for piece in restored:
@@ -426,6 +458,15 @@ class _Parking:
 
     def __call__(self, msg: Message) -> None:
         self._custody.park(self.node, msg)
+
+
+def _take_placeholders(logs: dict[str, list[Any]]) -> list[tuple[str, str]]:
+    """Remove the placeholders from restored logs; return the node and the loss of each."""
+    found = []
+    for name, pieces in logs.items():
+        found += [(each.get("node", name), text) for each in pieces if (text := loss_in(each))]
+        pieces[:] = [each for each in pieces if not loss_in(each)]
+    return found
 
 
 def _id_of(msg: Mapping[str, Any]) -> str:

@@ -9,7 +9,6 @@ In a run with `Custody`, held and pending messages are stored piece by piece (`h
 
 from __future__ import annotations
 
-import contextlib
 import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
@@ -19,7 +18,7 @@ from vgd_kernel.engine.contexts import Contexts
 from vgd_kernel.engine.custody import DEAD_LETTERS, PENDING, RECEIPTS
 from vgd_kernel.engine.held_log import HeldLog, pieces_of
 from vgd_kernel.engine.snapshot import HELD
-from vgd_kernel.model.holding import Backlog
+from vgd_kernel.model.holding import Backlog, placeholder
 from vgd_kernel.model.message import UNDEFINED
 
 logger = logging.getLogger(__name__)
@@ -102,7 +101,7 @@ class Ledger:
         """
         self._say = tell
         self._encode_piece = encode_piece
-        self._pending: dict[tuple[int, int], tuple[Any, bytes | None]] = {}  # encoded last time
+        self._pending: dict[tuple[int, ...], tuple[Any, bytes | str]] = {}  # or why it has none
         self._contexts = contexts
         self._encode = encode
         self._digests = {key: hash(data) for key, data in known.items() if key[0] != LOGS}
@@ -182,20 +181,25 @@ class Ledger:
         pieces, is_complete = custody.pending()
         known, self._pending, copies = self._pending, {}, custody.copies()
         # tables are large: while barriers see them, their sources can wait instead
-        encode = self._encode_any if custody.hides_messages else self._encode
+        is_owed = custody.owes_messages
+        encode = self._encode_any if is_owed or custody.hides_messages else self._encode
         encoded = []
         for piece in pieces:
-            key = id(piece["msg"]), piece["crashes"]
-            data = known[key][1] if key in known else None
-            if key not in known:
-                with contextlib.suppress(ValueError):
-                    data = encode(piece)
+            key = id(piece["msg"]), piece["crashes"], is_owed
+            try:
+                data = known[key][1] if key in known else encode(piece)
+            except ValueError as error:
+                data = str(error)
             if key[0] in copies:
                 self._pending[key] = piece["msg"], data
-            if data is None:
-                is_complete = False
-            else:
+            if isinstance(data, bytes):
                 encoded.append(data)
+                continue
+            is_complete = False
+            if is_owed:
+                encoded.append(self._encode(placeholder(piece, data) | {"node": piece["node"]}))
+        if is_complete:
+            custody.has_stored_work = bool(pieces)
         batch = dict(self._log(PENDING, lambda: encoded, bytes))
         if is_complete:
             batch.update(self._log(RECEIPTS, custody.receipts))
@@ -232,7 +236,7 @@ class Ledger:
             return self._encode_any(piece)
         except ValueError as error:
             self._tell((STATES, node, HELD), f"for some messages, {error}")
-            return None
+            return self._encode(placeholder(piece, str(error))) if isinstance(piece, dict) else None
 
     def changes_of(self, node: str, names: Iterable[str]) -> Iterator[tuple[Key, bytes | None]]:
         """Yield what changed of some values of one node's state; the others are not looked at."""

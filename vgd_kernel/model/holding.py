@@ -12,6 +12,8 @@ from vgd_kernel.model.message import Message
 Release = Callable[[], None]
 """Reports that a node has finished with a message; later calls do nothing."""
 
+_UNSAVED = ":unsaved"
+
 
 class Deliveries(Protocol):
     """What nodes see of `vgd_kernel.engine.custody`.
@@ -93,4 +95,29 @@ def group_in(piece: Any) -> Message | None:
     return {**piece["msg"], "payload": piece["values"] or [item for _, item in piece["items"]]}
 
 
-__all__ = ("Backlog", "Deliveries", "Release", "derived_id", "group_in", "message_in")
+def placeholder(piece: Any, why: str) -> dict[str, Any]:
+    """Return what a checkpoint stores instead of a piece that it cannot store."""
+    msg = message_in(piece) or {}
+    return {_UNSAVED: why, "id": str(msg.get("_msgid", ""))}
+
+
+def loss_in(piece: Any) -> str:
+    """Return a description of the loss that a `placeholder` stands for; empty for other pieces."""
+    if not isinstance(piece, dict) or _UNSAVED not in piece or "_msgid" in piece:
+        return ""
+    what = f"The message {piece['id']}" if piece["id"] else "A held message or group"
+    return (
+        f"{what} could not be stored, and is lost unless its source repeats it: {piece[_UNSAVED]}"
+    )
+
+
+__all__ = (
+    "Backlog",
+    "Deliveries",
+    "Release",
+    "derived_id",
+    "group_in",
+    "loss_in",
+    "message_in",
+    "placeholder",
+)

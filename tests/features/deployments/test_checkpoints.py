@@ -16,6 +16,7 @@ from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.deployments.worker.home import Home
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.order import Order
+from vgd_kernel.features.healing.leftovers import dead_letters_in
 from vgd_kernel.model import Node, NodeSpec, Registry, installed
 from vgd_kernel.model.mqtt import MqttMessage, MqttOptions
 from vgd_kernel.services import exact
@@ -218,6 +219,38 @@ async def test_a_held_table_survives_a_crash(worker):
     worker.run.send("n0", {"flush": True})
     await until(payloads)
     pd.testing.assert_frame_equal(Sink.got[0]["table"], table)
+
+
+@pytest.mark.parametrize("crash", [True, False])
+@pytest.mark.parametrize("make", [object, lambda: bytes(17 * 2**20)])
+async def test_a_held_message_that_cannot_be_stored_is_a_counted_loss(worker, make, crash):
+    await worker.deploy(chain(HOLDERS["delay"]))
+    await worker.send(1)
+    await worker.send(2, value=make())
+    await worker.send(3)
+    assert worker.run.custody.lost == 0
+    (letter,) = (each for each in dead_letters_in(worker.on_disk()) if not each["is_whole"])
+    assert "id-2 could not be stored" in letter["reason"]
+    await worker.restart(crash=crash)
+    (fault,) = worker.run.faults()
+    assert (worker.run.custody.lost, fault.cause[:20]) == (1, "1 messages were lost")
+    worker.run.send("n0", {"flush": True})
+    await until(lambda: payloads() == [1, 3])
+    await worker.restart(crash=False)
+    assert worker.run.custody.lost == 0
+
+
+@pytest.mark.parametrize(("value", "lost"), [("object()", 1), ("pd.DataFrame({'a': [1]})", 0)])
+async def test_an_acknowledged_message_that_changes_is_stored_or_counted(worker, value, lost):
+    code = f"import pandas as pd\nreturn {{**msg, 'value': {value}}}"
+    await worker.deploy(chain(("slow", {}), ("python", {"code": code}), ("slow", {})))
+    await worker.send(1)
+    first, Slow.gate = Slow.gate, asyncio.Event()
+    first.set()
+    await until(lambda: [each["node"] for each in worker.run.custody.pending()[0]] == ["n2"])
+    await worker.host.get("f").state.keeper.flush()
+    await worker.restart(crash=True)
+    assert (worker.run.custody.lost, len(worker.run.custody.pending()[0])) == (lost, 1 - lost)
 
 
 async def test_a_total_has_every_acknowledged_message(worker):

@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Mapping
 from typing import Any, NoReturn
 
 from vgd_kernel.engine.ledger import MOST_BYTES, Key
 from vgd_kernel.model.errors import MessageError
+from vgd_kernel.model.holding import placeholder
 from vgd_kernel.services.contexts.encoding import encode
 from vgd_kernel.services.contexts.keeping import read_kept
 from vgd_kernel.services.wires.parcels import Packer, Unpacker, join
 
 _MARK = ":parcel"
-
-logger = logging.getLogger(__name__)
 
 
 def encode_piece(piece: Any) -> bytes:
@@ -34,19 +32,18 @@ def read_state(kept: Mapping[Key, bytes]) -> Mapping[str, Any] | None:
     """Return stored values as a snapshot, like `read_kept`. Blocks."""
     snapshot = read_kept(kept)
     for pieces in (snapshot or {}).get("logs", {}).values():
-        pieces[:] = [each for piece in pieces for each in _unpacked(piece)]
+        pieces[:] = map(_unpacked, tuple(pieces))
     return snapshot
 
 
-def _unpacked(piece: Any) -> list[Any]:
+def _unpacked(piece: Any) -> Any:
     if not isinstance(piece, dict) or piece.keys() != {_MARK}:
-        return [piece]
+        return piece
     body, *apart = piece[_MARK]
     try:
-        return Unpacker().unpack(body, apart, _no_response)
+        return Unpacker().unpack(body, apart, _no_response)[0]
     except (ValueError, ImportError) as error:
-        logger.error("a held message cannot be read on this worker, and is lost: %s", error)
-        return []
+        return placeholder(None, f"this worker cannot read it: {error}")
 
 
 def _no_response(*_: object) -> NoReturn:
