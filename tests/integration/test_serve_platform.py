@@ -75,6 +75,14 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
             assert '"permission": "secrets:change"' in printed
             assert f'"who": "{getpass.getuser()}"' in printed
 
+            client.deploy("plant", ECHO, sandbox=True)
+            for verb in ("grant", "revoke"):
+                assert main(["sandbox", verb, "plant", "--host", "plant.example", "--json"]) == 0
+                hosts = json.loads(capsys.readouterr().out)["hosts"]
+                assert hosts == (["plant.example"] if verb == "grant" else [])
+            assert main(["sandbox", "show", "plant"]) == 0
+            assert "Sandbox: on" in capsys.readouterr().out
+
             # 4. users with a password have the roles of the settings
             with Client(served.api.replace("://", "://eve:tulip@")) as eve:
                 assert "deployments:read" in eve.me()["permissions"]

@@ -12,6 +12,7 @@ import json
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future
 from contextlib import suppress
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 from weakref import WeakValueDictionary
@@ -44,7 +45,7 @@ class Hosting(RemoteRun):
         """Show nothing until the canvas asks, or the flow is deployed."""
         super().__init__()
         self._flow = desk.flow
-        self._folder = lambda: desk.folder
+        self._folder: Callable[[], Path] = lambda: desk.folder
         self._post = desk.post
         self._notify = desk.notify
         self._name = ""
@@ -128,7 +129,7 @@ class Hosting(RemoteRun):
         from vgd_kernel.services.confinement.grants import Grants
 
         space, flow = self.space if space is None else space, self._flow
-        origin = {} if space else flow._origin()
+        origin: dict[str, Any] = {} if space else flow._origin()
         client = await asyncio.to_thread(lambda: connect(space=space) if space else known_server())
         if client is not None:
             return await asyncio.to_thread(

@@ -166,6 +166,8 @@ class FlowDeployments(BaseFlow):
             logging.getLogger(__name__).warning('Deployment "%s": %s', name, note)
         if self._desk is not None and isinstance(self._desk.hosting, Hosting):
             self._desk.hosting.deployed(name, space)
+            if deployed.get("warnings"):
+                self._desk.notify("warn", " ".join(deployed["warnings"]))
         return name
 
     def _origin(self) -> dict[str, Path | None]:

@@ -7,6 +7,7 @@ server would. Elsewhere it works in a folder of its own, and what the run left t
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import tempfile
 from pathlib import Path
 from typing import Any
@@ -15,9 +16,10 @@ from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running import JobRunner
-from vgd_kernel.features.jobs.running.node_types import missing_package
+from vgd_kernel.features.jobs.running.node_types import missing_package, text_for_worker
 from vgd_kernel.features.jobs.running.orders import Delivery, Order, topic_of
 from vgd_kernel.features.jobs.running.runner import Runner
+from vgd_kernel.features.jobs.running.targets import FLOW
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.run_record import read_record
 from vgd_kernel.settings import whole_environment
@@ -40,7 +42,7 @@ def deliver(order: Order, runner: JobRunner) -> Delivery:
         if read_record(Path(order.folder)).get("run") == order.run:
             if missing := missing_package(Path(order.target), order.text):
                 return Delivery(error=missing)
-            source = copy if getattr(order, "runs_text", False) else None
+            source = copy if getattr(order, "runs_text", False) or _differs(order) else None
             here = _run(order, runner, Path(order.target), Path(order.folder), order.resume, source)
             return Delivery(*asyncio.run(here))
         results, error = asyncio.run(_run(order, runner, copy, folder, None, None))
@@ -50,6 +52,13 @@ def deliver(order: Order, runner: JobRunner) -> Delivery:
             if path.is_file()
         }
         return Delivery(results, error, left)
+
+
+def _differs(order: Order) -> bool:
+    """Tell whether a flow was sent with more than its file has: secrets that we may lack."""
+    with contextlib.suppress(VgdError):  # the run reports it
+        return order.target.endswith(FLOW) and order.text != text_for_worker(Path(order.target))
+    return False
 
 
 async def _run(

@@ -216,7 +216,7 @@ class _Open(partial[Any]):
 
     __module__ = "io"
 
-    def __reduce__(self) -> str:  # type: ignore[override]  # pickle takes a name too
+    def __reduce__(self) -> str:
         return "open"
 
 

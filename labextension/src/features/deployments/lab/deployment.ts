@@ -281,7 +281,9 @@ export class DeploymentHost implements Deployer {
   /** Shows the answer to a change; a look that was taken meanwhile may be older or newer. */
   private async showChange(answer: Promise<unknown>, isOwn = false): Promise<void> {
     const { answered } = this.looks;
-    this.show((await answer) as Rest.Deployment, isOwn);
+    const deployment = (await answer) as Rest.Deployment;
+    this.show(deployment, isOwn);
+    if (deployment.warnings?.length) this.options.live.say('warn', deployment.warnings.join(' '));
     if (this.looks.begun > answered) await this.refresh();
   }
 
