@@ -86,6 +86,7 @@ describe('the import dialog', () => {
     type('import-choice-a', 'replace');
     await act(async () => {
       click('import-done');
+      await Promise.resolve();
     });
     expect(ids()).toEqual(['t', 'a', 'b', 'n']);
     expect(doc.getSnapshot().byId.get('a')).toMatchObject({
@@ -108,6 +109,7 @@ describe('the import dialog', () => {
     });
     await act(async () => {
       click('import-done');
+      await Promise.resolve();
     });
     expect(doc.getSnapshot().byId.has('c')).toBe(false);
   });
