@@ -1,8 +1,8 @@
 """Finds the secrets that are written out in an entry, and the references that replace them.
 
-A literal secret is a credential, the value of a ``cred`` environment variable, a field or header
-that is named like a password, or the password or key in a field that holds a URL. Code and other
-free text is never changed; `checks.secrets` warns about that.
+A literal secret is a credential, the value of a ``cred`` environment variable, a field, header,
+variable or message property that is named like a password, or the password or key in a field that
+holds a URL. Code and other free text is never changed; `checks.secrets` warns about that.
 
 ``${secret:NAME}`` refers to a value in the secret store. It may be part of a string, as in
 ``mqtt://ada:${secret:broker-0a1b}@plant``.
@@ -51,6 +51,17 @@ _USER_INFO = re.compile(r"(//(?:\$\{[^}]*\}|(?!\$\{)[^\s/:])*:)(?!\d+[?#])([^/]+
 _PARAMETER = re.compile(r"([?&;]([\w.-]+)=)([^&;#\s]+)")
 _SCHEME = re.compile(r"(?:(?:Bearer|Basic|Token)\s+)?", re.IGNORECASE)
 _NAMED_VALUES = frozenset({"headers", "variables"})
+_COOKIE = re.compile(r"(?:headers\W+)?cookie\W*", re.IGNORECASE)
+_SIGNATURE = re.compile(r"sig|(?:x-\w+-)?signature", re.IGNORECASE)
+_SHORTEST_KEY = 20
+"""A shorter value of a URL's parameter ``key`` is more likely the key of a record."""
+
+_ROWS = {
+    "env": ("name", "value", "type"),
+    "rules": ("p", "to", "tot"),
+    "props": ("p", "v", "vt"),
+}
+"""Fields whose rows set a variable or property, with the keys of its name, value and type."""
 
 LITERAL_TYPES = ("str", "other", "", None)
 """Types of a typed input whose value is the text itself."""
@@ -165,11 +176,22 @@ def _in_field(field: str, value: Any, replace: Replace) -> Any:
             return _in_credentials(str(row.get("name")), item, replace)
         if field in _NAMED_VALUES and isinstance(item, str) and key:
             name = _header_name(row) if key == "valueValue" else key
-            if is_secret_name(name):
+            if is_secret_name(name) or _COOKIE.fullmatch(name):
+                return _in_named_value(name, item, replace)
+        if field in _ROWS and key == _ROWS[field][1] and isinstance(item, str):
+            name = _row_name(field, row)
+            if is_secret_name(name) or _COOKIE.fullmatch(name):
                 return _in_named_value(name, item, replace)
         return _in_field(field, item, replace)
 
     return _map(value, in_item)
+
+
+def _row_name(field: str, row: Mapping[str, Any]) -> str:
+    """Return the name of what a row sets; empty if it does not set it to a literal string."""
+    name, _, type = _ROWS[field]
+    sets_text = row.get(type) in LITERAL_TYPES and row.get("t", "set") == "set"
+    return str(row.get(name)) if sets_text else ""
 
 
 def _header_name(row: Mapping[str, Any]) -> str:
@@ -194,8 +216,10 @@ def _in_url(field: str, text: str, replace: Replace) -> str:
         return match[0] if _TEMPLATE.search(match[2]) else match[1] + replace(field, match[2])
 
     def parameter(match: re.Match[str]) -> str:
-        is_secret = is_secret_name(match[2]) and looks_secret(match[3])
-        return match[1] + replace(match[2], match[3]) if is_secret else match[0]
+        name, value = match[2], match[3]
+        is_key = name.lower() == "key" and len(value) >= _SHORTEST_KEY
+        is_named = is_key or is_secret_name(name) or _SIGNATURE.fullmatch(name)
+        return match[1] + replace(name, value) if is_named and looks_secret(value) else match[0]
 
     replaced = _PARAMETER.sub(parameter, _USER_INFO.sub(password, text))
     return text if replaced == text else replaced

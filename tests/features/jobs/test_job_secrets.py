@@ -11,7 +11,7 @@ from vgd_kernel.services.secrets import SecretStore
 
 ROWS = [
     {"name": "KEY", "type": "cred"},
-    {"name": "API_TOKEN", "type": "str", "value": ""},
+    {"name": "API_TOKEN", "type": "str", "value": "s3cr-token"},
     {"name": "DB", "type": "str", "value": "mysql://ada:s3cr-default@db"},
     {"name": "SITE", "type": "str", "value": ""},
 ]

@@ -297,8 +297,10 @@ class Checks:
                 {"name": each.name, "default": each.default, "kind": each.kind, "help": each.help}
                 for each in known.values()
             ]
-            hidden = replace_literals({"parameters": parameters}, None, lambda *_: SHOWN)
-            parameters = hidden["parameters"]  # a default may be a URL with a password
+            for row in parameters:  # a default may be a password, or a URL with one
+                default = {"variables": {row["name"]: row["default"]}}
+                hidden = replace_literals(default, None, lambda *_: SHOWN)
+                row["default"] = hidden["variables"][row["name"]]
         return {"target": target, "kind": kind, "parameters": parameters}
 
     def problem(self, target: str) -> str:
