@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 
 import pytest
 from patience import PATIENCE_S
-from servers import TOKEN, always_up
+from servers import TOKEN, Served, always_up
 from websockets.sync.client import connect
 
 from vgd_kernel.cli.main import main
@@ -123,3 +123,9 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
             assert "POST" not in str(served.lines), "who asked was told"
             assert [found["name"] for found in client.deployments()] == ["plant"]
         lab.close()
+
+
+def test_a_server_with_users_warns_that_its_admin_api_has_no_login(tmp_path):
+    (tmp_path / "vgd.toml").write_text(f'[[rights.users]]\nusername = "eve"\npassword = "{HASH}"\n')
+    with Served(tmp_path, "flows.json") as served:
+        assert "Set VGD_ADMIN_TOKEN" in served.next_line("[warn] [[rights.users]] protects only")

@@ -175,6 +175,13 @@ async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
     logger.info("Flows file: %s", files.flows)
     if why := lacking():
         logger.warning("%s", why)
+    serve = settings[ServeSettings]
+    if settings.rights.users and serve.admin and not serve.is_guarded:
+        logger.warning(
+            "[[rights.users]] protects only the REST API. Everybody on this machine can deploy "
+            "flows through Node-RED's admin API without a login. Set VGD_ADMIN_TOKEN, or pass "
+            "--no-admin."
+        )
     sys.path.append(str(files.folder))  # flows may import what lies in the folder
     served = await open_runtime(settings, files, installed(), strict=arguments.strict)
     collector.begin(lambda: served.runtime.queued)
