@@ -33,11 +33,14 @@ class NodePlan:
         entry: Its entry, with environment values substituted.
         config: Its parsed config; None for what the engine runs itself (subflow instances).
         wires: Per output port the ids of the nodes that it is wired to; all of them run.
+        dead_ends: Like ``wires``, for the nodes that were left out of the plan because of an error;
+            empty if it is wired to none.
     """
 
     entry: Entry
     config: Node | None
     wires: tuple[tuple[str, ...], ...]
+    dead_ends: tuple[tuple[str, ...], ...] = ()
 
     @property
     def id(self) -> str:
@@ -126,8 +129,9 @@ def compile_flow(
             found = tuple(problems)
         if found:
             findings[id] = found
+    dropped = findings.keys() - configured.keys()
     nodes = {
-        id: NodePlan(entry, config, _wires(flow.nodes[id], config, configured))
+        id: _planned(flow.nodes[id], entry, config, configured, dropped)
         for id, (entry, config) in configured.items()
     }
     all_problems = (
@@ -189,6 +193,7 @@ def patch_plan(
     changed = stopped.union(edited)
     problems = [problem for problem in kept.problems if problem.node not in changed]
     findings = dict(kept.findings)
+    dropped = {id for id in kept.findings if id not in kept.nodes}
     configs, made = Configs(), {}
     for id in changed:
         raw = flow.nodes[id]
@@ -205,8 +210,10 @@ def patch_plan(
             findings[id] = tuple(told)
         if (found is None) != (id not in kept.nodes):
             return None
+        if found is None and bool(told) != (id in dropped):
+            return None
         if found is not None:
-            made[id] = NodePlan(*found, _wires(raw, found[1], kept.nodes))
+            made[id] = _planned(raw, *found, kept.nodes, dropped)
     problems += _missing_targets((flow.nodes[id] for id in changed), document)
     return Plan(kept.nodes | made, flow, kept.environment, tuple(problems), findings)
 
@@ -260,8 +267,17 @@ def _missing_targets(entries: Iterable[Mapping[str, Any]], ids: Container[str]) 
     ]
 
 
+def _planned(
+    raw: Entry, entry: Entry, config: Node | None, running: Container[str], dropped: Collection[str]
+) -> NodePlan:
+    dead_ends = _wires(raw, config, dropped) if dropped else ()
+    return NodePlan(
+        entry, config, _wires(raw, config, running), dead_ends if any(dead_ends) else ()
+    )
+
+
 def _wires(
-    entry: Entry, config: Node | None, running: Mapping[str, object]
+    entry: Entry, config: Node | None, running: Container[str]
 ) -> tuple[tuple[str, ...], ...]:
     """Return the wires to nodes that run; a port for each that the type or the entry has."""
     count = 1 if config is None else config.spec.count_outputs(entry)

@@ -8,7 +8,7 @@ traces goes the same way, with or without hooks (`tracer`).
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
 from vgd_kernel.engine.hooks import Failed, Hooks
@@ -94,7 +94,9 @@ class Interception:
                 observer(node.id, number, msg)
         if not msg.get("_msgid"):
             msg["_msgid"] = self._new_id()
-        self.emit(node, [(number, wire, msg) for wire in range(len(node.plan.wires[number]))])
+        ends = node.plan.wires[number]
+        count = len(node.ports[number].inboxes if node.plan.dead_ends and node.ports else ends)
+        self.emit(node, [(number, wire, msg) for wire in range(count)])
 
     def emit(
         self, node: RunningNode, outgoing: Iterable[Outgoing], *, clone_first: bool = False
@@ -107,6 +109,8 @@ class Interception:
             clone_first: Clone the first one as well.
         """
         source = _facts(node)
+        if node.plan.dead_ends:
+            outgoing = _past_dead_ends(node, outgoing)
         events = [
             SendEvent(
                 msg,
@@ -187,6 +191,15 @@ class Interception:
 
     def _failed(self, node: RunningNode) -> Failed:
         return lambda error: self._reports.error(node, error, None)
+
+
+def _past_dead_ends(node: RunningNode, outgoing: Iterable[Outgoing]) -> Iterator[Outgoing]:
+    """Deliver to the dead ends, which hooks do not see, and yield the rest."""
+    for number, wire, msg in outgoing:
+        if wire < len(node.plan.wires[number]):
+            yield number, wire, msg
+        else:
+            node.ports[number].inboxes[wire].deliver(msg)
 
 
 def _facts(node: RunningNode) -> HookNode:

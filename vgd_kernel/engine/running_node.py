@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from functools import lru_cache
+from functools import lru_cache, partial
 from types import CellType
 from typing import Any
 
@@ -15,6 +15,9 @@ from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.model.message import SENDER, Message
 
 Tap = Callable[[Message], None]
+
+Refuse = Callable[[str, Message], None]
+"""Takes a message for the node with an id, which does not run."""
 
 Nodes = Mapping[str, "RunningNode"]
 """Running nodes by id."""
@@ -33,7 +36,7 @@ class RunningNode:
 
     __slots__ = (
         "errors", "extra", "fire", "handler", "id", "inbox", "part_ids", "plan", "ports",
-        "samples", "sent_before", "taps", "target",
+        "refuse", "samples", "sent_before", "taps", "target",
     )  # fmt: skip
 
     def __init__(self, plan: NodePlan, inbox: Inbox) -> None:
@@ -43,7 +46,8 @@ class RunningNode:
         ``handler``, what its ``start`` returned, and ``target``, what that is wrapped in, are None
         until it has started; ``ports`` are there when it is connected, which a node that starts
         late is not; ``sent_before`` counts what former ports sent; ``fire`` takes timers that are
-        due; ``samples`` is None until something of it was measured.
+        due; ``samples`` is None until something of it was measured; ``refuse``, if it is set,
+        takes what is sent to the plan's dead ends.
         """
         self.plan = plan
         self.id = plan.id
@@ -58,6 +62,7 @@ class RunningNode:
         self.taps: tuple[Tap, ...] = ()
         self.samples: Samples | None = None
         self.part_ids: PartIds | None = None
+        self.refuse: Refuse | None = None
 
     @property
     def type(self) -> str:
@@ -77,8 +82,8 @@ class RunningNode:
     def connect(self, nodes: Nodes, scheduler: Scheduler) -> None:
         """Compile the output ports; in a restarted node new ones, which go on counting."""
         self.ports = tuple(
-            scheduler.port(self._inboxes(wires, nodes), count)
-            for wires, count in zip(self.plan.wires, self.sent, strict=False)
+            scheduler.port(self._inboxes(self.plan, index, nodes), count)
+            for index, count in enumerate(self.sent[: len(self.plan.wires)])
         )
 
     @property
@@ -91,7 +96,7 @@ class RunningNode:
 
     def disconnect(self, nodes: Nodes) -> None:
         """Drop what it sends from now on; those it was wired to keep their counts."""
-        self._rewire(nodes, (), nodes)
+        self._rewire(nodes, None, nodes)
         self.sent_before, self.ports = self.sent, ()
 
     def rewire(self, plan: NodePlan, before: Nodes, nodes: Nodes) -> None:
@@ -102,23 +107,25 @@ class RunningNode:
             before: The running nodes of the present plan, by id.
             nodes: Those of the new plan.
         """
-        self._rewire(before, plan.wires, nodes)
+        self._rewire(before, plan, nodes)
         self.plan = plan
 
-    def _rewire(self, before: Nodes, wires: tuple[tuple[str, ...], ...], nodes: Nodes) -> None:
+    def _rewire(self, before: Nodes, plan: NodePlan | None, nodes: Nodes) -> None:
         for index, port in enumerate(self.ports):
             for id in self.plan.wires[index] if index < len(self.plan.wires) else ():
                 if id in before:
                     before[id].extra += port.sent_since_wired
-            port.wire(self._inboxes(wires[index], nodes) if index < len(wires) else ())
+            port.wire(self._inboxes(plan, index, nodes) if plan and index < len(plan.wires) else ())
 
-    def _inboxes(self, ids: tuple[str, ...], nodes: Nodes) -> tuple[Inbox, ...]:
-        """Return where the wires of a port end."""
+    def _inboxes(self, plan: NodePlan, port: int, nodes: Nodes) -> tuple[Inbox, ...]:
+        """Return where the wires of a port end; the dead ends come last."""
         inboxes = []
-        for id in ids:
+        for id in plan.wires[port]:
             node = nodes[id]
             cls: Any = type(node.plan.config)
             inboxes.append(SignedInbox(node.inbox, self.id) if _knows_senders(cls) else node.inbox)
+        if plan.dead_ends and self.refuse is not None:
+            inboxes += [DeadEnd(partial(self.refuse, id)) for id in plan.dead_ends[port]]
         return tuple(inboxes)
 
     def receive(self, item: Any) -> None:
@@ -178,6 +185,31 @@ class SignedInbox(Inbox):
     def target(self) -> Target:
         """What hands one message to the node at once."""
         return lambda msg: self._inbox.target({**msg, SENDER: self._sender})
+
+
+class DeadEnd(Inbox):
+    """The end of a wire to a node that was left out of the plan; nothing is queued for it."""
+
+    __slots__ = ("_refuse",)
+
+    def __init__(self, refuse: Target) -> None:
+        """Take what gets the messages."""
+        self._refuse = refuse
+
+    @property
+    def cell(self) -> CellType:  # type: ignore[override]  # it is only read
+        """A cell that no port shares, so that none takes the short cut past `deliver`."""
+        return CellType()
+
+    @property
+    def deliver(self) -> Callable[[Any], None]:
+        """What takes one message, at once."""
+        return self._refuse
+
+    @property
+    def target(self) -> Target:
+        """The same as `deliver`."""
+        return self._refuse
 
 
 __all__ = ("LISTENERS", "Nodes", "RunningNode", "Tap")

@@ -193,6 +193,8 @@ class Starter:
 
     def connect(self, node: RunningNode) -> None:
         """Compile the output ports of a node."""
+        if self._world.custody.is_available:
+            node.refuse = self._world.custody.refuse
         node.connect(self._world.nodes, self._scheduler)
         self._share(node)
         if self.hooked:
@@ -210,7 +212,8 @@ class Starter:
         for port, wires in zip(node.ports, node.plan.wires, strict=False):
             if len(wires) > MOST_APART:
                 self._fanning.add(node)
-                port.share([id in readers for id in wires[1:]])
+                dead_ends = [False] * (len(port.inboxes) - len(wires))
+                port.share([id in readers for id in wires[1:]] + dead_ends)
 
     def _handler(self, node: RunningNode) -> Target:
         """Start a node; return what handles its messages."""

@@ -305,6 +305,35 @@ async def test_failed_and_orphaned_messages_are_dead_letters_that_survive_a_cras
     assert "ZeroDivisionError" in why_failed
 
 
+@pytest.mark.parametrize("is_hooked", [False, True])
+@pytest.mark.parametrize("others", [0, 3])
+@pytest.mark.parametrize(
+    "node", [("junction", {}), ("split", {}), ("python", {"code": "return [[msg]]"})]
+)
+async def test_messages_for_a_node_that_was_left_out_are_dead_letters(
+    worker, node, others, is_hooked
+):
+    def flow(**fields):
+        sinks = [{"id": f"s{n}", "type": "sink", "z": "t"} for n in range(others)]
+        tab, first, second, sink = chain(node, ("junction", {}))
+        first["wires"] = [["n1", *(each["id"] for each in sinks)]]
+        return [tab, first, {**second, **fields}, sink, *sinks]
+
+    await worker.deploy(flow(type="unknown"))
+    if is_hooked:
+        worker.run.hooks.add("onSend", lambda events: None)
+    await worker.send("a")
+    await worker.deploy(flow(type="unknown", d=True))
+    await worker.send("disabled")
+    await worker.deploy(flow())
+    await worker.send("repaired")
+    await worker.deploy(flow(type="python", code="return ("))
+    await worker.send("b")
+    reason = 'Node "n1" could not handle the message, because it did not start.'
+    assert await worker.dead_letters() == [("a", reason), ("b", reason)]
+    assert len(Sink.got) == 4 * others + 1
+
+
 async def test_a_loss_at_the_limit_of_dead_letters_is_counted_and_shown(worker, monkeypatch):
     monkeypatch.setattr("vgd_kernel.features.healing.failures.MOST_HELD", 1)
     await worker.deploy(chain(("python", {"code": "raise ValueError"})))

@@ -340,10 +340,14 @@ class RunWires:
             for id, plan in plans.items()
             if plan and hasattr(plan.config, "knows_remote_senders")
         }
+        dropped = [id for id in crossing.targets if id not in running and self._run.reasons(id)]
+        for id in dropped:
+            for msg in messages:
+                self._run.custody.refuse(id, msg)
         if len(running) == 1 and not signed:
             self._run.send_all(running[0], messages)
             return
-        if not running:
+        if not running and not dropped:
             for msg in messages:
                 self._run.custody.give_up(crossing.targets[0], msg, "it was removed or disabled")
         for msg in messages:
