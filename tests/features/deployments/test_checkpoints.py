@@ -275,6 +275,44 @@ async def test_a_checkpoint_writes_only_what_changed(worker):
     assert len(worker.on_disk().items() - before.items()) == 1
 
 
+async def test_a_write_during_an_acknowledgement_covers_no_later_message(worker, monkeypatch):
+    await worker.deploy(chain(("python", {"code": "state['last'] = msg['payload']"})))
+    await worker.send(0)
+    keeper = worker.run.custody.checkpoint.__self__
+    confirmations, writes = asyncio.Queue(), asyncio.Queue()
+
+    async def wait_in(queue, *_):
+        queue.put_nowait(done := asyncio.Event())
+        return await done.wait()
+
+    def accept(payload):
+        send = partial(worker.run.send, "n0", {"payload": payload})
+        worker.run.custody.accept(send, partial(worker.acknowledged.append, payload))
+
+    with monkeypatch.context() as patch:
+        patch.setattr(keeper, "_stored", partial(wait_in, confirmations))
+        accept(1)
+        accept(2)
+        confirmation = await confirmations.get()
+        patch.setattr(keeper, "_write", partial(wait_in, writes))
+        patch.setattr(keeper, "_stored", None)
+        keeper._contexts.state("n0")["last"] = None
+        periodic = asyncio.ensure_future(keeper.flush(whole=True))
+        write = await writes.get()
+        confirmation.set()
+        await until(lambda: worker.acknowledged == [0, 1, 2])
+        write.set()
+        await periodic
+        accept(3)
+        write = await writes.get()
+        accept(4)  # after the snapshot that is being written
+        write.set()
+        write = await writes.get()
+        acknowledged = list(worker.acknowledged)
+        write.set()
+    assert acknowledged == [0, 1, 2, 3]
+
+
 async def test_nothing_is_acknowledged_that_the_disk_refuses(worker, monkeypatch):
     await worker.deploy(chain(HOLDERS["delay"]))
     refusals = []

@@ -115,6 +115,7 @@ class StateKeeper:
         self._checkpoints: asyncio.Future[None] | None = None
         self._is_due = self._is_stateful = False
         self._covered = 0  # calls of `Custody.accept` that the written state covers
+        self._acknowledged = 0  # both count from the start: writes and acknowledgements overlap
         self._store: CommittedStore | None = None
         self._interval_s = interval_s
         self._volatile = tuple(volatile)
@@ -192,11 +193,11 @@ class StateKeeper:
     async def _acknowledge(self) -> bool:
         """Acknowledge what the written state covers; False if that state is not safe yet."""
         covered = self._covered
-        if covered and self._custody is not None:
+        if covered > self._acknowledged and self._custody is not None:
             if self._stored is not None and not await self._stored():
                 return False
-            self._covered -= covered
-            self._custody.acknowledge(covered)
+            number, self._acknowledged = covered - self._acknowledged, covered
+            self._custody.acknowledge(number)
         return True
 
     async def _look(self, ledger: Ledger, *, whole: bool) -> tuple[Batch, float, int]:
@@ -211,7 +212,7 @@ class StateKeeper:
             in_flight, is_complete = ledger.in_flight()
             batch |= in_flight
             covered = custody.unacknowledged if is_complete else covered
-        return batch, time.perf_counter() - begun_s, covered
+        return batch, time.perf_counter() - begun_s, self._acknowledged + covered
 
     async def _is_sent(self) -> bool:
         """Wait until the results of what a checkpoint counts as handled are safe."""
@@ -322,7 +323,7 @@ class StateKeeper:
         await self.flush(whole=True)
         if self._failing:
             logger.error("the state: what changed since it was last kept is lost")
-        elif self._covered:  # else the stored receipts drop what is delivered again
+        elif self._covered > self._acknowledged:  # else the receipts drop what is delivered again
             with contextlib.suppress(TimeoutError):
                 await asyncio.wait_for(self._acknowledge(), LAST_CONFIRMATION_S)
 
