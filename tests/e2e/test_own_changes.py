@@ -77,7 +77,6 @@ def test_changes_outlive_a_reload_a_rename_and_cleared_outputs_but_not_a_checkou
     expect_name(page, "out")
 
 
-@pytest.mark.shared
 def test_notebooks_of_0_2_0_take_their_changes_in_and_unclear_ones_are_asked_about(
     lab: Lab, page: Page
 ) -> None:
