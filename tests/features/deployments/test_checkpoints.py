@@ -275,6 +275,44 @@ async def test_a_checkpoint_writes_only_what_changed(worker):
     assert len(worker.on_disk().items() - before.items()) == 1
 
 
+async def test_a_write_during_an_acknowledgement_covers_no_later_message(worker, monkeypatch):
+    await worker.deploy(chain(("python", {"code": "state['last'] = msg['payload']"})))
+    await worker.send(0)
+    keeper = worker.run.custody.checkpoint.__self__
+    confirmations, writes = asyncio.Queue(), asyncio.Queue()
+
+    async def wait_in(queue, *_):
+        queue.put_nowait(done := asyncio.Event())
+        return await done.wait()
+
+    def accept(payload):
+        send = partial(worker.run.send, "n0", {"payload": payload})
+        worker.run.custody.accept(send, partial(worker.acknowledged.append, payload))
+
+    with monkeypatch.context() as patch:
+        patch.setattr(keeper, "_stored", partial(wait_in, confirmations))
+        accept(1)
+        accept(2)
+        confirmation = await confirmations.get()
+        patch.setattr(keeper, "_write", partial(wait_in, writes))
+        patch.setattr(keeper, "_stored", None)
+        keeper._contexts.state("n0")["last"] = None
+        periodic = asyncio.ensure_future(keeper.flush(whole=True))
+        write = await writes.get()
+        confirmation.set()
+        await until(lambda: worker.acknowledged == [0, 1, 2])
+        write.set()
+        await periodic
+        accept(3)
+        write = await writes.get()
+        accept(4)  # after the snapshot that is being written
+        write.set()
+        write = await writes.get()
+        acknowledged = list(worker.acknowledged)
+        write.set()
+    assert acknowledged == [0, 1, 2, 3]
+
+
 async def test_nothing_is_acknowledged_that_the_disk_refuses(worker, monkeypatch):
     await worker.deploy(chain(HOLDERS["delay"]))
     refusals = []
@@ -303,6 +341,35 @@ async def test_failed_and_orphaned_messages_are_dead_letters_that_survive_a_cras
     assert (held, failed) == (1, 0)
     assert "removed" in why_held
     assert "ZeroDivisionError" in why_failed
+
+
+@pytest.mark.parametrize("is_hooked", [False, True])
+@pytest.mark.parametrize("others", [0, 3])
+@pytest.mark.parametrize(
+    "node", [("junction", {}), ("split", {}), ("python", {"code": "return [[msg]]"})]
+)
+async def test_messages_for_a_node_that_was_left_out_are_dead_letters(
+    worker, node, others, is_hooked
+):
+    def flow(**fields):
+        sinks = [{"id": f"s{n}", "type": "sink", "z": "t"} for n in range(others)]
+        tab, first, second, sink = chain(node, ("junction", {}))
+        first["wires"] = [["n1", *(each["id"] for each in sinks)]]
+        return [tab, first, {**second, **fields}, sink, *sinks]
+
+    await worker.deploy(flow(type="unknown"))
+    if is_hooked:
+        worker.run.hooks.add("onSend", lambda events: None)
+    await worker.send("a")
+    await worker.deploy(flow(type="unknown", d=True))
+    await worker.send("disabled")
+    await worker.deploy(flow())
+    await worker.send("repaired")
+    await worker.deploy(flow(type="python", code="return ("))
+    await worker.send("b")
+    reason = 'Node "n1" could not handle the message, because it did not start.'
+    assert await worker.dead_letters() == [("a", reason), ("b", reason)]
+    assert len(Sink.got) == 4 * others + 1
 
 
 async def test_a_loss_at_the_limit_of_dead_letters_is_counted_and_shown(worker, monkeypatch):
