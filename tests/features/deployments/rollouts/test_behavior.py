@@ -10,6 +10,7 @@ from vgd_kernel.features.deployments.rollouts.behavior import OLDER_WORKER, Beha
 from vgd_kernel.features.deployments.rollouts.course import Course, Look
 from vgd_kernel.features.deployments.rollouts.ends import End, ends_of
 from vgd_kernel.features.deployments.rollouts.goals import Goal
+from vgd_kernel.features.deployments.rollouts.judge import Trial
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 
 
@@ -47,6 +48,30 @@ def play(old, new, *, past=(), looks=40, end=None, **plan):
         course = Course.model_validate_json(course.model_dump_json())
         course.step(Look(1, old=old, new=new), [Goal()])
     return course
+
+
+@pytest.mark.parametrize("before", [0, 3])
+@pytest.mark.parametrize(
+    ("new", "ruling"),
+    [
+        (counts(4, 4, status_5xx=4), "rolled back"),
+        (counts(4, 0, errors=4), "rolled back"),
+        (counts(4, 4, status_5xx=1), "too little traffic"),
+        (counts(4, 4), "too little traffic"),
+    ],
+)
+def test_a_revision_that_always_fails_goes_back_without_earlier_traffic(before, new, ruling):
+    past, ends = [counts(before, before)], [End(name="out", old="out", new="out")]
+    course = Course(
+        plan=RolloutPlan(strategy="judged", duration_s=30),
+        base=1,
+        trial=Trial.begin([Goal()], [Goal()], past),
+        behavior=Behavior.begin(ends, past, is_in_place=True),
+    )
+    for _ in range(31):
+        course.step(Look(1, new=new), [Goal()])
+    assert course.ruling == ruling
+    assert ("HTTP 5xx" in course.reason) == ("status_5xx" in new)
 
 
 def test_a_person_accepts_an_intended_change_afterward_or_beforehand():

@@ -26,6 +26,7 @@ from vgd_kernel.features.deployments.rollouts.measures import (
     Rate,
     Share,
     Times,
+    always_fails,
     score,
 )
 from vgd_kernel.features.deployments.rollouts.model import Aspect
@@ -210,6 +211,13 @@ class Behavior(BaseModel):
                 proof, is_suspect = self._compare(share, lag_s, is_keyed, rare_factor=3.0)
                 if new < old and any(map(self._has_unknown_lag, self.ends)):
                     proof = 0.0
+            if name == SERVER_ERRORS and self.is_in_place and old < 0.5:
+                before = share.before.messages
+                if always_fails(share.new.events, share.new.messages, before):
+                    proof = math.inf
+                if before < LEAST_MESSAGES:
+                    is_suspect = True
+                    text = f"{name}: {_percent(new)} of the messages, with too few to compare"
             yield _Finding(key, name, 100 * old, 100 * new, text, proof, is_suspect)
 
     def _of_end(self, end: End, is_keyed: bool, may_wait: bool) -> _Finding:

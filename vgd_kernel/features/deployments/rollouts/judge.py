@@ -22,6 +22,7 @@ from vgd_kernel.features.deployments.rollouts.evidence import (
     of_means,
 )
 from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
+from vgd_kernel.features.deployments.rollouts.measures import always_fails
 
 ALPHA = 0.01
 """Share of rollouts without a difference that may be rolled back."""
@@ -222,6 +223,10 @@ class Trial(BaseModel):
         is_clear = not self._may_be_luck(goal, old, new)
         if worse >= threshold and is_clear and not has_moved:
             return _check(goal, "worse", old, new, worse, change)
+        is_alone = goal.measure == "errors" and not self.old_messages and not is_keyed
+        if is_alone and old.sum <= old.count / 2 and always_fails(new.sum, new.count, old.count):
+            text = f"{goal.show(new.mean)}, and the old revision had too few messages to compare"
+            return _check(goal, "worse", old, new, threshold, text)
         over = over_limit(goal, new)
         was_within = not old.count or not _is_beyond(goal, old.mean)
         if over >= threshold and was_within and not has_moved:

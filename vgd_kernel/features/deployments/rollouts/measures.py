@@ -21,6 +21,15 @@ QUANTILES = (0.5, 0.9)
 """The latencies that are compared."""
 
 
+def always_fails(failures: float, messages: float, old_messages: float) -> bool:
+    """Tell whether a revision is broken although the old one had too few messages to compare.
+
+    >>> always_fails(20, 20, 0), always_fails(3, 3, 0), always_fails(10, 20, 0)
+    (True, False, False)
+    """
+    return old_messages < 2 * LEAST_MESSAGES <= messages and failures >= 0.9 * messages
+
+
 def score(
     more: tuple[float, float], fewer: tuple[float, float], factor: float, variance: float = 0.0
 ) -> float:
@@ -166,4 +175,4 @@ class Latency(BaseModel):
         return best
 
 
-__all__ = ("LEAST_MESSAGES", "Latency", "Rate", "Share", "Times", "score")
+__all__ = ("LEAST_MESSAGES", "Latency", "Rate", "Share", "Times", "always_fails", "score")
