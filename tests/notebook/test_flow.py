@@ -58,6 +58,12 @@ def test_a_flow_that_was_saved_loads_as_the_same_flow(flow: Flow, tmp_path: Path
     assert [path.name for path in tmp_path.iterdir()] == ["first.flow.json"]
 
 
+def test_a_flow_is_read_from_its_json(flow: Flow) -> None:
+    again = Flow.from_json(flow.to_json())
+    assert (again.name, again.to_json()) == ("flow", flow.to_json())
+    assert again.entries()
+
+
 def test_loading_what_is_no_flow_names_the_file(tmp_path: Path) -> None:
     (tmp_path / "bad.flow.json").write_text("{", "utf-8")
     with pytest.raises(FlowSyntaxError, match=r"bad\.flow\.json: not JSON"):

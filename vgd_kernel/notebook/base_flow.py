@@ -92,6 +92,19 @@ class BaseFlow(FlowDocument):
     # Files
 
     @classmethod
+    def from_json(cls, text: str) -> Self:
+        """Read the text of a flow file.
+
+        Raises:
+            FlowSyntaxError: It is not flow JSON.
+        """
+        from vgd_kernel.app import under_policy
+
+        flow = cls()
+        flow.replace(under_policy(FlowDocument.from_json(text), "imported").entries())
+        return flow
+
+    @classmethod
     def load(cls, path: str | Path) -> Self:
         """Read a flow file.
 
