@@ -97,7 +97,8 @@ def run(arguments: argparse.Namespace) -> int:
             if not authority.address:
                 raise PlatformError(
                     "no server has listened for new machines yet; expected one. Start it with "
-                    "VGD_LISTEN=ADDRESS, the address where the others reach it."
+                    "VGD_LISTEN=ADDRESS, the address where the others reach it. A loopback "
+                    "address also needs VGD_MESH=on."
                 )
             secret = authority.invite(
                 arguments.name, arguments.role, lifetime_s=arguments.hours * HOUR_S
