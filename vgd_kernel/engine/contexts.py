@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping, MutableMapping
+from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.committed import CommittedStore
@@ -16,6 +17,7 @@ from vgd_kernel.engine.snapshot import HELD, fingerprint, make_snapshot
 from vgd_kernel.model.context import DEFAULT_STORE, Scope
 from vgd_kernel.model.context_backend import ContextBackend, ScopeId
 from vgd_kernel.model.expand import Expanded
+from vgd_kernel.model.holding import group_in, message_in
 from vgd_kernel.model.message import UNDEFINED, clone_value
 from vgd_kernel.model.people import LASTING
 from vgd_kernel.model.replicated import REPLICATED, is_declared
@@ -41,6 +43,7 @@ class Contexts:
         stores: The named stores, in the order of their configuration.
         default: Name of the one that is used where none is named.
         holders: Node id to what returns the pieces that it holds, and their mode.
+        on_holder: Called when a node is added to `holders`.
         logs: Pieces of a checkpoint that nobody has taken yet, by node id or name of the log.
         log_modes: The mode of the node that each log comes from.
         custody: Of the run, if these belong to one.
@@ -87,6 +90,7 @@ class Contexts:
             if id not in self.states and id in flow.nodes:
                 self._keep_lasting(id, state)
         self.holders: dict[str, tuple[Callable[[], Iterable[Any]], str]] = {}
+        self.on_holder: Callable[[], None] = lambda: None
         self.logs: dict[str, list[Any]] = kept.get("logs", {})
         self.log_modes: dict[str, str] = kept.get("modes", {})
         self.custody: Custody | None = None
@@ -112,11 +116,17 @@ class Contexts:
         A checkpoint's pieces also go to a node that was changed, if it has the same ``mode``.
         """
         self.holders[id] = held, mode
+        self.on_holder()
         if id in self.logs and self.log_modes.get(id) == mode:
             self.states.get(id, {}).pop(HELD, None)
             return self.logs.pop(id)
         pieces = self.states[id].pop(HELD, None) if id in self.states else None
         return pieces if isinstance(pieces, list) else []
+
+    def holds_messages(self) -> bool:
+        """Tell whether any node holds a message; one piece of another kind may come first."""
+        pieces = (piece for held, _ in self.holders.values() for piece in islice(held(), 2))
+        return any(message_in(each) is not None or group_in(each) is not None for each in pieces)
 
     def take_orphans(self) -> list[tuple[str, list[Any]]]:
         """Return and forget the logs that no started node has taken."""

@@ -222,6 +222,11 @@ class Custody:
         """Whether the queue has entries."""
         return bool(self._world.queue.pending)
 
+    @property
+    def progress(self) -> int:
+        """A number that grows whenever the run handles a message or a timer."""
+        return self._world.queue.handled
+
     def acknowledge(self, number: int) -> None:
         """Acknowledge the oldest calls of `accept`."""
         for _ in range(number):

@@ -20,6 +20,7 @@ from vgd_kernel.engine.held_log import HeldLog, pieces_of
 from vgd_kernel.engine.snapshot import HELD
 from vgd_kernel.model.holding import Backlog, placeholder
 from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.network import HttpResponse
 
 logger = logging.getLogger(__name__)
 
@@ -229,7 +230,7 @@ class Ledger:
                 or not isinstance(piece, dict)
             ):
                 raise
-            return self._encode_piece(piece)
+            return self._encode_piece(_without_responses(piece))
 
     def _encoded_piece(self, node: str, piece: Any) -> bytes | None:
         try:
@@ -296,7 +297,7 @@ class Ledger:
     def _encoded_pieces(self, key: Key, pieces: list[Any]) -> bytes | None:
         """Return the bytes of what a node holds, without the pieces that have none."""
         kept = []
-        for piece in pieces:
+        for piece in map(_without_responses, pieces):
             try:
                 self._encode(piece)
             except ValueError as error:
@@ -340,6 +341,19 @@ class Ledger:
         """Return all that is there now, and take it for kept."""
         self._digests.clear()
         return {key: data for key, data in self.changes(whole=True) if data is not None}
+
+
+def _without_responses(value: Any, depth: int = 3) -> Any:
+    """Return a piece without the ``res`` of its messages, which ends with the process."""
+    if depth and type(value) is list:
+        return [_without_responses(item, depth - 1) for item in value]
+    if depth and type(value) is dict:
+        return {
+            key: _without_responses(item, depth - 1)
+            for key, item in value.items()
+            if not isinstance(item, HttpResponse)
+        }
+    return value
 
 
 def to_snapshot(values: Mapping[Key, Any]) -> dict[str, Any]:

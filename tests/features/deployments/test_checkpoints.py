@@ -1,6 +1,7 @@
 """A source is acknowledged only for messages that are handled, stored or dead letters."""
 
 import asyncio
+import time
 from dataclasses import replace
 from functools import partial
 from typing import ClassVar
@@ -12,6 +13,7 @@ import zmq
 from ports import free_port
 from waiting import until
 
+from vgd_kernel.engine.clock import LoopClock
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.deployments.worker.home import Home
 from vgd_kernel.features.deployments.worker.host import FlowHost
@@ -19,6 +21,7 @@ from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.healing.leftovers import dead_letters_in
 from vgd_kernel.model import Node, NodeSpec, Registry, installed
 from vgd_kernel.model.mqtt import MqttMessage, MqttOptions
+from vgd_kernel.model.network import HttpRequest, HttpResponse
 from vgd_kernel.services import exact
 from vgd_kernel.services.contexts.value_file import ValueFile
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
@@ -177,6 +180,36 @@ async def test_an_incomplete_group_survives_a_crash(worker, node, expected):
     assert payloads() == expected
 
 
+@pytest.mark.parametrize("source", ["acknowledged", "plain", "http", "http beside acknowledged"])
+@pytest.mark.parametrize(
+    ("node", "last", "expected"),
+    [
+        (HOLDERS["rate"], {"flush": True}, [2]),
+        (("join", {"mode": "custom", "build": "array", "count": "3"}), {"payload": 3}, [[1, 2, 3]]),
+    ],
+)
+async def test_held_messages_of_any_source_survive_a_crash(worker, source, node, last, expected):
+    worker.order = replace(worker.order, state_interval_s=3600)
+    await worker.deploy(chain(node))
+    if "acknowledged" in source:
+        worker.run.custody.enable()
+    for number in (1, 2):
+        more = {"topic": f"topic-{number}"}
+        if "http" in source:
+            request = HttpRequest(method="POST")
+            more |= {"req": request, "res": HttpResponse(request, lambda *_: True)}
+        if source == "acknowledged":
+            await worker.send(number, **more)
+        else:
+            worker.run.send("n0", {"payload": number, **more})
+    await until(lambda: any(b"topic-2" in data for data in worker.on_disk().values()))
+    await worker.restart(crash=True)
+    Sink.got.clear()
+    worker.run.send("n0", dict(last))
+    await until(payloads)
+    assert (payloads(), worker.run.custody.lost) == (expected, 0)
+
+
 @pytest.mark.parametrize("event", ["crash", "restart", "nodes", "full", "healing"])
 async def test_a_slow_node_gets_its_messages_again_unchanged_and_in_order(worker, event):
     await worker.deploy(chain(("delay", {"pauseType": "delay", "timeout": "0"}), ("slow", {})))
@@ -209,6 +242,25 @@ async def test_javascript_that_waits_gets_its_messages_again(worker, code):
     await worker.deploy(chain(("function", {"func": code.replace("WAIT", "1")})))
     await until(lambda: len(Sink.got) == 2 and not worker.run.custody.pending()[0])
     assert payloads() == [1, 2]
+
+
+@pytest.mark.parametrize("is_acknowledged", [True, False])
+async def test_a_trigger_sends_its_second_message_after_a_crash(
+    worker, monkeypatch, is_acknowledged
+):
+    fields = {"op1type": "nul", "op2type": "payl", "duration": "1", "units": "hr"}
+    worker.order = replace(worker.order, state_interval_s=3600)
+    await worker.deploy(chain(("trigger", fields)))
+    if is_acknowledged:
+        await worker.send("held")
+    else:
+        worker.run.send("n0", {"payload": "held"})
+        await until(worker.on_disk)
+    with monkeypatch.context() as patch:  # it is due when the worker is back
+        patch.setattr(LoopClock, "time", lambda clock: time.time() + 3600)
+        await worker.restart(crash=True)
+        await until(payloads)
+    assert payloads() == ["held"]
 
 
 async def test_a_held_table_survives_a_crash(worker):

@@ -2,7 +2,8 @@
 
 A killed process loses what changed since the last write; a run that stops loses nothing.
 In a run whose sources expect acknowledgements, each write is a checkpoint, and sources are
-acknowledged after it (`vgd_kernel.engine.custody`).
+acknowledged after it (`vgd_kernel.engine.custody`). A deployment writes sooner while its nodes
+hold messages.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ import logging
 import sqlite3
 import time
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
+from functools import partial
 from itertools import islice
 from pathlib import Path
 from typing import Any
@@ -33,6 +35,12 @@ logger = logging.getLogger(__name__)
 
 IDLE_SHARE = 20
 """A look waits this many times as long as the last one took: at most 5 % of a core."""
+
+HELD_S = 0.2
+"""A deployment stores the messages that nodes hold this soon, whatever its sources are."""
+
+HELD_SHARE = 10
+"""It waits at least this many times as long as the last such write took, the disk included."""
 
 QUIET_TURNS = 20
 """Turns of the loop that a checkpoint waits for an empty queue, which it need not store."""
@@ -113,6 +121,7 @@ class StateKeeper:
         self._encode_piece = encode_piece
         self._custody: Custody | None = None
         self._checkpoints: asyncio.Future[None] | None = None
+        self._watching: asyncio.Future[None] | None = None
         self._is_due = self._is_stateful = False
         self._covered = 0  # calls of `Custody.accept` that the written state covers
         self._store: CommittedStore | None = None
@@ -144,6 +153,7 @@ class StateKeeper:
         self._kept = {}
         if (custody := contexts.custody) is not None:
             self._custody, custody.checkpoint = custody, self._checkpoint_soon
+            contexts.on_holder = partial(self._watch_held, contexts, custody)
         store = contexts.stores.get(REPLICATED)
         if isinstance(store, CommittedStore) and store.backend is None:
             store.save, self._store = self._commit, store
@@ -169,6 +179,25 @@ class StateKeeper:
         took_s = await self.flush()
         if self._timer is not None:
             self._later(max(self._interval_s, IDLE_SHARE * took_s))
+
+    def _watch_held(self, contexts: Contexts, custody: Custody) -> None:
+        is_watching = self._watching is not None and not self._watching.done()
+        if custody.is_available and self._timer is not None and not is_watching:
+            self._watching = asyncio.ensure_future(self._store_held(contexts, custody))
+
+    async def _store_held(self, contexts: Contexts, custody: Custody) -> None:
+        """Write soon after the held messages may have changed; nodes pay nothing for it."""
+        progress, is_holding, took_s = -1, contexts.holds_messages(), 0.0
+        while contexts.holders:
+            await asyncio.sleep(max(HELD_S, HELD_SHARE * took_s))
+            took_s = 0.0
+            if progress == custody.progress:
+                continue
+            progress, was_holding = custody.progress, is_holding
+            if (is_holding := contexts.holds_messages()) or was_holding:
+                begun_s = time.perf_counter()
+                await asyncio.shield(self.flush())  # a write is never left half done
+                took_s = min(time.perf_counter() - begun_s, self._interval_s / HELD_SHARE)
 
     def _checkpoint_soon(self) -> None:
         self._is_due = True
@@ -317,8 +346,8 @@ class StateKeeper:
             self._timer = None
         if self._writing is not None:
             await self._writing
-        if self._checkpoints is not None:
-            await cancel_and_wait(self._checkpoints)
+        if tasks := [task for task in (self._checkpoints, self._watching) if task is not None]:
+            await cancel_and_wait(*tasks)
         await self.flush(whole=True)
         if self._failing:
             logger.error("the state: what changed since it was last kept is lost")
