@@ -13,7 +13,6 @@ import zmq
 from ports import free_port
 from waiting import until
 
-from vgd_kernel.engine.clock import LoopClock
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.deployments.worker.home import Home
 from vgd_kernel.features.deployments.worker.host import FlowHost
@@ -257,7 +256,7 @@ async def test_a_trigger_sends_its_second_message_after_a_crash(
         worker.run.send("n0", {"payload": "held"})
         await until(worker.on_disk)
     with monkeypatch.context() as patch:  # it is due when the worker is back
-        patch.setattr(LoopClock, "time", lambda clock: time.time() + 3600)
+        patch.setattr(time, "time", lambda now=time.time: now() + 3600)
         await worker.restart(crash=True)
         await until(payloads)
     assert payloads() == ["held"]
