@@ -87,10 +87,13 @@ def test_a_secret_leaves_the_entry_and_a_run_gets_it_back(store, entry):
         node("http request", url="http://ada:{{password}}@plant:80?to=a@b&token={{token}}"),
         node("http request", url="http://plant:80?to=a@b"),
         node("http request", url="http://plant/?key=pump-17"),
-        node("change", rules=[
-            {"t": "set", "p": "token", "to": "login.answer", "tot": "msg"},
-            {"t": "change", "p": "token", "from": "a", "to": "other", "tot": "str"},
-        ]),
+        node(
+            "change",
+            rules=[
+                {"t": "set", "p": "token", "to": "login.answer", "tot": "msg"},
+                {"t": "change", "p": "token", "from": "a", "to": "other", "tot": "str"},
+            ],
+        ),
         node("tab", env=[{"name": "API_TOKEN", "type": "env", "value": "OUTER"}]),
         node("of a package", token="access", tokenType="msg"),
         node("python", code='get(f"http://{user}:{password}@plant")'),
