@@ -35,7 +35,7 @@ function show(entries: readonly unknown[] = ENTRIES, deploy = false): void {
     press: vi.fn(),
     send: vi.fn(),
     deploy: vi.fn(),
-    ask: vi.fn(),
+    ask: vi.fn(() => Promise.resolve(null)),
     openAsText: vi.fn()
   });
   render(<FlowEditor store={doc} live={live} palette={PALETTE} host={host} dark={false} />);
@@ -135,6 +135,18 @@ describe('the canvas', () => {
     paste('[{"id": "x", "type": "ask", "credentials": {"password": "hunter2"}}]');
     expect((await screen.findByTestId('import-text')).textContent).toContain('hunter2');
     expect(JSON.stringify(doc.getSnapshot().entries)).not.toContain('hunter2');
+  });
+
+  it('takes a pasted flow through the Import dialog when imports are sandboxed', async () => {
+    host.ask = (_, args) =>
+      Promise.resolve(
+        JSON.stringify(args) === '{"flow":[]}' ? { sandbox_node: { id: 's' } } : null
+      );
+    const getData = (): string => '[{"id": "x", "type": "inject", "x": 1, "y": 1, "wires": []}]';
+    const before = doc.getSnapshot().entries.length;
+    fireEvent(editor(), createEvent.paste(editor(), { clipboardData: { getData } }));
+    expect((await screen.findByTestId('import-text')).textContent).toContain('inject');
+    expect(doc.getSnapshot().entries).toHaveLength(before);
   });
 
   it('keeps its keys from the notebook', () => {

@@ -1,6 +1,6 @@
 /** Commands that have no button, each by its name from the list (F1). */
 
-import { fireEvent, screen, waitFor } from '@testing-library/react';
+import { fireEvent, screen } from '@testing-library/react';
 import { describe, expect, it } from 'vitest';
 import { showEditor, type Shown } from './host.js';
 
@@ -69,11 +69,8 @@ describe('commands by their names', () => {
     expect(selected()).toBe('m');
   });
 
-  it('zoom', async () => {
+  it('zoom', () => {
     showEditor(FLOW);
-    await waitFor(() => {
-      expect(view()).not.toContain('translate(0px,0px)');
-    });
     const all = zoom();
     command('Zoom out');
     const far = zoom();

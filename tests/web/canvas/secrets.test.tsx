@@ -44,7 +44,10 @@ async function paste(text: string): Promise<void> {
 beforeEach(() => {
   localStorage.clear();
   ask.mockClear();
-  shown = showEditor(ENTRIES, undefined, { ask });
+  shown = showEditor(ENTRIES, undefined, {
+    ask: (question, args) =>
+      question === 'editor.reach' ? Promise.resolve(null) : ask(question, args)
+  });
 });
 
 describe('the copy of a node with secrets', () => {

@@ -1,6 +1,7 @@
 /** Copy, cut and paste as commands; the keys are the browser's own events (`useClipboard`). */
 
 import { clipboardText } from '../../model/clipboard.js';
+import { isObject } from '../../model/entry.js';
 import { readFlowText, secretsOf } from '../../model/importing.js';
 import { rememberCopied, trusted } from '../copiedSecrets.js';
 import { reasonOf } from '../../model/reason.js';
@@ -44,16 +45,29 @@ async function read(scope: Scope): Promise<void> {
   paste(scope, text);
 }
 
-/** Pastes a text; says why when it is no flow. One that brings secrets asks where they go. */
-export function paste({ actions, live, ui }: Scope, text: string): void {
+/** Whether the `imported` policy would confine a flow; so also when that is unknown. */
+function needsSandbox({ host }: Scope): Promise<boolean> {
+  return host.ask('editor.reach', { flow: [] }).then(
+    answer => isObject(answer) && Boolean(answer['sandbox_node']),
+    () => true
+  );
+}
+
+/**
+ * Pastes a text; says why when it is no flow. One that brings secrets, or comes from elsewhere and
+ * must be sandboxed, goes through the Import dialog.
+ */
+export function paste(scope: Scope, text: string): void {
+  const { actions, live, ui } = scope;
   if (text.trim() === '') {
     live.say('warn', 'Nothing to paste: the clipboard contains no text. Copy some nodes first.');
     return;
   }
   readFlowText(text).then(
-    entries => {
+    async entries => {
       live.dismiss(); // a paste before this one may have been refused
-      if (entries.some(entry => secretsOf(entry).length > 0)) {
+      const hasSecrets = entries.some(entry => secretsOf(entry).length > 0);
+      if (hasSecrets || (text !== kept && (await needsSandbox(scope)))) {
         ui.set({ dialog: { kind: 'import', text } });
       } else actions.paste(trusted(entries, live));
     },
