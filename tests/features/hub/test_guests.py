@@ -11,7 +11,7 @@ from vgd_kernel.features.hub.sharing import KINDS, SharePlan, granted_by
 from vgd_kernel.model.rights import PERMISSIONS, ROLES
 
 ROUTES = GuestRoutes(templates())
-ABOUT_NOTHING = {"me", "palette", "flows/check", "jobs", "deployments", "flows"}
+ABOUT_NOTHING = {"sandbox/reach", "me", "palette", "flows/check", "jobs", "deployments", "flows"}
 
 
 def open_routes(kind, may, *, name="mine", role="admin"):

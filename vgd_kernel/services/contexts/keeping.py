@@ -360,11 +360,12 @@ class StateKeeper:
 async def _changes(ledger: Ledger, *, whole: bool) -> tuple[dict[Key, bytes | None], float]:
     """Return what changed, and the seconds that this took of the loop, a few at a time."""
     batch: dict[Key, bytes | None] = {}
-    took_s, begun_s = 0.0, time.perf_counter()
+    took_s, begun_s, size = 0.0, time.perf_counter(), 0
     for key, data in ledger.changes(whole=whole):
-        batch[key] = data
+        batch[key], size = data, size + len(data or b"")
         turn_s = time.perf_counter() - begun_s
-        if turn_s > LONGEST_TURN_S:
+        is_small = len(batch) < 100 and size < 100_000  # taken at one moment, on a slow machine too
+        if turn_s > LONGEST_TURN_S and not is_small:
             took_s += turn_s
             await asyncio.sleep(0)
             begun_s = time.perf_counter()

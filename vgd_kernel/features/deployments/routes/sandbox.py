@@ -58,7 +58,8 @@ class ReachHandler(VGDHandler):
         place = (None, None) if is_guest else (body.source, body.folder)
         origin = await deployments.origin_of(*place) or Origin()
         subject = Subject(body.place, PurePath(origin.source).name, origin.folder, entries, choice)
-        self.answer(await asyncio.to_thread(access.preview, subject))
+        preview = await asyncio.to_thread(access.preview, subject)
+        self.answer(preview | {"refused": []} if is_guest else preview)  # refusals describe files
 
 
 class DeploymentReachHandler(VGDHandler):
