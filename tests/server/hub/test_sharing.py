@@ -280,6 +280,15 @@ async def test_commands_and_python_work_in_a_groups_space_with_what_the_hub_sets
         deployment = vgd.Flow.load("pumps.flow.json").deploy(space="@plant")
         assert (deployment.space, deployment.status()["owner"]) == ("@plant", "ada")
         assert "pumps" in command("ps")
+        for bring in ("--bring data", ""):  # a later revision keeps the folder
+            main(f"deploy pumps.flow.json {bring} --wait 0 --space @plant".split())
+            assert deployment.status()["folder"] == "ada"
+        assert (
+            deployment.status()["revision"],
+            (jp_root_dir / "ada/pumps.flow.json").exists(),
+        ) == (3, True)
+        assert main(["deploy", "pumps.flow.json", "--bring", "data"]) == 2
+        assert "needs a flow file and --space" in capsys.readouterr().err
         assert "ada/weekly.ipynb" in command("files list ada")
         assert "is there already" in command("files get ada/weekly.ipynb", 2)
         assert "cannot be used" in command("files put weekly.ipynb vgd.toml", 2)

@@ -14,6 +14,7 @@ from vgd_kernel.cli.remote import server
 from vgd_kernel.cli.sandbox import add_grants, grants_of
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.deployments.cli.rollout import add_plan, plan_of, report
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.placement import WHEN_ALONE
 from vgd_kernel.model.registry import installed
@@ -52,6 +53,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--bring-packages", action="store_true",
         help="let a worker install the npm packages of community nodes that it lacks; part of "
         "the placement, like --on",
+    )  # fmt: skip
+    parser.add_argument(
+        "--bring", action="append", default=[], metavar="FILE",
+        help="with --space @GROUP: copy the flow and this file or folder into your folder there, "
+        "and run the flow in it; may be repeated. Default: the deployment keeps its folder",
     )  # fmt: skip
     parser.add_argument(
         "--env", action="append", default=[], metavar="KEY=VALUE",
@@ -97,8 +103,17 @@ def run(arguments: argparse.Namespace) -> int:
         placement["when_alone"] = arguments.when_alone
     if arguments.bring_packages:
         placement["bring_packages"] = True
-    source = flow_file(arguments.file)
+    source, is_group = flow_file(arguments.file), arguments.space.startswith("@")
+    if arguments.bring and not (is_group and source):
+        raise FlowError(
+            "--bring copies files to a group's space, so it needs a flow file and --space @GROUP."
+        )
     with server() as client:
+        origin: dict[str, Any] = {}
+        if not is_group:
+            origin = {"source": source} if source else {"folder": Path.cwd()}
+        elif source and arguments.bring:
+            origin = {"source": client.bring(source, arguments.bring)}
         deployment = client.deploy(
             name,
             document.canonical(),
@@ -107,10 +122,9 @@ def run(arguments: argparse.Namespace) -> int:
             strict=arguments.strict,
             kind=arguments.kind,
             rollout=plan_of(arguments),
-            source=source,
-            folder=None if source else Path.cwd(),
             sandbox=arguments.sandbox,
             grants=grants_of(arguments) or None,
+            **origin,
         )
         return report(client, deployment, arguments)
 
