@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import argparse
+from http import HTTPStatus
 from pathlib import Path
 
 from vgd_kernel.cli.files import read_flow
 from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.model import FlowDocument
+from vgd_kernel.model.errors import ServerError
 
 NAME = "flows"
 HELP = "list, get and put flow files on a server; --space @shared is the team's catalogue"
@@ -25,6 +27,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     put.add_argument(
         "path", nargs="?", metavar="PATH", help="path on the server (default: the file's name)"
     )
+    put.add_argument("--replace", action="store_true", help="overwrite the flow at that path")
     take_json(verbs.choices.values())
 
 
@@ -38,7 +41,16 @@ def run(arguments: argparse.Namespace) -> int:
                 print(FlowDocument(client.flow(arguments.path)["flow"]).to_json(), end="")
             case "put":
                 path = arguments.path or Path(arguments.file).name
-                saved = client.save_flow(path, read_flow(arguments.file).canonical())
+                entries = read_flow(arguments.file).canonical()
+                try:
+                    saved = client.save_flow(path, entries)
+                except ServerError as error:
+                    if error.status != HTTPStatus.CONFLICT:
+                        raise
+                    if not arguments.replace:
+                        text = f"{path} already exists. Add --replace to overwrite it."
+                        raise ServerError(text, status=error.status) from None
+                    saved = client.save_flow(path, entries, client.flow(path)["revision"])
                 print_rows([saved], ("path", "revision"), as_json=arguments.json)
     return 0
 

@@ -289,6 +289,12 @@ async def test_commands_and_python_work_in_a_groups_space_with_what_the_hub_sets
         ) == (3, True)
         assert main(["deploy", "pumps.flow.json", "--bring", "data"]) == 2
         assert "needs a flow file and --space" in capsys.readouterr().err
+        (home / "empty.flow.json").write_text("[]")
+        command("flows put empty.flow.json a.flow.json --replace")
+        assert "Add --replace" in command("flows put pumps.flow.json a.flow.json", 2)
+        assert json.loads(command("flows get a.flow.json")) == []
+        command("flows put pumps.flow.json a.flow.json --replace")
+        assert len(json.loads(command("flows get a.flow.json"))) == len(echo)
         assert "ada/weekly.ipynb" in command("files list ada")
         assert "is there already" in command("files get ada/weekly.ipynb", 2)
         assert "cannot be used" in command("files put weekly.ipynb vgd.toml", 2)
