@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import shlex
+import sys
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -73,7 +75,8 @@ def configure_folder(
     folder.run.mkdir(mode=0o700, exist_ok=True)
 
     programs = {"PATH": search_path(variables)}  # so that `vgd` is there in people's terminals
-    c.Spawner.environment = programs | set_before(c.Spawner.environment, dict)
+    terminals = {"PROMPT_COMMAND": _path_restorer()}
+    c.Spawner.environment = programs | terminals | set_before(c.Spawner.environment, dict)
     files = settings[SpaceSettings].spaces_files
     roles = {
         role: {"groups": [group, *(groups or {}).get(role, ())]}
@@ -95,6 +98,15 @@ def configure_folder(
         {"name": "vgd-admin-page", "scopes": ["admin-ui", *KEEPS_PEOPLE], **roles["admin"]},
         {"name": ADMIN_SERVICE, "scopes": command, "services": [ADMIN_SERVICE]},
     ]
+
+
+def _path_restorer() -> str:
+    """Return a Bash command that puts this installation's programs back on ``PATH``.
+
+    Jupyter's terminals are login shells, and Debian's ``/etc/profile`` resets their ``PATH``.
+    """
+    folder = shlex.quote(str(Path(sys.executable).parent))
+    return f'[[ ":$PATH:" == *:{folder}:* ]] || PATH={folder}:"$PATH"'
 
 
 __all__ = ("configure_folder",)

@@ -3,6 +3,8 @@
 import re
 import socket
 import sqlite3
+import subprocess
+import sys
 import tomllib
 from contextlib import closing
 from pathlib import Path
@@ -43,6 +45,16 @@ def test_a_new_hub_is_private_confines_code_and_names_neither_its_path_nor_peopl
         assert file.stat().st_mode & 0o077 == 0
         assert str(hub) not in file.read_text()
     assert not any("users" in role for role in configuration(hub).JupyterHub.load_roles)
+
+
+def test_a_terminal_finds_vgd_after_its_profile_has_reset_the_path(hub):
+    (hub / ".bash_profile").write_text("PATH=/usr/bin:/bin\n")
+    variables = {**configuration(hub).Spawner.environment, "HOME": str(hub)}
+    printed = subprocess.run(
+        ["bash", "-l", "-i"], input=":\necho $PATH\n", env=variables, text=True,
+        capture_output=True, check=True, start_new_session=True,
+    ).stdout  # fmt: skip
+    assert f"{Path(sys.executable).parent}:/usr/bin:/bin" in printed.splitlines()
 
 
 def test_a_log_in_of_the_administrators_choice_takes_the_place_of_the_shared_password(hub):
