@@ -160,3 +160,15 @@ async def test_a_worker_does_not_start_where_it_would_not_be_believed(authority,
     ):
         with pytest.raises(PlatformError, match=f"(?s){reason}"):
             await serve(options, Registry(), {}, {}, stop=asyncio.Event())
+
+
+@pytest.mark.asyncio
+async def test_a_worker_that_is_stopped_in_good_order_says_so(authority, tmp_path):
+    server = authority.issue("hub", "server", tmp_path / "hub")
+    async with working(authority.issue("edge-1", "worker", tmp_path / "edge-1")) as (card, _):
+        link = await Link.connect(card, server)
+        running = asyncio.ensure_future(link.run(lambda _: None, silent_after_s=PATIENCE_S))
+        await link.request("certify")
+        assert not link.has_shut_down
+    await running
+    assert link.has_shut_down

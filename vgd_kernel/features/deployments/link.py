@@ -68,6 +68,7 @@ class Link:
         is_lost: Whether the link has ended.
         is_busy: Whether its process runs while its event loop does not answer.
         is_stuck: Whether the link was given up because it was busy for too long.
+        has_shut_down: Whether the worker said that it was stopped in good order.
     """
 
     def __init__(
@@ -89,7 +90,7 @@ class Link:
         self.doom = ""
         self.activity: int | None = None
         self.at_last_exit: frozenset[str] = frozenset()
-        self.is_busy = self.is_stuck = False
+        self.is_busy = self.is_stuck = self.has_shut_down = False
         self._immediate: set[int] = set()  # the unanswered ones
         self._frames = 0
         self._pulse_s = -math.inf
@@ -213,10 +214,12 @@ class Link:
             self._frames += 1
             if "push" in data:
                 on_push(data)
+            elif "shutdown" in data:
+                self.has_shut_down = True
             else:
                 error = _rebuild(data["error"]) if "error" in data else None
                 self._pending.settle(data.get("id"), data.get("result"), error)
-        return "its connection closed"
+        return "it was shut down" if self.has_shut_down else "its connection closed"
 
     async def request(self, op: str, **fields: Any) -> Any:
         """Ask the worker and return its answer.

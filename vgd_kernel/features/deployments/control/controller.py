@@ -314,6 +314,8 @@ class Controller:
         code = await self._exit_code(card) if card.embedded else None
         ended = code is not None or await has_ended(card)
         cause, lost_at = _cause(link, code), time.monotonic()
+        if link.has_shut_down and not card.embedded:  # the exit code of our own says more
+            cause, active = "stopped", frozenset()
         if code is not None and cause == "crash":
             why = f"its process {describe_exit(code, explain_signal=True)}"
         self.post(Lost(address, why, lost_at, ended, cause, active))

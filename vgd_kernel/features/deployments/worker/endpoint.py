@@ -125,6 +125,11 @@ class Endpoint:
         """Whether a server is there now."""
         return bool(self._channels)
 
+    def announce_shutdown(self) -> None:
+        """Tell the servers that this worker ends in good order; older ones ignore it."""
+        for channel in self._channels:
+            channel.write({"shutdown": True})
+
     async def close(self) -> None:
         """Close every connection and stop listening."""
         if self._listener is not None:

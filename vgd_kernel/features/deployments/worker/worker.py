@@ -135,6 +135,8 @@ async def serve(
                 try:
                     address = await _until(stop, moved)
                     await (host.stop_leased() if address else host.stop_all())
+                    if not address:
+                        endpoint.announce_shutdown()
                 finally:
                     await tasks.close()
             if not address:
