@@ -19,6 +19,7 @@ FEW = [fault for fault in FAULTS if not re.search("freezes|server is away|kills 
 )
 async def test_whatever_dies_no_message_is_lost_and_order_holds(tmp_path, faults, seed):
     trial = Trial(tmp_path, silent_after_s=6)  # only the worker that is frozen is so silent
+    (tmp_path / "paced").touch()
     async with trial.running():
         await play(trial, seed, faults)
         assert await trial.complaints() == []

@@ -1,9 +1,9 @@
 """What the nodes of the trial do. Lies in the workers' folder, where flows may import it.
 
 The source numbers messages, the middle hands them on, the sink writes down what arrives. Files in
-the folder are wishes: ``rest``, ``bulky`` and ``poison`` for the source, ``slow`` for the sink, and
-``clock-STATION`` with the seconds that the clock of that station's worker is to jump. A source
-that rests says so by the file ``resting``.
+the folder are wishes: ``rest``, ``paced``, ``bulky`` and ``poison`` for the source, ``slow`` for the
+sink, and ``clock-STATION`` with the seconds that the clock of that station's worker is to jump. A
+source that rests says so by the file ``resting``.
 """
 
 from __future__ import annotations
@@ -16,6 +16,10 @@ from typing import Any
 
 BURST = 10
 """Messages that the source sends at a tick."""
+
+LAG_S = 2.0
+"""A paced source sends one message at a tick while the sink is so far behind. Wires store what the
+sink cannot take, so on a busy machine the backlog would otherwise grow without end."""
 
 BULK = b"x" * 100_000
 
@@ -32,6 +36,16 @@ def jump_if_wished(station: str) -> None:
         by_s, real = float(wish.read_text("utf-8")), time.time
         time.time = lambda: real() + by_s
         wish.unlink()
+
+
+def sink_lag_s() -> float:
+    """Return the age of the newest message that the sink has written down."""
+    try:
+        with Path("arrived").open("rb") as file:
+            file.seek(-200, os.SEEK_END)
+            return time.monotonic() - float(file.read().split(b"\n")[-2].split()[2])
+    except OSError:  # too little has arrived
+        return 0.0
 
 
 class Source:
@@ -57,7 +71,8 @@ class Source:
             poison.rename(f"poisoned-{self.life}-{self.sent + 1}")
         bulk = BULK if Path("bulky").exists() else b""
         burst = []
-        for index in range(BURST):
+        is_paced = not bulk and Path("paced").exists() and sink_lag_s() > LAG_S
+        for index in range(1 if is_paced else BURST):
             self.sent += 1
             payload = {"life": self.life, "number": self.sent, "sent_s": time.monotonic()}
             burst.append({"payload": payload, "bulk": bulk, "deadly": deadly and not index})
