@@ -1,9 +1,9 @@
 """What the nodes of the trial do. Lies in the workers' folder, where flows may import it.
 
 The source numbers messages, the middle hands them on, the sink writes down what arrives. Files in
-the folder are wishes: ``rest``, ``paced``, ``bulky`` and ``poison`` for the source, ``slow`` for the
-sink, and ``clock-STATION`` with the seconds that the clock of that station's worker is to jump. A
-source that rests says so by the file ``resting``.
+the folder are wishes: ``rest``, ``paced``, ``bulky`` and ``poison`` for the source, ``slow`` for
+the sink, and ``clock-STATION`` with the seconds that the clock of that station's worker is to jump.
+A source that rests says so by the file ``resting``.
 """
 
 from __future__ import annotations
