@@ -6,6 +6,7 @@ import json
 import socket
 import sys
 from collections.abc import Callable, Mapping, Sequence
+from importlib.metadata import version
 from inspect import isawaitable
 from typing import Any
 from urllib.parse import urlsplit
@@ -19,6 +20,9 @@ from vgd_server.hub.owners import GATEWAY_ACCESS, RUNS, SCOPES, TOKEN_SCOPE
 from vgd_server.people import HUB_SCOPE
 
 ACCESS = "access:services!service=vgd"
+
+SERVICE_START_S = 120
+"""The hub ends if the service takes longer to start; its default of 30 s fails under load."""
 
 
 def configure(
@@ -66,6 +70,8 @@ def configure(
         "oauth_client_allowed_scopes": list(scopes),
         "oauth_no_confirm": True,
     }
+    if int(version("jupyterhub").partition(".")[0]) >= 6:  # earlier ones have no such option
+        service["timeout"] = SERVICE_START_S
     c.JupyterHub.services = [*set_before(c.JupyterHub.services), service]
     given = []
     for name, who in roles.items():
