@@ -4,6 +4,7 @@ import asyncio
 from types import CellType
 
 import pytest
+from waiting import until
 
 from vgd_kernel.engine.ports import Inbox
 from vgd_kernel.engine.timers import Timers, run_timer
@@ -173,6 +174,7 @@ async def test_an_asynchronous_handler_takes_messages_beside_each_other(flow, no
         bench.run.send("w", {"payload": 1})
         bench.run.send("w", {"payload": 2})
         gates[2].set()
+        await until(lambda: bench.got["b"])
         assert not await bench.run.idle(0.01)
         assert [msg["payload"] for msg in bench.got["b"]] == [2]
         gates[1].set()
