@@ -2321,6 +2321,55 @@ paths:
         "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
+  /mail:
+    post:
+      summary: Send an email through the server's mail server, or on a hub through its relay.
+      operationId: sendMail
+      x-permission: jobs:change
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [to, subject, text]
+              additionalProperties: false
+              properties:
+                to: {type: string, description: "Addresses, separated by commas."}
+                cc: {type: string}
+                bcc: {type: string}
+                subject: {type: string}
+                text: {type: string}
+                is_html: {type: boolean}
+                attachments:
+                  type: array
+                  items:
+                    type: object
+                    required: [name, content]
+                    properties:
+                      name: {type: string}
+                      content: {type: string, description: Base64.}
+      responses:
+        "200":
+          description: The recipients that were refused; the others have the email.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [rejections]
+                properties:
+                  rejections:
+                    type: array
+                    items:
+                      type: object
+                      required: [address, code, reason]
+                      properties:
+                        address: {type: string}
+                        code: {type: integer}
+                        reason: {type: string}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "503": {$ref: "#/components/responses/Refused"}
   /events:
     post:
       summary: Run the jobs that wait for a message on a topic.
@@ -3187,7 +3236,7 @@ components:
             properties:
               "on": {type: array, minItems: 1, items: {enum: [failure, recovery, success]}}
               attach: {type: array, items: {enum: [html, pdf, tables]}, description: What a mail carries of the report.}
-              to: {type: string, description: "log, https://…, mailto:…, flow:DEPLOYMENT/NODE"}
+              to: {type: string, description: "log, https://…, mailto:…, an Apprise URL (slack://…), flow:DEPLOYMENT/NODE"}
         keep:
           type: object
           additionalProperties: false

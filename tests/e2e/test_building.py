@@ -42,7 +42,7 @@ def test_nodes_come_from_the_palette_the_void_and_the_clipboard(lab: Lab, page: 
     # 2. A double click adds too; stars and what was used stand on top.
     area.get_by_test_id("palette-search").fill("")
     area.get_by_test_id("star-delay").click()
-    area.get_by_test_id("palette-favourites-delay").dblclick()
+    area.get_by_test_id("palette-favorites-delay").dblclick()
     wait_until(lambda: editor.of_type("delay"), "the second node")
     expect(area.get_by_test_id("palette-recently used-range")).to_be_visible()
 

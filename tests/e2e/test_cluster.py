@@ -106,6 +106,7 @@ def test_the_panels_show_what_runs_where_and_change_it(plain_lab: Lab, page: Pag
 
     # 2. A flow in two parts runs on two workers.
     editor.get_by_test_id("tool-deploy").click()
+    editor.get_by_test_id("deploy-now").click()
     flow = panel.get_by_test_id("deployment-parts")
     expect(flow).to_contain_text("running")
     flow.get_by_test_id("deployment-parts-open").press("Enter")
@@ -195,6 +196,7 @@ def test_the_panels_show_what_runs_where_and_change_it(plain_lab: Lab, page: Pag
     if not panel.is_visible():
         choose_command(page, "Show Workers and Deployments")
     editor.get_by_test_id("tool-deploy").click()
+    editor.get_by_test_id("deploy-now").click()
     state, mail = editor.get_by_test_id("run-state"), panel.get_by_test_id("deployment-mail")
     expect(state).to_have_attribute("data-running", "degraded")
     expect(mail).to_have_attribute("data-state", "degraded")

@@ -167,6 +167,7 @@ def test_a_deployment_has_its_secrets_and_is_debugged_where_it_runs(
     form.get_by_test_id("form-done").click()
     expect(form).to_have_count(0)
     editor.get_by_test_id("tool-deploy").click()
+    editor.get_by_test_id("deploy-now").click()
     state = editor.get_by_test_id("run-state")
     expect(state).to_contain_text("Running · revision 1")
     editor.get_by_test_id("press-start").click()

@@ -163,6 +163,7 @@ def test_a_csv_becomes_a_scheduled_report_without_code(lab: Lab, page: Page) -> 
     flow.area.get_by_test_id("tool-schedule").click()
     jobs = page.get_by_test_id("jobs")
     expect(jobs.get_by_test_id("job-next")).to_contain_text("every day")
+    jobs.get_by_test_id("job-trigger.kind").select_option("cron")
     jobs.get_by_test_id("job-trigger.cron").fill("0 6 29 2 *")  # never due while this test runs
     expect(jobs.get_by_test_id("job-next")).to_contain_text("February")
     jobs.get_by_test_id("job-save").click()

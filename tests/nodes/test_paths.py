@@ -26,6 +26,7 @@ PATH_FIELDS = {
     ("read table", "path"): {},
     ("report", "path"): {},
     ("retrieve", "file"): {},
+    ("send email", "file"): {"to": "a@plant.example"},
     ("sql", "file"): {},
     ("tls-config", "ca"): {},
     ("tls-config", "cert"): {"key": "absent.pem"},

@@ -146,7 +146,10 @@ class NodeSpec:
             for several of them (`PlatformContext.steps_before`).
         run_in: Where its work is done unless the node says otherwise. Types that are made of a
             function have a field for it; a class hands its work to `HeavyWork` in `start`.
-        tags: More words to find it by.
+        tags: Search keywords, such as its names in other tools. In the palette, ``input`` puts it
+            first in its category, and ``output`` last.
+        best_for: Lowercase searches for which it is the first result, even before a type of that
+            name.
         form: How the form shows the fields, see `form`.
         reaches: What a built-in type reaches outside a sandbox: ``nothing``; some of ``files``,
             ``network`` and ``processes``, with commas; or a phrase that completes "this node ...",
@@ -198,6 +201,7 @@ class NodeSpec:
     shares: Literal["nothing", "settings", "sockets", "anything"] = "anything"
     roles: tuple[Role, ...] = ()
     guarded: bool = False
+    best_for: tuple[str, ...] = ()
 
     def count_outputs(self, raw: Mapping[str, Any]) -> int:
         """Return the number of output ports of an entry of this type."""

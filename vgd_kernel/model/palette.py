@@ -25,7 +25,7 @@ def describe(cls: type[Node], name: str = "") -> dict[str, Any]:
     Keys: ``type``, ``category``, ``label``, ``labels`` and ``marks`` (see `model.labels`),
     ``color``, ``icon``, ``inputs``, ``outputs`` (a number or ``{"field", "by"}``),
     ``outputLabels``, ``button``, ``alignRight``, ``displays``, ``config``, ``hears``, ``tags``,
-    ``previews`` (see `table_preview`),
+    ``bestFor``, ``previews`` (see `table_preview`),
     ``ports`` (types of what goes in and out, see `port_types`), ``help`` (Markdown), ``defaults``
     (entry keys of a new node), ``schema`` (JSON Schema of the config; hints for the form under
     ``x-vgd``, or there as ``broken`` why the class has no schema), ``credentials`` (names, each
@@ -55,6 +55,7 @@ def describe(cls: type[Node], name: str = "") -> dict[str, Any]:
         "config": spec.config,
         "hears": spec.hears,
         "tags": list(spec.tags),
+        "bestFor": list(spec.best_for),
         "ports": {
             "accepts": describe_shape(spec.accepts),
             "gives": describe_shape(spec.gives),

@@ -6,6 +6,7 @@ import {
   addEntries,
   addTab,
   addWire,
+  newConfig,
   newEntry,
   removeEntries,
   removeWire,
@@ -14,7 +15,7 @@ import {
 } from '../model/commands.js';
 import type { Point } from '../model/geometry.js';
 import { copies, type Origins } from '../model/copying.js';
-import { isConfig } from '../model/configs.js';
+import { configsOf, isConfig } from '../model/configs.js';
 import {
   isPlaced,
   isTab,
@@ -127,6 +128,15 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       const type = palette.get(typeName);
       if (!type) return null;
       const { snapshot, ui, live } = now();
+      if (type.config) {
+        const config = configsOf(snapshot.entries, palette, type.type)[0] ?? newConfig(type);
+        if (!snapshot.byId.has(config.id))
+          change(writer => {
+            writer.add(config);
+          });
+        ui.set({ editing: config.id, panel: 'form', list: null });
+        return null;
+      }
       const definition = definitionOf({ id: '', type: typeName });
       if (definition && holds(snapshot.entries, definition, ui.tab)) {
         live.say('warn', `“${type.label}” cannot contain itself: it would never end.`);

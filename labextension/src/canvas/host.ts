@@ -32,12 +32,21 @@ export interface Capabilities {
 /** The node alone; it and all that it leads to; it and all that leads to it. */
 export type Part = 'this' | 'from' | 'to';
 
+/** The name of a flow's deployment in a space, and the names that other deployments have. */
+export interface Naming {
+  readonly name: string;
+  readonly isDeployed: boolean;
+  readonly taken: readonly string[];
+}
+
 /** The cluster on which a deployment is placed. */
 export interface Placing {
   /** What the flow as a whole asks of its workers. */
   placement(): JsonObject | Promise<JsonObject>;
   /** Deploys the flow with another placement, which stays for later deployments, as `access` does. */
-  deploy(placement: JsonObject, rollout: JsonObject, space?: string, access?: JsonObject): void;
+  deploy(placement: JsonObject, rollout: JsonObject, space?: string, access?: JsonObject, name?: string): void;
+  /** Absent where the name cannot be chosen. Without `space`: where the flow was last deployed. */
+  naming?(space?: string): Promise<Naming>;
   /** In a hub: where it is deployed (empty: in one's own space), and the groups it can go to. */
   spaces?(): Promise<{ readonly space: string; readonly groups: readonly string[] }>;
   /** Keeps the new revision of the rollout in progress, or goes back to the old one. */

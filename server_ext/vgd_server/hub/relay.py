@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 from urllib.parse import quote
 
-from pydantic import Base64Bytes, BaseModel, Field, ValidationError
+from pydantic import BaseModel, Field, ValidationError
 from tornado import web
 
 from vgd_kernel.features.audit.log import AuditLog
@@ -32,8 +32,7 @@ from vgd_kernel.features.hub.spaces import SpaceHome, SpaceSettings, home_of
 from vgd_kernel.features.hub.spaces.entry import GROUP
 from vgd_kernel.features.hub.spaces.locks import SpaceLocks
 from vgd_kernel.features.hub.spaces.variables import relays_vault, vault_files, without_credentials
-from vgd_kernel.features.jobs.enclosing import MOST_BYTES
-from vgd_kernel.features.jobs.mail import Attachment, Mail, Rejection, send_by_smtp
+from vgd_kernel.features.jobs.mail import MOST_BYTES, Mail, MailBody, Rejection, send_by_smtp
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.model.confinement import listed
 from vgd_kernel.model.errors import VgdError
@@ -232,7 +231,7 @@ class Relay:
         if rejections:
             if not allowed:
                 return rejections
-            mail = Mail(", ".join(allowed), mail.subject, mail.text, mail.attachments, mail.space)
+            mail = mail.only(allowed)
         async with self._turns[mail.space, "mail"]:  # one space does not occupy all threads
             return rejections + await asyncio.to_thread(send_by_smtp, grant.schedule, mail)
 
@@ -314,26 +313,13 @@ class FromSpace(web.RequestHandler):
         self.finish({"message": message})
 
 
-class _File(BaseModel):
-    name: str = Field(max_length=1000)
-    content: Base64Bytes
-
-
-class _MailBody(BaseModel):
-    to: str = Field(max_length=30_000)
-    subject: str = Field(max_length=10_000)
-    text: str = Field(max_length=1_000_000)
-    attachments: list[_File] = Field(default=[], max_length=1000)
-
-
 class MailHandler(FromSpace):
     """``/relay/SPACE/mail``: the sender is the administrator's, and a header names the space."""
 
     async def post(self, space: str) -> None:
         """Send an email, and record it in the hub's audit log."""
-        grant, body = await self.admit(space, "mail"), self.body(_MailBody)
-        files = [Attachment(each.name, each.content) for each in body.attachments]
-        mail = Mail(body.to, body.subject, body.text, files, space)
+        grant, body = await self.admit(space, "mail"), self.body(MailBody)
+        mail = body.to_mail(space)
         rejections = await self.relay.send(grant, mail)
         if sent := mail.recipients().keys() - {each.address for each in rejections}:
             audit: AuditLog = self.settings["vgd_spaces"].audit

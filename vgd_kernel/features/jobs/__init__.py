@@ -16,7 +16,8 @@ out.
 - Notifications: `telling` decides who gets one, `notifier` and `courier` deliver it.
 - `run_report`: the report of a run. `job_secrets`: keeps secrets out of stored jobs.
 - `exporting`: a workflow as code for Apache Airflow or Argo Workflows.
-- `nodes`: *notebook* and *job*.
+- `nodes`: *notebook*, *job*, *send email* and *notify*. The last two share `mail` and
+  `apprise_urls` with notifications, and reach the platform's mail server through `mailer`.
 """
 
 from vgd_kernel.feature import Feature
@@ -24,6 +25,7 @@ from vgd_kernel.feature import Feature
 FEATURE = Feature(
     requires=("audit", "deployments", "tables"),
     exports=(
+        "apprise_urls",
         "cli.watching",
         "client",
         "courier",

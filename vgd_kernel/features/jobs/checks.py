@@ -10,6 +10,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
+from vgd_kernel.features.jobs.apprise_urls import Destination, is_apprise_receiver
 from vgd_kernel.features.jobs.errors import FieldError
 from vgd_kernel.features.jobs.job_secrets import stored_notify, stored_parameters
 from vgd_kernel.features.jobs.model import (
@@ -38,8 +39,8 @@ from vgd_kernel.features.jobs.running.targets import (
     undeclared,
 )
 from vgd_kernel.features.jobs.timetable import CronError, due_text, next_cron, zone
-from vgd_kernel.model.errors import wanted
-from vgd_kernel.model.literal_secrets import replace_literals
+from vgd_kernel.model.errors import FlowError, wanted
+from vgd_kernel.model.literal_secrets import references_in, replace_literals
 from vgd_kernel.model.mqtt_topics import can_subscribe
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.run_variables import DUE_TIME_VARIABLE
@@ -54,7 +55,9 @@ _EXPECTED = {
     "timezone_aware": _MOMENT,
     "datetime_from_date_parsing": _MOMENT,
     "datetime_parsing": _MOMENT,
-    "string_pattern_mismatch": "log, https://…, mailto:ADDRESS or flow:DEPLOYMENT/NODE",
+    "string_pattern_mismatch": (
+        "log, https://…, an Apprise URL such as slack://…, mailto:ADDRESS or flow:DEPLOYMENT/NODE"
+    ),
 }
 """What was expected, where the library's words help nobody."""
 
@@ -142,6 +145,7 @@ class Checks:
                 raise FieldError(("trigger.topic", text))
         for index, notify in enumerate(job.notify):
             _check_attachments(notify, f"notify.{index}.attach")
+            _check_apprise_url(notify.to, f"notify.{index}.to")
         values = self.values(job, job.parameters)
         if isinstance(job.trigger, EventTrigger) and job.trigger.parameter:
             self._check_parameter(job, job.trigger.parameter)
@@ -344,10 +348,19 @@ def _payload_field(job: Job) -> str:
     return "" if job.parameters.get("payload") is None else "parameters.payload"
 
 
+def _check_apprise_url(to: str, field: str) -> None:
+    """Refuse an Apprise URL that cannot work; a stored one was checked when it was entered."""
+    if is_apprise_receiver(to) and not references_in(to):
+        try:
+            Destination(to)
+        except FlowError as error:
+            raise FieldError((field, str(error))) from None
+
+
 def _check_attachments(notify: Notify, field: str) -> None:
     """Refuse attachments that nobody would get."""
     if notify.attach and not notify.to.startswith("mailto:"):
-        text = f"only a mail has attachments, and {notify.to} is none; expected mailto:ADDRESS."
+        text = "Only an email can have attachments. Send to mailto:ADDRESS, or attach nothing."
         raise FieldError((field, text))
     if notify.attach and set(notify.on) == {"failure"}:
         text = "a run that fails has no report to attach; expected a notice on success, too."

@@ -22,6 +22,9 @@ ASK_AGAIN, ASK_AGAIN_S = 10, 0.5
 """How often, and after how long, a run is asked for again while another server takes over."""
 
 
+MAILING_S = 600.0
+"""Further time for an email, which may wait for others at a hub's relay."""
+
 PRINTING_S = 120.0
 """Further time for a report, which may have to be printed first."""
 
@@ -35,6 +38,10 @@ class JobCalls(BaseClient):
             f'{target} cannot be copied to a group\'s space: the feature "hub" is not installed. '
             "Reinstall the package visualgriddev."
         )
+
+    def _send_mail(self, mail: Json) -> list[Json]:
+        """Send an email through the server's mail server; return the refused recipients."""
+        return list(self._call("POST", "mail", json=mail, wait_s=MAILING_S)["rejections"])
 
     def create_job(self, target: str, **fields: Any) -> Json:
         """Add a job; without a trigger it runs only on demand.

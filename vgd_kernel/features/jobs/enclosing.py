@@ -7,13 +7,10 @@ from collections.abc import Callable, Collection
 from functools import partial
 from pathlib import Path
 
-from vgd_kernel.features.jobs.mail import Attachment
+from vgd_kernel.features.jobs.mail import MOST_BYTES, Attachment
 from vgd_kernel.features.jobs.model import Enclosure
 from vgd_kernel.features.jobs.run_report import RunReport
 from vgd_kernel.model.errors import VgdError
-
-MOST_BYTES = 15_000_000
-"""Of all attachments of a mail. Encoded they are a third more; many servers stop at 25 MB."""
 
 
 def enclose(

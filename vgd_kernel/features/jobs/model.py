@@ -182,14 +182,15 @@ class Notify(_Part):
     Attributes:
         on: ``failure``: no further try is left, and no run failed in the hour before; ``recovery``:
             a success after a failure; ``success``: every success.
-        to: ``log``, an address (``https://…`` gets a POST, ``mailto:…`` a mail), or
+        to: ``log``, an address (``https://…`` gets a POST, ``mailto:…`` a mail), an
+            Apprise URL (``slack://…``, or ``notify:`` and a service's webhook URL), or
             ``flow:DEPLOYMENT/NODE``, whose node gets a message.
         attach: What a mail carries of the report of a run that succeeded: the page as ``html`` or
             ``pdf``, and the ``tables`` that the run wrote into its folder.
     """
 
     on: tuple[Occasion, ...] = Field(default=("failure", "recovery"), min_length=1)
-    to: str = Field(pattern=r"^(log$|https?://.|mailto:.+@.|flow:[^/]+/.)")
+    to: str = Field(pattern=r"^(log$|(notify:)?[a-z0-9]+://.|mailto:.+@.|flow:[^/]+/.)")
     attach: tuple[Enclosure, ...] = ()
 
     @model_serializer(mode="wrap")

@@ -14,6 +14,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.features.jobs.apprise_urls import is_apprise_receiver
 from vgd_kernel.features.jobs.courier import Courier, Letter
 from vgd_kernel.features.monitoring.alerting.alert import (
     Alert,
@@ -289,6 +290,8 @@ def _identity(name: str, flow: str, labels: Mapping[str, str] | None) -> dict[st
 
 def _shown(to: str) -> str:
     """Return a receiver without the path and password of a web address."""
+    if is_apprise_receiver(to):
+        return f"{to.partition('://')[0]}://…"
     url = to.removeprefix("slack:")
     if not url.startswith("http"):
         return to

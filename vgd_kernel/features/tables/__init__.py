@@ -17,8 +17,9 @@ ambiguous values stay text. Its warnings travel with the message to the report.
   node it takes what a run saw last.
 - `nodes._figure`: charts. `nodes._page`: the HTML of a report. `pdf`: prints it with Chromium.
 - `publishing`: the service through which nodes write reports and files.
+- `exporting`: a table or a chart as a file, for email attachments.
 """
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(exports=("model", "nodes._page.plotly_script", "nodes.plot", "pdf"))
+FEATURE = Feature(exports=("exporting", "model", "nodes._page.plotly_script", "nodes.plot", "pdf"))

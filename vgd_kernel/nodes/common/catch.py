@@ -37,7 +37,7 @@ class Catch(Node):
         shares="nothing",
         inputs=0,
         hears="error",
-        tags=("error", "exception", "failure"),
+        tags=("error", "exception", "failure", "error trigger", "try", "error handling"),
         form={
             "scope": hint("Listens to", "", group=True),
             "uncaught": hint(when={"scope": [None]}),

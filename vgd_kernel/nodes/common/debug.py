@@ -64,7 +64,7 @@ class Debug(Node):
         outputs=0,
         button="toggle",
         align_right=True,
-        tags=("print", "show", "inspect", "sink"),
+        tags=("print", "show", "inspect", "sink", "log", "console", "table view"),
         form={
             "complete": hint(
                 "Output",

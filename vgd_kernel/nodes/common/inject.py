@@ -106,6 +106,7 @@ class Inject(Node):
         reaches="nothing",
         shares="nothing",
         tags=("start", "timer", "interval", "cron", "button", "source"),
+        best_for=("schedule", "cron", "manual trigger", "schedule trigger"),
         inputs=0,
         button="press",
         gives=PAYLOAD_GIVES,

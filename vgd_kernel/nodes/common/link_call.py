@@ -47,7 +47,16 @@ class LinkCall(Node):
         icon="link",
         reaches="nothing",
         shares="nothing",
-        tags=("subroutine", "function", "return", "tab"),
+        tags=(
+            "subroutine",
+            "function",
+            "return",
+            "tab",
+            "execute workflow",
+            "sub-workflow",
+            "metanode",
+            "component",
+        ),
         form={
             "linkType": hint(
                 "Target", "", labels={"static": "Fixed target", "dynamic": "Chosen by msg.target"}

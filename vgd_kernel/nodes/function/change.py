@@ -160,7 +160,8 @@ class Change(Node):
         reaches="nothing",
         shares="nothing",
         forwards=True,
-        tags=("set", "replace", "delete", "move", "property"),
+        tags=("set", "replace", "delete", "move", "property", "flow variable"),
+        best_for=("set", "edit fields"),
         form={
             "rules": hint(description=""),
             "rules.t": hint(

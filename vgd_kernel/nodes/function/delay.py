@@ -86,7 +86,8 @@ class Delay(Node):
         shares="nothing",
         outputs=OutputsFrom("outputs"),
         keeps=True,
-        tags=("wait", "pause", "rate", "limit", "throttle", "queue"),
+        tags=("wait", "pause", "rate", "limit", "throttle", "queue", "sleep", "rate limit"),
+        best_for=("wait",),
         form={
             "pauseType": hint(
                 labels={

@@ -75,7 +75,7 @@ class Exec(Node):
         shares="nothing",
         outputs=3,
         output_labels=("stdout", "stderr", "return code"),
-        tags=("command", "shell", "process", "spawn", "bash"),
+        tags=("command", "shell", "process", "spawn", "bash", "execute command", "external tool"),
         form={
             "command": hint(),
             "addpay": hint("Append msg.", "Property whose value is appended; empty: nothing."),

@@ -72,7 +72,7 @@ class Python(Node):
         reaches="nothing",
         shares="nothing",
         outputs=OutputsFrom("outputs"),
-        tags=("code", "script", "function"),
+        tags=("code", "script", "function", "python script"),
     )
 
     code: str = code_field("return msg", title="Code", language="python")

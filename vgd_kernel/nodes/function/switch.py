@@ -148,7 +148,8 @@ class Switch(Node):
         shares="nothing",
         outputs=OutputsFrom("rules", by="length"),
         keeps=True,
-        tags=("if", "case", "route", "condition"),
+        tags=("if", "case", "route", "condition", "branch", "router", "if switch"),
+        best_for=("if",),
         form={
             "property": hint(),
             "rules": hint(description=""),

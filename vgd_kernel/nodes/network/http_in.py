@@ -48,7 +48,8 @@ class HttpIn(Node):
         shares="nothing",
         inputs=0,
         gives={"payload": ByField("method", {"get": ("object",)})},
-        tags=("server", "rest", "api", "webhook", "request"),
+        tags=("server", "rest", "api", "webhook", "request", "webhook trigger"),
+        best_for=("webhook",),
         form={
             "method": hint(
                 labels={

@@ -67,6 +67,7 @@ class HttpResponseNode(Node):
         outputs=0,
         align_right=True,
         tags=("server", "rest", "api", "answer"),
+        best_for=("respond to webhook",),
         form={
             "statusCode": hint(description="Empty: msg.statusCode, or 200."),
             "headers": hint(widget="pairs"),

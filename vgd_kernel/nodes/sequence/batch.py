@@ -53,7 +53,8 @@ class Batch(Node):
         icon="batch",
         reaches="nothing",
         shares="nothing",
-        tags=("group", "window", "interval", "concatenate", "sequence"),
+        tags=("group", "window", "interval", "concatenate", "sequence", "loop", "chunk loop"),
+        best_for=("split in batches",),
         form={
             "mode": hint(
                 labels={

@@ -68,7 +68,7 @@ class Join(Node):
         icon="join",
         reaches="nothing",
         shares="nothing",
-        tags=("combine", "merge", "collect", "reduce", "sequence"),
+        tags=("combine", "merge", "collect", "reduce", "sequence", "loop end", "aggregate"),
         form={
             "mode": hint(
                 labels={

@@ -67,7 +67,17 @@ class Split(Node):
         reaches="nothing",
         shares="nothing",
         accepts={"=property": ("string", "buffer", "object", "array", "table")},
-        tags=("array", "lines", "parts", "sequence"),
+        tags=(
+            "array",
+            "lines",
+            "parts",
+            "sequence",
+            "foreach",
+            "iterate",
+            "loop over items",
+            "loop start",
+        ),
+        best_for=("loop", "for each", "split out"),
         form={
             "property": hint("Property msg."),
             "splt": hint("Texts and buffers at", labels={"len": "fixed length"}),

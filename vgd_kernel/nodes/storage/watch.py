@@ -50,7 +50,7 @@ class Watch(Node):
         guarded=True,
         shares="nothing",
         inputs=0,
-        tags=("file", "folder", "change", "notify"),
+        tags=("file", "folder", "change", "notify", "local file trigger"),
         labels=(Label("{files}"),),
     )
 

@@ -10,7 +10,10 @@ from pydantic import BaseModel, ConfigDict, Field, SecretStr, field_validator
 
 from vgd_kernel.model.times import Seconds
 
-_RECEIVER = re.compile(r"(slack:)?https?://[\w.:@%\[\]-]+([/?]\S*)?|mailto:\S+@\S+|flow:[^/]+/.+")
+_RECEIVER = re.compile(
+    r"(slack:|notify:)?https?://[\w.:@%\[\]-]+([/?]\S*)?|(?!https?:)[a-z0-9]+://\S+"
+    r"|mailto:\S+@\S+|flow:[^/]+/.+"
+)
 
 
 class TelemetrySettings(BaseModel):
@@ -41,7 +44,7 @@ class TelemetrySettings(BaseModel):
     alert_to: tuple[SecretStr, ...] = ()
     """Who is told of alerts besides the log, separated by commas: ``mailto:ADDRESS``, a web address
     that gets JSON, ``slack:`` and the address of a hook that takes ``{"text": …}`` (Slack,
-    Mattermost, Google Chat), or ``flow:DEPLOYMENT/NODE``."""
+    Mattermost, Google Chat), an Apprise URL (``discord://…``), or ``flow:DEPLOYMENT/NODE``."""
     alert_rules: tuple[Path, ...] = ()
     """Files of Prometheus rules, relative to the server's folder and separated by commas; read
     again when they change. A rule takes the place of a built-in one of the same name."""
@@ -64,7 +67,9 @@ class TelemetrySettings(BaseModel):
     @classmethod
     def _check_receivers(cls, receivers: tuple[SecretStr, ...]) -> tuple[SecretStr, ...]:
         if not all(_RECEIVER.fullmatch(each.get_secret_value()) for each in receivers):
-            raise ValueError("mailto:ADDRESS, https://…, slack:https://… or flow:DEPLOYMENT/NODE")
+            raise ValueError(
+                "mailto:ADDRESS, https://…, slack:https://…, an Apprise URL or flow:DEPLOYMENT/NODE"
+            )
         return receivers
 
 

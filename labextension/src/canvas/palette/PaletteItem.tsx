@@ -63,8 +63,8 @@ export function PaletteItem({ type, place, first }: PaletteItemProps): JSX.Eleme
         type="button"
         className="vgd-star"
         aria-pressed={starred}
-        title={starred ? 'Remove from the favourites' : 'Add to the favourites'}
-        aria-label={`Favourite: ${type.label}`}
+        title={starred ? 'Remove from favorites' : 'Add to favorites'}
+        aria-label={`Favorite: ${type.label}`}
         data-testid={`star-${place}${type.type}`}
         onClick={() => {
           toggleFavourite(type.type);

@@ -73,7 +73,8 @@ class Agent(NodeWithCredentials):
         gives={"payload": ("string",)},
         modules=("langchain",),
         extra="ai",
-        tags=("llm", "tools", "react", "function calling"),
+        tags=("llm", "tools", "react", "function calling", "openai", "anthropic", "langchain"),
+        best_for=("ai agent",),
         form={
             "model": hint("", ""),
             "tools": hint(widget="links", types=["tool", "mcp server", "mcp tool", "a2a agent"]),

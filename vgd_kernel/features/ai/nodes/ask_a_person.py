@@ -41,7 +41,7 @@ class AskAPerson(NodeWithCredentials):
         icon="person",
         reaches="nothing",
         keeps=True,
-        tags=("human", "approve", "approval", "interrupt", "review", "wait"),
+        tags=("human", "approve", "approval", "interrupt", "review", "wait", "human in the loop"),
         form={"question": hint(), "options": hint(widget="texts")},
     )
     credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"token": "password"}

@@ -42,7 +42,22 @@ class Chat(Node):
         gives={"payload": ("string",)},
         modules=("langchain",),
         extra="ai",
-        tags=("llm", "gpt", "claude", "ask", "completion", "vision"),
+        tags=(
+            "llm",
+            "gpt",
+            "claude",
+            "ask",
+            "completion",
+            "vision",
+            "anthropic",
+            "gemini",
+            "ollama",
+            "azure",
+            "mistral",
+            "chat model",
+            "llm prompter",
+        ),
+        best_for=("openai", "llm", "chatgpt"),
         form=CHAT_FORM,
     )
 

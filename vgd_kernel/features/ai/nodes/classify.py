@@ -46,7 +46,7 @@ class Classify(Node):
         keeps=True,
         modules=("langchain",),
         extra="ai",
-        tags=("llm", "route", "label", "intent", "sentiment"),
+        tags=("llm", "route", "label", "intent", "sentiment", "openai", "text classifier"),
         form={"model": hint("", ""), "categories": hint(), "system": hint(), **IN_ORDER_FORM},
     )
 

@@ -39,7 +39,15 @@ class StructuredOutput(Node):
         gives={"payload": ("object",)},
         modules=("langchain",),
         extra="ai",
-        tags=("llm", "json", "schema", "extract"),
+        tags=(
+            "llm",
+            "json",
+            "schema",
+            "extract",
+            "openai",
+            "information extractor",
+            "output parser",
+        ),
         form={
             "model": hint("", ""),
             "properties": hint(),

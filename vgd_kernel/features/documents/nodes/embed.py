@@ -29,7 +29,7 @@ class Embed(Node):
         reaches="nothing",
         modules=MODEL_MODULES,
         extra="vectors",
-        tags=("rag", "embeddings", "vector", "onnx", "minilm", "similarity"),
+        tags=("rag", "embeddings", "vector", "onnx", "minilm", "similarity", "openai"),
     )
 
     embeddings: str = embeddings_field()

@@ -106,7 +106,8 @@ def add_fields(parser: argparse.ArgumentParser) -> None:
     )  # fmt: skip
     parser.add_argument(
         "--notify", action="append", default=[], metavar="WHOM",
-        help="log, https://…, mailto:… or flow:DEPLOYMENT/NODE; may be repeated",
+        help="log, https://…, mailto:…, an Apprise URL (slack://…) or flow:DEPLOYMENT/NODE; "
+"may be repeated",
     )  # fmt: skip
     parser.add_argument(
         "--notify-on", type=_some_of(get_args(Occasion)), metavar="WHEN",

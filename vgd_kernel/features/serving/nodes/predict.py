@@ -48,7 +48,17 @@ class Predict(NodeWithCredentials):
         reaches="network",
         guarded=True,
         icon="flask",
-        tags=("model", "inference", "onnx", "sklearn", "machine learning", "classify", "score"),
+        tags=(
+            "model",
+            "inference",
+            "onnx",
+            "sklearn",
+            "machine learning",
+            "classify",
+            "score",
+            "predictor",
+            "scikit-learn",
+        ),
         form={
             "model": hint(widget="offered"),
             "version": hint(),

@@ -149,7 +149,22 @@ class Sql(NodeWithCredentials):
         labels=(Label("SQL on a server", {"engine": ["server"]}), Label("{file}")),
         modules=("apsw", "sqlite_vec"),
         extra="sql",
-        tags=("sqlite", "duckdb", "postgresql", "mysql", "database", "query", "vec0", "vector"),
+        tags=(
+            "sqlite",
+            "duckdb",
+            "postgresql",
+            "mysql",
+            "database",
+            "query",
+            "vec0",
+            "vector",
+            "postgres",
+            "mariadb",
+            "db reader",
+            "db writer",
+            "db query",
+        ),
+        best_for=("database",),
         form={
             "engine": hint(
                 labels={

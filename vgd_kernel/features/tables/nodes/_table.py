@@ -21,7 +21,8 @@ if TYPE_CHECKING:
 Kind = Literal["number", "text", "date", "boolean", "other", "unknown"]
 """What a column holds; ``unknown`` without the table, and for a column without type or values."""
 
-TABLE_COLOR = "#B8D8BA"
+SOURCE_COLOR, TABLE_COLOR, OUTPUT_COLOR = "#F5CE8E", "#B8D8BA", "#A9CBEF"
+"""Of the nodes that read, transform and output tables."""
 
 _LISTED_NAMES = 12
 _INFERRED: dict[str, Kind] = {
@@ -190,6 +191,8 @@ def no_column(name: str, columns: Iterable[Any], *, field: str) -> FieldError:
 
 
 __all__ = (
+    "OUTPUT_COLOR",
+    "SOURCE_COLOR",
     "TABLE_COLOR",
     "Kind",
     "PandasCode",

@@ -47,7 +47,21 @@ class AddColumn(TableStep):
     spec = step_spec(
         "add column",
         icon="plus",
-        tags=("formula", "calculate", "compute", "mutate", "assign", "derive", "expression", "new"),
+        tags=(
+            "formula",
+            "calculate",
+            "compute",
+            "mutate",
+            "assign",
+            "derive",
+            "expression",
+            "new",
+            "math formula",
+            "rule engine",
+            "calculated field",
+            "constant value",
+        ),
+        best_for=("formula",),
         labels=(Label("add {column}"),),
         form={
             "column": hint(half=True),

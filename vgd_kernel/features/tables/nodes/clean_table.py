@@ -159,6 +159,8 @@ class CleanTable(TableStep):
         tags=(
             *("missing", "empty", "null", "nan", "blank", "fillna", "dropna", "impute", "replace"),
             *("trim", "convert", "type", "cast", "interpolate"),
+            "missing value",
+            "string to number",
         ),
         form={
             "rules": hint(),

@@ -62,6 +62,7 @@ class DatesAndTexts(TableStep):
         tags=(
             *("date", "time", "datetime", "month", "year", "week", "parse", "format", "timezone"),
             *("text", "string", "uppercase", "lowercase", "split", "extract", "regex", "replace"),
+            *("string manipulation", "cell splitter"),
         ),
         labels=(
             Label("{part} of {column}", {"action": ["part"]}),

@@ -133,7 +133,18 @@ class FilterRows(TableStep):
     spec = step_spec(
         "filter rows",
         icon="filter",
-        tags=("filter", "where", "query", "subset", "keep", "remove", "exclude", "condition"),
+        tags=(
+            "filter",
+            "where",
+            "query",
+            "subset",
+            "keep",
+            "remove",
+            "exclude",
+            "condition",
+            "row splitter",
+        ),
+        best_for=("row filter",),
         labels=(
             Label("keep {expression}", {"mode": ["expression"], "action": ["keep"]}),
             Label("remove {expression}", {"mode": ["expression"]}),

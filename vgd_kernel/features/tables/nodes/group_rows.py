@@ -50,6 +50,7 @@ class GroupRows(TableStep):
             *("groupby", "group by", "aggregate", "summarize", "summary", "sum", "total", "count"),
             *("average", "mean", "statistics"),
         ),
+        best_for=("aggregate", "group by"),
         labels=(Label("group by {by.0}, {by.1}"), Label("group by {by.0}")),
         form={
             "by": hint(widget="columns", empty="the whole table"),

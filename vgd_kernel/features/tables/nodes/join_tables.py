@@ -68,7 +68,18 @@ class JoinTables(TableStep):
     spec = step_spec(
         "join tables",
         icon="merge",
-        tags=("merge", "lookup", "vlookup", "combine", "match", "append", "union", "concatenate"),
+        tags=(
+            "merge",
+            "lookup",
+            "vlookup",
+            "combine",
+            "match",
+            "append",
+            "union",
+            "concatenate",
+            "joiner",
+            "value lookup",
+        ),
         labels=(Label("append tables", {"how": ["append"]}), Label("join on {keys.0.column}")),
         form={
             "right": hint(widget="sender"),

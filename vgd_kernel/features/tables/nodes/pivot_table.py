@@ -49,7 +49,18 @@ class PivotTable(TableStep):
         "pivot table",
         label="pivot and unpivot",
         icon="grid",
-        tags=("melt", "reshape", "wide", "long", "crosstab", "spread", "gather", "stack"),
+        tags=(
+            "melt",
+            "reshape",
+            "wide",
+            "long",
+            "crosstab",
+            "spread",
+            "gather",
+            "stack",
+            "unpivot",
+            "pivoting",
+        ),
         labels=(Label("unpivot", {"action": ["unpivot"]}), Label("pivot by {column}")),
         form={
             "action": hint(

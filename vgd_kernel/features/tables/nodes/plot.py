@@ -16,7 +16,7 @@ from vgd_kernel.features.tables.nodes._chart_rows import (
 )
 from vgd_kernel.features.tables.nodes._figure import Chart, Json, Kind, Summary
 from vgd_kernel.features.tables.nodes._frames import names, to_frame
-from vgd_kernel.features.tables.nodes._table import PandasCode, Table
+from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, PandasCode, Table
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, paths, text_field
 from vgd_kernel.model.errors import ExpressionError
@@ -64,7 +64,7 @@ class Plot(Node):
     spec = NodeSpec(
         type="plot",
         category="data",
-        color="#B8D8BA",
+        color=OUTPUT_COLOR,
         icon="chart",
         reaches="nothing",
         shares="nothing",
@@ -107,7 +107,13 @@ class Plot(Node):
             "heatmap",
             "geo",
             "facets",
+            "output",
+            "visualization",
+            "bar chart",
+            "line plot",
+            "scatter plot",
         ),
+        best_for=("chart",),
     )
     always_returns: ClassVar[bool] = True
 

@@ -18,7 +18,7 @@ from vgd_kernel.features.tables.nodes._formats.terms import (
     Reading,
     TableError,
 )
-from vgd_kernel.features.tables.nodes._table import TABLE_COLOR, PandasCode, Table, counted
+from vgd_kernel.features.tables.nodes._table import SOURCE_COLOR, PandasCode, Table, counted
 from vgd_kernel.features.tables.nodes._table_files import (
     AS_TEXT,
     ENCODINGS,
@@ -91,7 +91,7 @@ class ReadTable(TableFileNode):
         type="read table",
         category="data",
         roles=("input",),
-        color=TABLE_COLOR,
+        color=SOURCE_COLOR,
         icon="import",
         reaches="files, network",
         guarded=True,
@@ -141,6 +141,21 @@ class ReadTable(TableFileNode):
             "import",
             "input",
             "dataframe",
+            "reader",
+            "source",
+        ),
+        best_for=(
+            "csv",
+            "excel",
+            "xlsx",
+            "spreadsheet",
+            "parquet",
+            "csv reader",
+            "excel reader",
+            "file reader",
+            "extract from file",
+            "read csv",
+            "read excel",
         ),
     )
     always_returns: ClassVar[bool] = True

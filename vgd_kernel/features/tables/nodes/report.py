@@ -14,7 +14,7 @@ from pydantic import Field
 
 from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX, REPORT_MIME, Publishing
 from vgd_kernel.features.tables.nodes._file_date import with_date
-from vgd_kernel.features.tables.nodes._table import TABLE_COLOR, counted
+from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, counted
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import (
     Context,
@@ -69,7 +69,7 @@ class Report(Node):
     spec = NodeSpec(
         type="report",
         category="data",
-        color=TABLE_COLOR,
+        color=OUTPUT_COLOR,
         icon="document",
         reaches="files",
         reaches_if="path",
@@ -89,7 +89,8 @@ class Report(Node):
             "path": hint(),
             "wait": hint(section="Messages"),
         },
-        tags=("page", "html", "pdf", "dashboard", "mail", "export", "print", "document"),
+        tags=("page", "html", "pdf", "dashboard", "mail", "export", "print", "document", "output"),
+        best_for=("pdf",),
     )
     matches_ids: ClassVar[bool] = True
     knows_senders: ClassVar[bool] = True

@@ -35,7 +35,21 @@ class SelectColumns(TableStep):
         "select columns",
         label="select and rename columns",
         icon="table",
-        tags=("select", "rename", "drop", "remove", "delete", "keep", "reorder", "choose", "pick"),
+        tags=(
+            "select",
+            "rename",
+            "drop",
+            "remove",
+            "delete",
+            "keep",
+            "reorder",
+            "choose",
+            "pick",
+            "column renamer",
+            "column resorter",
+            "rename keys",
+        ),
+        best_for=("column filter",),
         form={
             "columns": hint(widget="columns", empty="all stay"),
             "action": hint(

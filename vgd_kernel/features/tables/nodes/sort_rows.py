@@ -36,7 +36,8 @@ class SortRows(TableStep):
     spec = step_spec(
         "sort rows",
         icon="sort",
-        tags=("order", "order by", "arrange", "rank", "top", "largest", "descending"),
+        tags=("order", "order by", "arrange", "rank", "top", "largest", "descending", "top k"),
+        best_for=("sorter",),
         labels=(Label("sort by {by.0.column}"),),
         form={
             "by": hint(),

@@ -30,6 +30,9 @@ class UniqueRows(TableStep):
         tags=(
             *("distinct", "duplicates", "deduplicate", "dedupe", "sample", "random", "head"),
             *("tail", "limit", "first", "last", "shuffle"),
+            "remove duplicates",
+            "duplicate row filter",
+            "row sampler",
         ),
         labels=(
             Label("remove duplicates", {"action": ["unique"]}),

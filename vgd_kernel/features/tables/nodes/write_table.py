@@ -12,7 +12,7 @@ from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._file_date import with_date
 from vgd_kernel.features.tables.nodes._formats.terms import Format, Options, TableError
 from vgd_kernel.features.tables.nodes._frames import to_frame
-from vgd_kernel.features.tables.nodes._table import TABLE_COLOR, PandasCode, Table, counted
+from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, PandasCode, Table, counted
 from vgd_kernel.features.tables.nodes._table_files import (
     AS_TEXT,
     ENCODINGS,
@@ -59,7 +59,7 @@ class WriteTable(TableFileNode):
     spec = NodeSpec(
         type="write table",
         category="data",
-        color=TABLE_COLOR,
+        color=OUTPUT_COLOR,
         icon="export",
         reaches="files, network",
         guarded=True,
@@ -95,7 +95,10 @@ class WriteTable(TableFileNode):
             "export",
             "output",
             "dataframe",
+            "writer",
+            "download",
         ),
+        best_for=("csv writer", "excel writer", "convert to file", "write csv", "write excel"),
     )
     always_returns: ClassVar[bool] = True
 

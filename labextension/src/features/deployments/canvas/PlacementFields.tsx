@@ -24,7 +24,7 @@ export function PlacementFields({ value, onChange, children }: FieldsProps): JSX
   return (
     <>
       <PairsRow
-        title="Labels"
+        title="Worker labels"
         about="The worker must have all of these, such as site = plant-1."
         testId="placement-labels"
         value={value['labels']}
@@ -50,27 +50,27 @@ export function PlacementFields({ value, onChange, children }: FieldsProps): JSX
       />
       {children}
       <TextRow
-        title="Copies"
+        title="Replicas"
         testId="placement-replicas"
         type="number"
         value={typedText(value['replicas'])}
-        description="Each copy gets a share of the messages. Empty: inherited, otherwise one."
+        description="Each replica gets a share of the messages. Empty: inherited, otherwise one."
         finding={findings.get('replicas')}
         onChange={text => {
           set({ replicas: amountOf(text) });
         }}
       />
       <TextRow
-        title="Message key"
+        title="Partition key"
         testId="placement-partition_key"
         value={textOf(value['partition_key'])}
-        description="Messages with the same value of this property, such as topic, go to the same copy. Empty: the copies take turns."
+        description="Messages with the same value of this property, such as topic, go to the same replica. Empty: round robin."
         onChange={text => {
           set({ partition_key: text });
         }}
       />
       <ChoiceRow
-        title="When alone"
+        title="Offline behavior"
         testId="placement-when_alone"
         value={rules.find(([, words]) => words === rule)?.[0] ?? rule}
         choices={[['', 'automatic'], ...rules]}

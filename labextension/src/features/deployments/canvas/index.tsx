@@ -1,13 +1,31 @@
 /** Deploying from the canvas: commands, placement, and the state of the deployment. */
 
 import type { CanvasFeature } from '../../../canvas/features.js';
-import type { EditorCommand } from '../../../canvas/commands/command.js';
+import type { EditorCommand, Scope } from '../../../canvas/commands/command.js';
 import { DeployDialog } from './DeployDialog.js';
 import { deployChecked } from './deploying.js';
 import { NodePlace } from './NodePlace.js';
 import { placementPart } from './Placement.js';
 import { RolloutBar } from './RolloutBar.js';
 import { UrlBar } from './UrlList.js';
+
+function openDialog({ ui, host: { placing } }: Scope, isAdvanced: boolean): void {
+  if (!placing) return;
+  const render = () => <DeployDialog placing={placing} isAdvanced={isAdvanced} />;
+  ui.set({ dialog: { kind: 'feature', render } });
+}
+
+/** The first deployment asks for a name; later revisions take one click. */
+async function deploy(scope: Scope): Promise<void> {
+  const { host } = scope;
+  // if the server does not answer, deploying reports why
+  const naming = host.placing?.naming && (await host.placing.naming().catch(() => undefined));
+  if (naming?.isDeployed === false) openDialog(scope, false);
+  else
+    deployChecked(scope, () => {
+      host.deploy();
+    });
+}
 
 const COMMANDS: readonly EditorCommand[] = [
   {
@@ -18,9 +36,7 @@ const COMMANDS: readonly EditorCommand[] = [
     button: { text: 'Deploy', tone: 'accent', priority: Infinity, appliesEditsTo: 'deployment' },
     offered: ({ host }) => host.capabilities.deploy,
     run: scope => {
-      deployChecked(scope, () => {
-        scope.host.deploy();
-      });
+      void deploy(scope);
     }
   },
   {
@@ -31,9 +47,8 @@ const COMMANDS: readonly EditorCommand[] = [
     menus: ['pane', 'tab'],
     submenu: 'for-tab',
     offered: ({ host }) => host.capabilities.deploy && host.placing !== undefined,
-    run: ({ ui, host: { placing } }) => {
-      if (placing)
-        ui.set({ dialog: { kind: 'feature', render: () => <DeployDialog placing={placing} /> } });
+    run: scope => {
+      openDialog(scope, true);
     }
   }
 ];

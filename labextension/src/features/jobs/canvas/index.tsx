@@ -1,4 +1,4 @@
-/** Has a flow run by the clock: by the form of the surroundings, or by one of the canvas. */
+/** The Schedule command: opens the front end's job form, or the canvas's own dialog. */
 
 import { reasonOf } from '../../../model/reason.js';
 import type { EditorCommand, Scope } from '../../../canvas/commands/command.js';

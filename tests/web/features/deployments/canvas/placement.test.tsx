@@ -4,7 +4,7 @@ import {
   FlowEditor,
   type CommandRunner
 } from '../../../../../labextension/src/canvas/FlowEditor.js';
-import type { Placing } from '../../../../../labextension/src/canvas/host.js';
+import type { Host, Placing } from '../../../../../labextension/src/canvas/host.js';
 import { FlowDoc } from '../../../../../labextension/src/model/flow.js';
 import { IDLE, Live } from '../../../../../labextension/src/model/live.js';
 import { placesOf } from '../../../../../labextension/src/features/deployments/model/places.js';
@@ -23,18 +23,19 @@ const placing: Placing = {
   labels: () => Promise.resolve([['site', 'plant-1'] as const, ['site', 'office'] as const])
 };
 
-async function show(): Promise<void> {
+async function show(more: Partial<Placing> = {}): Promise<Host> {
   doc.load(JSON.stringify(ENTRIES));
   live = new Live(callback => {
     callback();
   });
   const capabilities = { run: false, stop: false, press: false, deploy: true };
-  const host = fakeHost({ placing, capabilities });
+  const host = fakeHost({ placing: { ...placing, ...more }, capabilities, deploy: vi.fn() });
   const onCommands = (commands: CommandRunner | null): void => {
     runner = commands;
   };
   render(<FlowEditor {...{ store: doc, live, palette: PALETTE, host, dark: false, onCommands }} />);
   await act(() => Promise.resolve());
+  return host;
 }
 
 async function openForm(node: string): Promise<void> {
@@ -114,8 +115,38 @@ describe('the placement of the whole flow', () => {
       { labels: { site: 'plant-1' } },
       { strategy: 'canary', duration_s: 30, key: 'topic' },
       undefined,
-      {}
+      {},
+      undefined
     );
+    expect(screen.queryByTestId('deploy-dialog')).toBeNull();
+  });
+});
+
+describe('the Deploy button', () => {
+  it('asks only for a name the first time', async () => {
+    const naming = { name: 'Süd report', isDeployed: false, taken: ['sales'] };
+    await show({ naming: () => Promise.resolve(naming) });
+    press('tool-deploy');
+    const name = await screen.findByTestId<HTMLInputElement>('deploy-name');
+    expect([...screen.getByTestId('deploy-dialog').querySelectorAll('input, select')]).toEqual([name]);
+    expect(name.value).toBe('Sud-report');
+    const button = screen.getByTestId<HTMLButtonElement>('deploy-now');
+    type('deploy-name', 'a/b');
+    expect(button.disabled).toBe(true);
+    type('deploy-name', 'sales');
+    expect(button.textContent).toBe('Replace');
+    type('deploy-name', 'south');
+    press('deploy-now');
+    expect(deploy.mock.lastCall?.at(-1)).toBe('south');
+  });
+
+  it('deploys a later revision without asking', async () => {
+    const naming = { name: 'south', isDeployed: true, taken: ['south'] };
+    const host = await show({ naming: () => Promise.resolve(naming) });
+    press('tool-deploy');
+    await vi.waitFor(() => {
+      expect(host).toHaveProperty('deploy.mock.calls.length', 1);
+    });
     expect(screen.queryByTestId('deploy-dialog')).toBeNull();
   });
 });

@@ -11,7 +11,7 @@ import { useField, usePlan } from './plan.js';
 import type * as Rest from '../../../../generated/rest.js';
 
 const KINDS: Readonly<Record<string, string>> = {
-  int: 'a whole number',
+  int: 'an integer',
   float: 'a number',
   list: 'a list as JSON',
   dict: 'an object as JSON'
