@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.deployments.copies import Copy
+from vgd_kernel.features.deployments.copies import Copy, deployment_of
 from vgd_kernel.features.deployments.errors import RouteConflictError
 from vgd_kernel.features.deployments.gateway.declared import Route, declared_routes
 from vgd_kernel.features.deployments.gateway.ports import Ports
@@ -189,6 +189,8 @@ class Gateway:
         if name in self._catalogue:
             revision = await self._revision(name, self._catalogue.get(name).row.revision)
             self._declared[name] = await self._routes_of(revision)
+            if not self._declared[name]:
+                self._shown.setdefault(name, Addresses())
         if name not in self._catalogue:
             for mapping in (self._declared, self._turns, self._shown):
                 mapping.pop(name, None)
@@ -323,6 +325,17 @@ class Gateway:
         is_wanted = row.desired == "running"
         return [Row(name, route, is_wanted) for route in routes]
 
+    def _with_routes(self) -> list[str]:
+        """Return the deployments that declare or serve routes, or did at the last update."""
+        serving = {row.deployment for row in self._table.rows}
+        for worker in self._workers.values():
+            serving.update(deployment_of(id) for id, claims in worker.claims.items() if claims)
+        return [
+            name
+            for name, routes in self._declared.items()
+            if (routes or name in serving) and name in self._catalogue
+        ]
+
     async def _settle(self) -> None:
         self._update()
         if self._ports is not None:
@@ -335,7 +348,7 @@ class Gateway:
             is_elsewhere = any(route.labels for route in self._declared[name])
             return is_elsewhere, self._catalogue.get(name).row.created
 
-        names = sorted((name for name in self._declared if name in self._catalogue), key=seniority)
+        names = sorted(self._with_routes(), key=seniority)
         ports = self._ports
         order = ports.state.claims if ports else [row.key for row in self._table.rows]
         table = Table((row for name in names for row in self._rows_of(name)), order)
