@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import platform
 import subprocess
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -40,4 +41,15 @@ def commit() -> str:
         return ""
 
 
-__all__ = ("commit", "machine")
+def stamp() -> dict[str, str]:
+    """Return what each row records of its measurement, since a run replaces only some rows."""
+    return {"commit": commit(), "cpu": machine()["cpu"]}
+
+
+def origin(rows: Iterable[Mapping[str, Any]], usual_cpu: str) -> str:
+    """Return the commits of some rows, each with its processor if that is not the usual one."""
+    stamps = dict.fromkeys((row["commit"], row["cpu"]) for row in rows)
+    return ", ".join(id if cpu == usual_cpu else f"{id} on {cpu}" for id, cpu in stamps)
+
+
+__all__ = ("commit", "machine", "origin", "stamp")

@@ -9,10 +9,10 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any, Protocol
 
-from facts import commit, machine
+from facts import commit, machine, origin, stamp
 
 NO_GOAL = -1.0
-"""The goal of a peer's row, which is there to compare with."""
+"""The goal of a row that only informs, such as a peer's."""
 
 
 class Measure(Protocol):
@@ -74,9 +74,11 @@ def show(title: str, rows: Iterable[Row]) -> list[Row]:
 
 
 def write(path: Path, about: Mapping[str, Any], rows: Iterable[Row]) -> None:
-    """Write the file; rows of before that were not measured again stay."""
+    """Write the file; rows that were not measured again stay, with their commits."""
     before = json.loads(path.read_text("utf-8"))["rows"] if path.is_file() else []
-    known = {each["name"]: each for each in before} | {each.name: asdict(each) for each in rows}
+    now = stamp()
+    known = {each["name"]: each for each in before}
+    known |= {each.name: asdict(each) | now for each in rows}
     path.parent.mkdir(parents=True, exist_ok=True)
     report = {**about, "rows": list(known.values())}
     path.write_text(json.dumps(report, indent=2) + "\n", encoding="utf-8")
@@ -123,14 +125,21 @@ def table(path: Path, title: str, about: str) -> str:
         about: Line before the table; names of the file's facts stand in braces.
     """
     report = json.loads(path.read_text("utf-8"))
-    lines = [about.format(**report), "", f"| {title} | goal | measured |", "| --- | --- | --- |"]
-    for row in report["rows"]:
+    origins = [origin([row], report["machine"]["cpu"]) for row in report["rows"]]
+    is_mixed = len(set(origins)) > 1
+    lines = [
+        about.format(**report) + ("" if is_mixed else f" Measured at commit {origins[0]}."),
+        "",
+        f"| {title} | goal | measured |" + " commit |" * is_mixed,
+        "| --- | --- | --- |" + " --- |" * is_mixed,
+    ]
+    for row, commits in zip(report["rows"], origins, strict=True):
         verdict = "reached" if row["value"] < row["goal"] else "missed"
         goal = f"< {row['goal']:g} {row['unit']}"
         cells = f"{goal} | {row['value']:g}, {verdict}"
         if row["goal"] == NO_GOAL:
             cells = f"| {row['value']:g} {row['unit']}"
-        lines.append(f"| {row['name']} | {cells} |")
+        lines.append(f"| {row['name']} | {cells} |" + f" {commits} |" * is_mixed)
     return "\n".join(lines)
 
 

@@ -33,6 +33,7 @@ import mesh.command
 import micro.command
 import nodered.parts
 import operations.command
+import overview
 import rest.command
 import sandbox.command
 import serving.command
@@ -42,7 +43,7 @@ import tables.command
 import vectors.command
 import wires.command
 import wires.durable
-from goals import measure_parts
+from goals import measure_parts, put_table
 from nodered.command import Wanted, compare
 
 HERE = Path(__file__).parent
@@ -132,6 +133,8 @@ def main() -> int:
             for row in missed if kind is wires.durable and not chosen.quick else ():
                 print(f"missed: {row.name}")
                 failed += 1
+    if readme is not None:
+        put_table(readme, "overview", overview.table(folder))
     return 1 if failed else 0
 
 

@@ -11,6 +11,7 @@ from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.graph import check
 
 MACHINE = {"cpu": "C", "cores": 2, "python": "3.11", "node": "24", "node_red": "5.0.7"}
+MACHINE |= {"commit": "abc"}
 
 
 @pytest.mark.parametrize("name", names(""))
@@ -80,10 +81,15 @@ def test_a_ratio_above_one_is_better_for_every_unit(unit, ratio):
 def test_results_keep_rows_that_are_not_measured_again(tmp_path):
     path = tmp_path / "nodered.json"
     Results(path).add([row("a", "ms", 1, 2), row("b", "ms", 1, 2)], MACHINE)
-    Results(path).add([row("b", "ms", 4, 2)], MACHINE)
+    Results(path).add([row("b", "ms", 4, 2)], MACHINE | {"commit": "def"})
     report = json.loads(path.read_text("utf-8"))
     assert set(report) == {"machine", "rows"}
-    assert [(each["name"], each["ratio"]) for each in report["rows"]] == [("a", 0.5), ("b", 2.0)]
+    rows = [(each["name"], each["ratio"], each["commit"]) for each in report["rows"]]
+    assert rows == [("a", 0.5, "abc"), ("b", 2.0, "def")]
+
+
+def test_a_goal_without_rows_is_shown_as_not_measured():
+    assert "| start to the first message | 1x | not measured |" in table([], MACHINE)
 
 
 def test_the_table_shows_the_worst_and_the_best_row_of_a_goal():

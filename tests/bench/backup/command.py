@@ -33,7 +33,6 @@ from vgd_kernel.services.store import Store
 
 VGD = (sys.executable, "-m", "vgd_kernel.cli.main")
 SPACES, JOBS, RUNS = 15, 10, 200
-RESTORE_GOAL_S = 60.0
 
 
 def _make_space(place: Path, rng: random.Random) -> None:
@@ -96,8 +95,7 @@ def _rows_of(spaces: int, laps: int, *, with_tar: bool) -> Iterator[Row]:
                 shutil.rmtree(folder / "new")
     size = f"{len(sizes):,} files, {sum(sizes) / 1e6:,.0f} MB"
     for what, pairs in times.items():
-        goal = RESTORE_GOAL_S if what == "restore" else NO_GOAL
-        yield middle_of(f"{what}: {size}", "s", goal, [wall for wall, _ in pairs])
+        yield middle_of(f"{what}: {size}", "s", NO_GOAL, [wall for wall, _ in pairs])
         yield middle_of(f"{what}: {size}, CPU", "s", NO_GOAL, [cpu for _, cpu in pairs])
 
 

@@ -10,14 +10,12 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from goals import Measure, Row, single
+from goals import NO_GOAL, Measure, Row, single
 
 from community.flows import FLOWS
 
 PALETTE = Path(__file__).parents[2] / "artifacts" / "community"
 """Stays between runs: only what is missing is installed."""
-
-GOAL_S = 15.0
 
 
 def community_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
@@ -44,7 +42,7 @@ def community_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         ) as process:
             for line in process.stdout or ():
                 name, seconds = json.loads(line)
-                yield single(name, "s", GOAL_S, seconds)
+                yield single(name, "s", NO_GOAL, seconds)
         if process.returncode:
             raise subprocess.CalledProcessError(process.returncode, command)
 

@@ -63,9 +63,9 @@ async def _measure(registry: Registry, repetitions: int, laps: int) -> list[Row]
         await run.stop()
     return [
         middle_of("through a community node and back, one in flight", "ms", 0.3, trips),
-        middle_of(f"the same in a burst of {BURST:,}, a message", "ms", 0.3, bursts),
-        middle_of("from the start of the flow to its first answer", "s", 2, starts),
-        middle_of("from killing Node.js to the next answer", "s", 2, restarts),
+        middle_of(f"the same in a burst of {BURST:,}, a message", "ms", 0.1, bursts),
+        middle_of("from the start of the flow to its first answer", "s", 1, starts),
+        middle_of("from killing Node.js to the next answer", "s", 1, restarts),
     ]
 
 

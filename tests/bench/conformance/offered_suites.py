@@ -23,8 +23,6 @@ from conformance.offered_flows import a2a_flow, mcp_flow, served
 
 TCK = "https://github.com/a2aproject/a2a-tck"
 
-SDK_FAILURES = 7
-"""Tests of a2a-tck that an agent made with the bare SDK fails."""
 
 CLIENTS = (
     "@a2a-js/sdk@1.3.0",
@@ -88,7 +86,7 @@ def a2a_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
     skipped = reasons.total()
     print(f"  {len(cases) - skipped - len(problems)} passed, {skipped} skipped")
     count = len(problems)
-    yield Row("a2a-tck: failures", "tests", count, SDK_FAILURES + 1, count, len(cases) - skipped)
+    yield Row("a2a-tck: failures", "tests", count, 1, count, len(cases) - skipped)
 
 
 def javascript_client_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:

@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import asdict
 from pathlib import Path
 
-from facts import commit, machine
+from facts import commit, machine, stamp
 
 from engine.latency import latency_rows, many_flows_rows
 from engine.rows import Row
@@ -47,7 +47,7 @@ def measure_rows(
         if part not in parts:
             continue
         for found in measure(repetitions, scale):
-            rows[found.name, found.unit] = asdict(found)
+            rows[found.name, found.unit] = asdict(found) | stamp()
             numbers = (found.value, found.minimum, found.maximum)
             digits = 0 if found.unit.endswith("/s") else 1
             columns = "".join(f"{number:14,.{digits}f}" for number in numbers)

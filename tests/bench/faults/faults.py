@@ -120,7 +120,7 @@ async def _set_clock(trial: Trial, rng: Random) -> float:
 FAULTS = (
     Fault("a worker is killed", 1, _kill),
     Fault("a worker freezes", 4, _freeze),
-    Fault("a worker stands still for a moment", 1, _pause),
+    Fault("a worker pauses briefly", 1, _pause),
     Fault("the scheduler is killed", 0.5, _lose_scheduler),
     Fault("the server is away", 0.5, _restart_server),
     Fault("the cables are cut, 16 MB wait", 3, _cut_cables),

@@ -76,7 +76,7 @@ def fault_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         plane.apply(resource("hello", **greeter("'gap'")))
         plane.restart_api_server()
         caught_up_s = _change_s(kubelet, "gap", 0.0, lambda: operator.send_signal(signal.SIGCONT))
-        yield single("caught up after a gap and a new API server", "s", 15, caught_up_s)
+        yield single("caught up after a gap and a new API server", "s", 5, caught_up_s)
         assert kubelet.named("vgd-operator").process is operator, "the operator has ended"
 
 
@@ -133,7 +133,7 @@ def repair_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             both = ["flow-hello-0", "flow-hello-1"]
             plane.http.delete(plane.path("pods", "flow-hello-1"))
             wait_until(lambda: spread() != both, "the pod's end")
-            yield _timed("a pod is deleted: a copy on each again", lambda: spread() == both)
+            yield _timed("a pod is deleted: each has a replica again", lambda: spread() == both)
             api.delete("deployments/hello").raise_for_status()
             yield _timed("its deployment is deleted: runs again", lambda: spread() == both)
             plane.http.delete(plane.path("secrets", "flow-hello"))
@@ -146,7 +146,7 @@ def repair_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             count = ask(first)[1]
             server_pod.may_start.set()
             yield _timed(
-                "the server is killed, the flow goes on: ready again",
+                "the server is killed, the flow keeps running: ready again",
                 lambda: ready(plane, "hello")["status"] == "True",
             )
             assert ask(first)[1] == count + 1

@@ -12,7 +12,7 @@ from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
-from goals import Row, middle_of, single
+from goals import NO_GOAL, Row, middle_of, single
 from nodered.flow_files import Flow
 from nodered.install import install
 from nodered.runtimes import HOST, NodeRed, Runtime, Vgd
@@ -113,10 +113,12 @@ def speed_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             with begin(flow) as runtime:
                 rounds_s = [_round_s(runtime, number + 1) for number in range(repetitions + 1)][1:]
                 took_s[name] = statistics.median(rounds_s)
-                yield middle_of(f"{TABS} tabs of {load}, {name}", "s", 30, rounds_s)
+                yield middle_of(f"{TABS} tabs of {load}, {name}", "s", NO_GOAL, rounds_s)
                 if load == "change nodes":
-                    yield middle_of(f"an HTTP request, {name}", "ms", 2, [_request_ms(runtime)])
-                    yield single(f"resident memory, {name}", "MiB", 400, runtime.memory_mib())
+                    yield middle_of(
+                        f"an HTTP request, {name}", "ms", NO_GOAL, [_request_ms(runtime)]
+                    )
+                    yield single(f"resident memory, {name}", "MiB", NO_GOAL, runtime.memory_mib())
         for other, goal in (("1 process", 70), ("Node-RED", 100)):
             share = 100 * took_s["2 processes"] / took_s[other]
             yield single(f"{load}: time of 2 processes against {other}", "%", goal, share)

@@ -132,8 +132,8 @@ async def _cuts(count: int) -> list[Row]:
     wrong = scene.sent - len(numbers) + sum(a > b for a, b in itertools.pairwise(numbers))
     return [
         worst_of("path cut: messages arrive through a third member", "ms", 3000, gaps_ms),
-        worst_of("path mended: the picture shows it direct again", "ms", 5000, back_ms),
-        single("path cut and mended: messages lost or out of order", "", 1, wrong),
+        worst_of("path restored: the map shows it as direct", "ms", 5000, back_ms),
+        single("path cut and restored: messages lost or out of order", "", 1, wrong),
     ]
 
 

@@ -56,10 +56,10 @@ def rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         return
     for fault in FAULTS[: 1 if quick else None]:
         (figures,) = results_of(apart("mesh.takeover", fault))
-        yield single(f"leader {fault}: another takes changes", "s", 5, figures["leads_s"])
-        yield single(f"leader {fault}: its flow stands still", "s", 10, figures["own"]["still_s"])
+        yield single(f"leader {fault}: another server accepts changes", "s", 5, figures["leads_s"])
+        yield single(f"leader {fault}: downtime of its flow", "s", 10, figures["own"]["still_s"])
         yield single(
-            f"leader {fault}: another flow stands still", "s", 10, figures["far"]["still_s"]
+            f"leader {fault}: downtime of another flow", "s", 10, figures["far"]["still_s"]
         )
         for what in ("twice", "lost"):
             name = {"twice": "messages while it ran twice", "lost": "committed counts lost"}[what]

@@ -9,6 +9,8 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from facts import origin
+
 SMALLER_IS_BETTER = frozenset({"ms", "us", "s", "KiB/tab", "MiB"})
 """Units of time and memory; the others are rates."""
 
@@ -23,6 +25,8 @@ class Row:
         node_red: Median of Node-RED.
         vgd: Median of VisualGridDev.
         ratio: How many times better VisualGridDev is; below 1 it is worse.
+        commit: At which it was measured.
+        cpu: On which it was measured.
     """
 
     name: str
@@ -30,6 +34,8 @@ class Row:
     node_red: float
     vgd: float
     ratio: float
+    commit: str = ""
+    cpu: str = ""
 
 
 def row(name: str, unit: str, node_red: float, vgd: float) -> Row:
@@ -74,7 +80,7 @@ GOALS = (
     _goal("laps: the same x 3, 10, one message in flight", f"lap-{_PLAIN}-\\d+", 5),
     _goal("ten ordinary function nodes, in bursts", r"burst-function-10", 5),
     _goal("the same, one message in flight", r"lap-function-10", 5),
-    _goal("functions that name a module x 1, 10, in bursts", r"burst-modules-\d+", 0.5),
+    _goal("functions that import an npm module x 1, 10, in bursts", r"burst-modules-\d+", 0.5),
     _goal("the same x 10, one message in flight", r"lap-modules-10", 0.5),
     _goal("the same x 1, one message in flight", r"lap-modules-1", 0.5),
     _goal("one message to Node.js and back", r"companion-trip", 0, 300),
@@ -111,7 +117,8 @@ class Results:
 
     def add(self, rows: Iterable[Row], machine: Mapping[str, Any]) -> None:
         """Put rows in place of those of the same name and write the file."""
-        self.rows |= {each.name: each for each in rows}
+        stamp = {key: machine[key] for key in ("commit", "cpu")}
+        self.rows |= {each.name: replace(each, **stamp) for each in rows}
         report = {"machine": dict(machine), "rows": [asdict(each) for each in self.rows.values()]}
         self._path.parent.mkdir(parents=True, exist_ok=True)
         self._path.write_text(json.dumps(report, indent=2) + "\n", encoding="utf-8")
@@ -120,28 +127,29 @@ class Results:
 def table(rows: Iterable[Row], machine: Mapping[str, Any]) -> str:
     """Return the table for the README: a line per goal, from its worst to its best row."""
     lines = [
-        f"Medians of runs in turn with Node-RED {machine['node_red']} "
+        f"Medians of alternating runs with Node-RED {machine['node_red']} "
         f"(Node.js {machine['node']}) on {machine['cpu']}, {machine['cores']} cores, "
-        f"Python {machine['python']}. How many times better (below 1: worse), worst to best row, "
-        "with the function nodes of the flows in JavaScript, and in Python.",
+        f"Python {machine['python']}. Ratios above 1 favor VGD; ranges go from the worst to the "
+        "best case, with function nodes written in JavaScript and in Python.",
         "",
-        "| what | goal | JavaScript | Python |",
-        "| --- | --- | --- | --- |",
+        "| what | goal | JavaScript | Python | commit |",
+        "| --- | --- | --- | --- | --- |",
     ]
     known = {each.name: each for each in rows}
     for goal in GOALS:
         names = [name for name in known if goal.rows.match(name)]
         python = [f"{name}-python" for name in names if f"{name}-python" in known]
-        if not names:
-            continue
         own = replace(goal, ratio=PYTHON_GOALS.get(goal.what, goal.ratio))
         wanted = f"{goal.ratio:g}x" if own == goal else f"{goal.ratio:g}x, {own.ratio:g}x"
         cells = [
             _range([known[name] for name in group], judge)
             for group, judge in ((names, goal), (python, own))
         ]
-        limit = f"< {goal.limit:g} {known[names[0]].unit}"
-        lines.append(f"| {goal.what} | {limit if goal.limit else wanted} | {' | '.join(cells)} |")
+        if goal.limit:
+            wanted = f"< {goal.limit:g} {known[names[0]].unit if names else ''}"
+        commits = origin((asdict(known[name]) for name in (*names, *python)), machine["cpu"])
+        cells = [goal.what, wanted, cells[0] or "not measured", cells[1], commits]
+        lines.append(f"| {' | '.join(cells)} |")
     return "\n".join(lines)
 
 

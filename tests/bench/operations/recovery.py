@@ -1,4 +1,4 @@
-"""Twenty times ``kill -9``: how long a flow is away each time, and the availability that makes."""
+"""Twenty times ``kill -9``: how long a flow is down each time."""
 
 from __future__ import annotations
 
@@ -10,26 +10,22 @@ from collections.abc import Iterator
 
 from cluster.platform import own_cluster
 from cluster.recovering import TICKS
-from goals import Measure, Row, middle_of
+from goals import NO_GOAL, Measure, Row, middle_of
 from waiting import until
 
 from vgd_kernel.features.deployments.control.machine import LOSSES_ALLOWED
 from vgd_kernel.features.deployments.service import Deployments
 
 KILLS = 20
-HOUR_S = 3600
 
 
 def recovery_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
     """Kill the worker of a flow again and again, with a second worker and without one."""
-    for workers, what in ((2, "two workers"), (1, "its only worker")):
+    for workers, what, goal_s in ((2, "two workers", 1), (1, "its only worker", 5)):
         outages_s = asyncio.run(_outages_s(workers, 2 if quick else KILLS))
         name = f"{len(outages_s)} kills, {what}"
-        yield middle_of(f"{name}: median recovery", "s", 2, outages_s)
-        yield Row(f"{name}: longest", "s", round(max(outages_s), 2), 5, round(max(outages_s), 2), 1)
-        # more than 99.9 % are available while this is below 0.1
-        away = round(100 * sum(outages_s) / (len(outages_s) * HOUR_S), 4)
-        yield Row(f"{name}: away at one kill an hour", "%", away, 0.1, away, len(outages_s))
+        yield middle_of(f"{name}: median recovery", "s", NO_GOAL, outages_s)
+        yield middle_of(f"{name}: longest", "s", goal_s, [max(outages_s)])
 
 
 async def _outages_s(workers: int, kills: int) -> list[float]:

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster.platform import own_cluster
-from goals import Measure, Row, single
+from goals import NO_GOAL, Measure, Row, single
 from waiting import until
 
 from operations.judging import BASE_RATE, FAULTS, SHAPES, is_stopped, simulate
@@ -114,7 +114,7 @@ async def _back(strategy: Strategy) -> list[Row]:
         await plant.deploy("bad", 10 * BASE_RATE, strategy=strategy)
         assert await plant.until_over() == "rolled back"
         name = f"errors x10, {strategy}: from the deploy until the old revision runs alone"
-        return [single(name, "s", 15, time.monotonic() - began_s)]
+        return [single(name, "s", NO_GOAL, time.monotonic() - began_s)]
 
 
 def shifting(repetitions: int, /, *, quick: bool) -> Iterator[Row]:

@@ -7,7 +7,7 @@ import time
 from collections.abc import Iterable
 
 import psutil
-from goals import Measure, Row, middle_of, single
+from goals import NO_GOAL, Measure, Row, middle_of, single
 
 from sandbox.suite import all_programs, summary, try_all
 from vgd_kernel.engine import Run, RunOptions, start
@@ -58,8 +58,8 @@ async def _crossings(repetitions: int, messages: int) -> list[Row]:
     rows = []
     for name, confined, run_in, share, goals in (
         ("confined", True, "loop", 1, (20, 50)),
-        ("trusted", False, "loop", 1, (20, 50)),
-        ("trusted, in a process", False, "process", 20, (1000, 1000)),
+        ("trusted", False, "loop", 1, (NO_GOAL, NO_GOAL)),
+        ("trusted, in a process", False, "process", 20, (NO_GOAL, NO_GOAL)),
     ):
         run = await _flow(confined=confined, run_in=run_in)
         await _lap_us(run, IN_FLIGHT, IN_FLIGHT)

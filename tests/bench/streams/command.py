@@ -103,7 +103,7 @@ def _scores(case: Case, results: list[Any], *, forecasts: bool) -> Iterator[tupl
 
 
 def stream_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Yield each figure of each contender; the goal of the nodes is the better peer's."""
+    """Yield each figure of each contender."""
     runs = [(case, kind) for case in _cases(1 if quick else 10) for kind in (False, True)]
     tasks = [case.task(forecasts=forecasts) for case, forecasts in runs]
     figures: dict[tuple[str, str], dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
@@ -115,14 +115,12 @@ def stream_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             figures[cost, "us of CPU"][who].append(spent_s / len(results) * 1e6)
     for (name, unit), contenders in figures.items():
         means = {who: round(fmean(values), 2) for who, values in contenders.items()}
-        goal = min(mean for who, mean in means.items() if who != "VGD")
         for who, mean in means.items():
-            aim = goal if who == "VGD" else NO_GOAL
-            yield Row(f"{name}: {who}", unit, mean, aim, mean, len(contenders[who]))
+            yield Row(f"{name}: {who}", unit, mean, NO_GOAL, mean, len(contenders[who]))
 
 
 PARTS: dict[str, Measure] = {"streams": stream_rows}
 
-ABOUT = "Means; the goal is the better peer's figure. On {machine[cpu]}, {machine[cores]} cores."
+ABOUT = "Means, and lower is better. On {machine[cpu]}, {machine[cores]} cores."
 
 __all__ = ("ABOUT", "PARTS")

@@ -76,7 +76,8 @@ def table(report: dict) -> str:
     """Return the figures as Markdown."""
     cpu, cores = report["machine"]["cpu"], report["machine"]["cores"]
     lines = [
-        f"On {cpu}, {cores} cores: p50 in ms, with recall@10 in brackets.",
+        f"On {cpu}, {cores} cores: p50 in ms, with recall@10 in parentheses. "
+        f"Measured at commit {report['commit']}.",
         "",
         "| vectors | engine | search | filter 10 % | filter 1 % | build, CPU s | disk, MB |",
         "| --- | --- | --- | --- | --- | --- | --- |",

@@ -11,9 +11,7 @@ from releases import PREVIOUS, unpack
 
 from wires.command import ask, joined, worker
 
-ABOUT = (
-    "Messages of 200 bytes; the logs are in the temporary folder. {machine[cpu]}, commit {commit}."
-)
+ABOUT = "Messages of 200 bytes; the logs are in the temporary folder. On {machine[cpu]}."
 
 LEAST_RATE = 150_000
 """Messages a second over a durable crossing."""

@@ -1,0 +1,100 @@
+"""The comparisons that lead the page, taken from the results of the other parts."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from facts import origin
+
+BESIDE_NODE_RED = {
+    "burst-change-10": "10 *change* nodes, in bursts",
+    "burst-function-10": "10 JavaScript functions, in bursts",
+    "lap-modules-1": "a function that imports an npm module, one message at a time",
+    "http-50": "an HTTP endpoint, 50 connections",
+    "mqtt-q1": "MQTT in and out, QoS 1",
+    "start": "start to the first message",
+}
+
+_REPORT = "a report on 10 million rows in memory"
+_TIME = "10,000,000 rows, time: "
+PAIRS = (
+    ("memory of a server", "Node-RED", "mesh", "resident memory, ", "1 process", "Node-RED"),
+    (_REPORT, "pandas", "tables", _TIME, "flow", "pandas"),
+    (_REPORT, "polars", "tables", _TIME, "flow", "polars"),
+    (
+        "one row from PostgreSQL",
+        "psycopg",
+        "sql",
+        "PostgreSQL: one row by key, ",
+        "node",
+        "library",
+    ),
+)
+"""Task, peer, file, the start of two rows' names, and the ends of ours and the peer's."""
+
+
+@dataclass(frozen=True, slots=True)
+class Comparison:
+    """One task on VGD and on a peer; ``row`` has the commit."""
+
+    task: str
+    peer: str
+    ours: float
+    theirs: float
+    unit: str
+    row: dict[str, Any]
+
+    @property
+    def verdict(self) -> str:
+        """How VGD does, in words."""
+        gain = self.ours / self.theirs if self.unit.endswith("/s") else self.theirs / self.ours
+        better, worse = ("smaller", "larger") if self.unit == "MiB" else ("faster", "slower")
+        return f"{gain:.2g}x {better}" if gain >= 1 else f"**{1 / gain:.2g}x {worse}**"
+
+
+def _comparisons(folder: Path) -> Iterator[Comparison]:
+    def report(name: str) -> Any:
+        return json.loads((folder / f"{name}.json").read_text("utf-8"))
+
+    def rows(name: str) -> dict[str, Any]:
+        return {row["name"]: row for row in report(name)["rows"]}
+
+    for name, task in BESIDE_NODE_RED.items():
+        row = rows("nodered")[name]
+        yield Comparison(task, "Node-RED", row["vgd"], row["node_red"], row["unit"], row)
+    for task, peer, file, start, *ends in PAIRS:
+        ours, theirs = (rows(file)[start + end] for end in ends)
+        yield Comparison(task, peer, ours["value"], theirs["value"], ours["unit"], ours)
+    vectors = report("vectors")
+    stamp = {"commit": vectors["commit"], "cpu": vectors["machine"]["cpu"]}
+    times = {
+        name: each["all"]["p50_ms"] for name, each in vectors["searches"]["100,000 x 384"].items()
+    }
+    for peer in ("chroma", "faiss"):
+        yield Comparison("search in 100,000 vectors", peer, times["VGD"], times[peer], "ms", stamp)
+
+
+def table(folder: Path) -> str:
+    """Return the comparisons of the results in a folder as Markdown."""
+    comparisons = list(_comparisons(folder))
+    cpu = comparisons[0].row["cpu"]
+    lines = [
+        f"On {cpu}. Each pair was measured in one run. Losses are in bold.",
+        "",
+        "| task | peer | peer's result | VGD's result | VGD is | commit |",
+        "| --- | --- | --- | --- | --- | --- |",
+    ]
+    for each in comparisons:
+        values = (
+            f"{float(f'{value:.3g}'):,.10g} {each.unit}" for value in (each.theirs, each.ours)
+        )
+        cells = each.task, each.peer, *values, each.verdict, origin([each.row], cpu)
+        lines.append(f"| {' | '.join(cells)} |")
+    return "\n".join(lines)
+
+
+__all__ = ("table",)
