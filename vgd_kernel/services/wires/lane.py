@@ -27,7 +27,7 @@ from vgd_kernel.services.wires.outlet_events import (
     Sync,
     Synced,
 )
-from vgd_kernel.services.wires.parcels import Parcel, join
+from vgd_kernel.services.wires.parcels import Parcel, join, values_apart
 
 if TYPE_CHECKING:
     from vgd_kernel.services.wires.link import Link
@@ -194,9 +194,8 @@ class Lane:
                     parcels: Sequence[Parcel] = batch.parcels
                     if batch.first <= self._last_with_arrow and not self.arrow:
                         parcels = [self._plain(parcel) for parcel in parcels]
-                    apart = [part for parcel in parcels for part in parcel[1:]]
                     frame = Data(self.number, batch.first, batch.count)
-                    self._say(frame, join(parcels), *apart)
+                    self._say(frame, join(parcels), *values_apart(parcels))
                 case Settled(upto):
                     while self._waiters and self._waiters[0][0] <= upto:
                         calls.append(self._waiters.popleft()[1])

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from itertools import chain
+from operator import itemgetter
 from typing import Any
 
 from vgd_kernel.model.errors import MessageError
@@ -52,7 +53,7 @@ class Packer:
         self._arrow = arrow
         self._apart: list[Any] = []
         self._pack: Callable[[Any], bytes] = msgpack.Packer(
-            default=self._extend, strict_types=True, unicode_errors="strict"
+            default=self._extend, strict_types=True
         ).pack
 
     def pack(self, msg: Message) -> Parcel:
@@ -237,7 +238,14 @@ class Unpacker:
 def join(parcels: Sequence[Parcel]) -> bytes:
     """Return the packed messages of parcels as one array."""
     head = _ARRAY_32 + len(parcels).to_bytes(4, "big")
-    return b"".join([head, *[parcel[0] for parcel in parcels]])
+    return b"".join([head, *map(itemgetter(0), parcels)])
+
+
+def values_apart(parcels: Sequence[Parcel]) -> list[Any]:
+    """Return the big values of parcels, in order."""
+    if sum(map(len, parcels)) == len(parcels):
+        return []
+    return [part for parcel in parcels for part in parcel[1:]]
 
 
 def size(parcels: Iterable[Parcel]) -> int:
@@ -261,4 +269,5 @@ __all__ = (
     "Unpacker",
     "join",
     "size",
+    "values_apart",
 )
