@@ -53,10 +53,18 @@ class KeptValues:
                 "this value is no longer available; expected one of the newest "
                 f"{MOST_VALUES} (and {MOST_BYTES // 2**20} MB). Send the message again."
             )
-        value = self._values[number][0]
-        for step in path:
-            value = _part(value, step)
-        return value
+        return part_at(self._values[number][0], path)
+
+
+def part_at(value: Any, path: Path) -> Any:
+    """Return the part of a value at a path of keys and indices.
+
+    Raises:
+        FlowError: It has no such part.
+    """
+    for step in path:
+        value = _part(value, step)
+    return value
 
 
 def _part(value: Any, step: str | int) -> Any:
@@ -72,4 +80,4 @@ def _part(value: Any, step: str | int) -> Any:
         ) from None
 
 
-__all__ = ("MOST_BYTES", "MOST_VALUES", "KeptValues", "Path")
+__all__ = ("MOST_BYTES", "MOST_VALUES", "KeptValues", "Path", "part_at")

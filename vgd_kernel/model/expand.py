@@ -39,6 +39,7 @@ class Container:
         parent: Id of the container that an instance stands in; None for a tab.
         environment: Entries of its environment (``name``, ``type``, ``value``).
         disabled: Nothing in it runs.
+        outputs: For each output of an instance, the id and port of the nodes that send to it.
     """
 
     id: str
@@ -46,6 +47,7 @@ class Container:
     parent: str | None
     environment: tuple[Mapping[str, Any], ...]
     disabled: bool = False
+    outputs: tuple[tuple[tuple[str, int], ...], ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,8 +161,16 @@ class _Expansion:
         ids = {child["id"]: f"{prefix}-{child['id']}" for child in originals}
         copies = {child["id"]: _copy(child, prefix, ids) for child in originals}
         outer = _wires(instance)
+        senders = {**ids, definition["id"]: prefix}
         self.containers[prefix] = Container(
-            prefix, dict(instance), str(instance.get("z", "")), _environment(definition, instance)
+            prefix,
+            dict(instance),
+            str(instance.get("z", "")),
+            _environment(definition, instance),
+            outputs=tuple(
+                tuple((senders[inner], number) for inner, number in _ends(port) if inner in senders)
+                for port in _ports(definition, "out")
+            ),
         )
         instance["wires"] = [
             [ids[inner] for inner, _ in _ends(port) if inner in ids]

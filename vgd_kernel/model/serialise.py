@@ -153,7 +153,7 @@ def _convert_other(
         head = value.head(MAX_ROWS)
         return {
             "type": "DataFrame",
-            "columns": [str(column) for column in head.columns],
+            "columns": [redact(str(column)) for column in head.columns],
             "data": _convert(head.to_numpy().tolist(), path, around, strict=False, numbers=numbers),
             "rows": len(value),
         }
@@ -167,7 +167,7 @@ def _convert_other(
             f"{text}; expected text, number, boolean, list, dict, bytes, date, array or DataFrame. "
             "Convert it before sending the message out of the process."
         )
-    return {"type": type(value).__name__, "repr": repr(value)[:200]}
+    return {"type": type(value).__name__, "repr": redact(repr(value))[:200]}
 
 
 __all__ = (
