@@ -44,7 +44,13 @@ export interface Placing {
   /** What the flow as a whole asks of its workers. */
   placement(): JsonObject | Promise<JsonObject>;
   /** Deploys the flow with another placement, which stays for later deployments, as `access` does. */
-  deploy(placement: JsonObject, rollout: JsonObject, space?: string, access?: JsonObject, name?: string): void;
+  deploy(
+    placement: JsonObject,
+    rollout: JsonObject,
+    space?: string,
+    access?: JsonObject,
+    name?: string
+  ): void;
   /** Absent where the name cannot be chosen. Without `space`: where the flow was last deployed. */
   naming?(space?: string): Promise<Naming>;
   /** In a hub: where it is deployed (empty: in one's own space), and the groups it can go to. */

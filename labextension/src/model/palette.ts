@@ -201,7 +201,12 @@ export function categories(palette: Palette, entries: readonly Entry[] = []): Ca
   const uses = new Map<string, number>();
   for (const entry of entries) {
     const type = palette.get(entry.type);
-    if (type && !type.config && !GENERAL.includes(type.category) && !entry.type.startsWith('subflow'))
+    if (
+      type &&
+      !type.config &&
+      !GENERAL.includes(type.category) &&
+      !entry.type.startsWith('subflow')
+    )
       uses.set(type.category, (uses.get(type.category) ?? 0) + 1);
   }
   const byName = new Map<string, NodeType[]>();
@@ -210,6 +215,9 @@ export function categories(palette: Palette, entries: readonly Entry[] = []): Ca
   }
   const count = ({ name }: Category): number => uses.get(name) ?? 0;
   return [...byName]
-    .map(([name, types]) => ({ name, types: types.sort((one, other) => stage(one) - stage(other)) }))
+    .map(([name, types]) => ({
+      name,
+      types: types.sort((one, other) => stage(one) - stage(other))
+    }))
     .sort((one, other) => count(other) - count(one) || rank(one) - rank(other));
 }

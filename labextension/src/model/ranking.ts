@@ -51,7 +51,9 @@ export function wordsOf(search: string): string[] {
 export function ranked(palette: Palette, search: string): NodeType[] {
   const words = wordsOf(search);
   return [...palette.values()]
-    .filter(type => !type.config || (words.length > 0 && builtinType(palette, type.type) === 'sandbox'))
+    .filter(
+      type => !type.config || (words.length > 0 && builtinType(palette, type.type) === 'sandbox')
+    )
     .map(type => ({ type, rank: rank(type, words) }))
     .filter(found => found.rank > 0)
     .sort((one, other) => other.rank - one.rank)

@@ -114,6 +114,12 @@ async def test_it_is_no_open_relay(service, mailbox):
     assert [(r.address, r.code) for r in rejections] == [("x@b.example", 550), ("3@a.example", 451)]
     assert await service.send("@plant", "3@a.example") == []
     assert [to for to, _ in mailbox.mails] == [["1@a.example", "2@a.example"], ["3@a.example"]]
+    relay = ScheduleSettings(mail_relay=service.environment("@plant")["VGD_MAIL_RELAY"])
+    copies = Mail("4@a.example", "Weekly", "<p>", is_html=True, cc="y@b.example", bcc="z@b.example")
+    rejections = await asyncio.to_thread(send_mail, relay, copies)
+    assert [each.address for each in rejections] == ["y@b.example", "z@b.example"]
+    envelope, message = mailbox.mails[-1]
+    assert (envelope, message.get_content_type()) == (["4@a.example"], "text/html")
 
 
 async def test_the_service_reads_vault_within_the_paths_of_a_space(service, tmp_path):

@@ -37,7 +37,10 @@ describe('the palette', () => {
       { type: 'read table', category: 'data', tags: ['input'] }
     ]);
     const order = (...types: string[]) =>
-      categories(palette, types.map(type => ({ id: type, type }))).flatMap(category => category.types.map(({ type }) => type));
+      categories(
+        palette,
+        types.map(type => ({ id: type, type }))
+      ).flatMap(category => category.types.map(({ type }) => type));
     const data = ['read table', 'sort rows', 'plot'];
     expect(order('inject')).toEqual(['inject', ...data, 'chat']);
     expect(order('inject', 'inject', 'read table')).toEqual([...data, 'inject', 'chat']);

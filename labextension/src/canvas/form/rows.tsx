@@ -14,7 +14,9 @@ interface RowProps {
   readonly onChange: (value: string) => void;
 }
 
-export function TextRow(props: RowProps & { readonly type?: string; readonly autoFocus?: boolean }): JSX.Element {
+export function TextRow(
+  props: RowProps & { readonly type?: string; readonly autoFocus?: boolean }
+): JSX.Element {
   const id = useId();
   return (
     <div className="vgd-field" data-invalid={props.finding !== undefined}>

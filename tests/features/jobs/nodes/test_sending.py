@@ -133,7 +133,8 @@ async def test_tables_charts_and_files_are_attached(running, mailbox, tmp_path):
         assert "limit of 15 MB" in await send(payload=bytes(mail.MOST_BYTES))
     async with running(email(mailbox, tables="excel")) as send:
         assert await send(payload=TABLE.to_dict("records")) == ""
-    pd.testing.assert_frame_equal(pd.read_excel(io.BytesIO(files_of(mailbox)["table.xlsx"])), TABLE)
+    workbook = io.BytesIO(files_of(mailbox)["table.xlsx"])
+    pd.testing.assert_frame_equal(pd.read_excel(workbook, engine="openpyxl"), TABLE)
     assert len(mailbox.mails) == 3
 
 
@@ -156,6 +157,8 @@ async def test_values_stay_text_in_headers_and_html(running, mailbox):
         for to in ("ada@plant.example\nBcc: eve@plant.example", "ada@plant.example, bo"):
             assert "not a list of email addresses" in await send(to=to, topic="", payload="")
         assert 'uses "topic"' in await send(to="ada@plant.example", payload="")
+    async with running(email(mailbox, cc="bo")) as send:
+        assert "not a list of email addresses" in await send(payload="")
     assert not mailbox.mails
 
 

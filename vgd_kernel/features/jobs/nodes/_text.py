@@ -7,20 +7,28 @@ from collections.abc import Callable
 from html import escape
 from typing import Annotated, Any
 
-from pydantic import AfterValidator
+from pydantic import AfterValidator, ValidationInfo
 
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import ExpressionError, FlowError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.node import TOLERANT
 from vgd_kernel.model.serialise import to_jsonable
 
 TABLE_ROWS = 20
 """Rows that a table has when it is written as text."""
 
 
-def _checked(text: str) -> str:
+def is_strict(info: ValidationInfo) -> bool:
+    """Return False while a run loads a node: it would drop an invalid field and send anyway."""
+    return not (info.context or {}).get(TOLERANT)
+
+
+def _checked(text: str, info: ValidationInfo) -> str:
+    if not is_strict(info):
+        return text
     try:
         compile_template(text, lambda name: UNDEFINED)
     except ExpressionError as error:

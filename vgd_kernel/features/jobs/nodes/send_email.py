@@ -7,10 +7,10 @@ from collections.abc import Callable, Iterable
 from html import escape
 from typing import TYPE_CHECKING, Annotated, Literal, Self
 
-from pydantic import AfterValidator, Field, model_validator
+from pydantic import AfterValidator, Field, ValidationInfo, model_validator
 
 from vgd_kernel.features.jobs.mailer import Mailer
-from vgd_kernel.features.jobs.nodes._text import Template, as_text, renderer
+from vgd_kernel.features.jobs.nodes._text import Template, as_text, is_strict, renderer
 from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, code_field, text_field
 from vgd_kernel.model.confinement import SandboxError, how_to_grant
 from vgd_kernel.model.credentials import NodeWithCredentials
@@ -28,8 +28,8 @@ _SERVER = "SMTP server"
 _THROUGH_PLATFORM = "sends email through the platform's mail server"
 
 
-def _checked(text: str) -> str:
-    if text.strip() and not has_environment(text):
+def _checked(text: str, info: ValidationInfo) -> str:
+    if is_strict(info) and text.strip() and not has_environment(text):
         from vgd_kernel.features.jobs.mail import address_list
 
         try:

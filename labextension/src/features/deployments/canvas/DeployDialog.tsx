@@ -20,9 +20,10 @@ import type { Naming, Placing } from '../../../canvas/host.js';
 import { Dialog } from '../../../canvas/dialog/Dialog.js';
 
 export function DeployDialog(props: {
- readonly placing: Placing;
- /** Advanced starts expanded. */
- readonly isAdvanced: boolean }): JSX.Element {
+  readonly placing: Placing;
+  /** Advanced starts expanded. */
+  readonly isAdvanced: boolean;
+}): JSX.Element {
   const { placing, isAdvanced } = props;
   const { ui, scope, live } = useEditor();
   /** Null until the server has told what holds now. */
@@ -77,7 +78,8 @@ export function DeployDialog(props: {
       over = true;
     };
   }, [placing, space, live]);
-  const name = naming && (naming.isDeployed ? naming.name : (typedName ?? suggestedName(naming.name)));
+  const name =
+    naming && (naming.isDeployed ? naming.name : (typedName ?? suggestedName(naming.name)));
   const nameProblem = name === null ? undefined : checkName(name);
   const replaces = naming?.isDeployed === false && naming.taken.includes(name ?? '');
   const isInvalid = checkPlacement(placement ?? {}).size > 0 || checkRollout(rollout) !== undefined;
@@ -133,7 +135,9 @@ export function DeployDialog(props: {
             autoFocus
             value={name ?? ''}
             description="The flow keeps running on the server under this name."
-            finding={replaces ? 'Another deployment has this name and would be replaced.' : nameProblem}
+            finding={
+              replaces ? 'Another deployment has this name and would be replaced.' : nameProblem
+            }
             onChange={setTypedName}
           />
         </form>
@@ -151,25 +155,30 @@ export function DeployDialog(props: {
           }}
         />
       )}
-      <Section title="Advanced" open={isAdvanced} wrong={isInvalid || answer.reason !== '' || Boolean(reach?.refused.length)}>
-      <ReachSection
-        reach={reach}
-        problem={answer.reason}
-        chosen={access.sandbox}
-        title="Run in a sandbox"
-        onSwitch={sandbox => {
-          setAccess({ sandbox });
-        }}
-        onGrant={refusal => {
-          setAccess({ ...access, grants: granting(reach?.sandbox.grants ?? {}, refusal) });
-        }}
-      />
-      <RolloutFields value={rollout} onChange={setRollout} />
-      <p className="vgd-description vgd-form-intro">
-        The placement below applies to the whole flow, now and when it is deployed again. Tabs,
-        groups and nodes have their own settings, under “Placement” in their forms.
-      </p>
-      {placement ? <PlacementFields value={placement} onChange={setPlacement} /> : null}
-    </Section></Dialog>
+      <Section
+        title="Advanced"
+        open={isAdvanced}
+        wrong={isInvalid || answer.reason !== '' || Boolean(reach?.refused.length)}
+      >
+        <ReachSection
+          reach={reach}
+          problem={answer.reason}
+          chosen={access.sandbox}
+          title="Run in a sandbox"
+          onSwitch={sandbox => {
+            setAccess({ sandbox });
+          }}
+          onGrant={refusal => {
+            setAccess({ ...access, grants: granting(reach?.sandbox.grants ?? {}, refusal) });
+          }}
+        />
+        <RolloutFields value={rollout} onChange={setRollout} />
+        <p className="vgd-description vgd-form-intro">
+          The placement below applies to the whole flow, now and when it is deployed again. Tabs,
+          groups and nodes have their own settings, under “Placement” in their forms.
+        </p>
+        {placement ? <PlacementFields value={placement} onChange={setPlacement} /> : null}
+      </Section>
+    </Dialog>
   );
 }

@@ -82,12 +82,16 @@ export class DeploymentHost implements Deployer {
       const name = space === this.space ? this.name : this.options.name();
       if (this.options.visit) return { name, isDeployed: true, taken: [] };
       const answer = await this.options.api.inSpace(space).request('GET', ['deployments']);
-      const taken = (answer as Rest.Responses['listDeployments']).deployments.map(each => each.name);
+      const taken = (answer as Rest.Responses['listDeployments']).deployments.map(
+        each => each.name
+      );
       return { name, isDeployed: taken.includes(name), taken };
     },
     endRollout: verb => {
       void this.carryOut(async () => {
-        await this.showChange(this.api.request('POST', ['deployments', this.name, 'rollout', verb]));
+        await this.showChange(
+          this.api.request('POST', ['deployments', this.name, 'rollout', verb])
+        );
       });
     },
     labels: async () => {

@@ -55,7 +55,12 @@ export function ScheduleDialog(): JSX.Element {
       <p className="vgd-description vgd-form-intro">
         The flow is saved to its file as it is now, and runs from there. Times are in {ZONE}.
       </p>
-      <SchedulePicker trigger={trigger} testId="schedule" problem={undefined} onChange={setTrigger} />
+      <SchedulePicker
+        trigger={trigger}
+        testId="schedule"
+        problem={undefined}
+        onChange={setTrigger}
+      />
       {finding ? (
         <p className="vgd-finding" role="alert">
           {finding}

@@ -42,7 +42,11 @@ export function SchedulePicker(props: {
   const pick = (change: Partial<Recurrence>): void => {
     const next = { ...picked, ...change };
     setPicked(next);
-    onChange({ kind: 'cron', cron: (next.frequency === 'cron' && cron) || cronOf(next), ...common });
+    onChange({
+      kind: 'cron',
+      cron: (next.frequency === 'cron' && cron) || cronOf(next),
+      ...common
+    });
   };
   const choose = (chosen: string): void => {
     if (chosen === 'interval') onChange({ kind: chosen, every_s: 3600, ...common });

@@ -128,7 +128,9 @@ describe('the Deploy button', () => {
     await show({ naming: () => Promise.resolve(naming) });
     press('tool-deploy');
     const name = await screen.findByTestId<HTMLInputElement>('deploy-name');
-    expect([...screen.getByTestId('deploy-dialog').querySelectorAll('input, select')]).toEqual([name]);
+    expect([...screen.getByTestId('deploy-dialog').querySelectorAll('input, select')]).toEqual([
+      name
+    ]);
     expect(name.value).toBe('Sud-report');
     const button = screen.getByTestId<HTMLButtonElement>('deploy-now');
     type('deploy-name', 'a/b');

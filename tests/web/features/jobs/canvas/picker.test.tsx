@@ -22,10 +22,11 @@ function show(initial: JsonObject): JsonObject[] {
   return written;
 }
 
-const shown = () => [
-  ...[...document.querySelectorAll<HTMLInputElement>('input, select')].map(each => each.value),
-  ...screen.queryAllByRole('button', { pressed: true }).map(each => each.textContent)
-].join(' ');
+const shown = () =>
+  [
+    ...[...document.querySelectorAll<HTMLInputElement>('input, select')].map(each => each.value),
+    ...screen.queryAllByRole('button', { pressed: true }).map(each => each.textContent)
+  ].join(' ');
 
 const set = (field: string, value: string) =>
   fireEvent.change(screen.getByTestId(`t.${field}`), { target: { value } });

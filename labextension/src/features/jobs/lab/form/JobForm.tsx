@@ -206,7 +206,11 @@ function Limits(): JSX.Element {
   const catchUp = catchUpChoices(plan);
   const hasDueParameter = hasSchedule(plan) && Boolean(fieldAt(plan, 'trigger.parameter'));
   return (
-    <Section title="Advanced" open={hasDueParameter} wrong={isWrong(findings, LIMITS) || (hasSchedule(plan) && findings.has('trigger.parameter'))}>
+    <Section
+      title="Advanced"
+      open={hasDueParameter}
+      wrong={isWrong(findings, LIMITS) || (hasSchedule(plan) && findings.has('trigger.parameter'))}
+    >
       {hasSchedule(plan) ? (
         <TriggerParameter
           title="Parameter for the scheduled time"
