@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from axe import prepare, violations
-from lab_driver import Lab, choose_command, picture, stand_still
+from lab_driver import Lab, choose_command, picture, stand_still, use_tool
 from mesh.pictures import plant
 from playwright.sync_api import Locator, Page, expect
 from test_document import open_flow
@@ -145,7 +145,7 @@ def test_the_panels_show_what_runs_where_and_change_it(plain_lab: Lab, page: Pag
     expect(worker).to_contain_text("ready")
 
     # 5. A canary is followed and aborted; then the flow is promoted, with what differs shown first.
-    editor.get_by_test_id("tool-deploy-to").click()
+    use_tool(editor, "deploy-to")
     dialog = editor.get_by_test_id("deploy-dialog")
     dialog.get_by_test_id("rollout-strategy").select_option("canary")
     dialog.get_by_test_id("rollout-minutes").fill("600")

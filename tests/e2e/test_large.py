@@ -61,7 +61,7 @@ def test_a_large_tab_is_seen_moved_and_edited_everywhere(lab: Lab, page: Page) -
     page.keyboard.press("Escape")
 
     # 4. All is selected and moved as one, also what is not drawn.
-    editor.command("Show all")
+    editor.command("Fit to view")
     page.keyboard.press("Control+a")
     before = editor.entries()
     place = editor.place(editor.node("n210"))

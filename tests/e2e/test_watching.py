@@ -12,6 +12,7 @@ from lab_driver import (
     output,
     picture,
     run_cell,
+    use_tool,
     write_code,
     write_notebook,
 )
@@ -41,11 +42,6 @@ def open_flow(page: Page, lab: Lab, name: str, *cells: str) -> Locator:
     return editor
 
 
-def panel(editor: Locator, name: str) -> None:
-    """Open one of the panels of watching."""
-    editor.get_by_test_id(f"panel-{name}").click()
-
-
 def test_values_are_explored_and_contexts_changed_while_the_flow_runs(lab: Lab, page: Page) -> None:
     editor = open_flow(page, lab, "watch.ipynb", "flow.live.values('out')[-1]['double']")
     editor.get_by_test_id("tool-run").click()
@@ -73,7 +69,7 @@ def test_values_are_explored_and_contexts_changed_while_the_flow_runs(lab: Lab, 
 
     # 3. The flow's context: seen, changed, deleted.
     editor.scroll_into_view_if_needed()
-    panel(editor, "contexts")
+    use_tool(editor, "contexts")
     value = editor.get_by_test_id("context-seen")
     expect(value).to_contain_text("2")
     value.hover()
@@ -190,7 +186,7 @@ def test_a_table_is_pinned_whole_and_a_stale_chart_says_so(lab: Lab, page: Page)
 @pytest.mark.long("web/canvas/watch.test.tsx", "e2e/test_debugging.py", "e2e/test_chat.py")
 def test_a_run_is_recorded_gone_through_and_made_a_test_case(lab: Lab, page: Page) -> None:
     editor = open_flow(page, lab, "replay.ipynb", "print(flow.test())")
-    editor.get_by_test_id("tool-record").click()
+    use_tool(editor, "record")
     expect(editor.get_by_test_id("recording-state")).to_be_visible()
     editor.get_by_test_id("tool-run").click()
     for _ in range(2):

@@ -1,14 +1,16 @@
 /** The panel at the right: a form, or one of the panels of `panels/`. Its left edge can be dragged. */
 
 import { useState, type CSSProperties, type JSX } from 'react';
+import { commandOf } from './commands/index.js';
+import type { MenuSection } from './commands/menus.js';
 import { useEditor, useSnapshot } from './context.js';
 import { useStoredDrafts } from './form/drafts.js';
 import { FormStack } from './form/FormStack.js';
 import type { Graph } from './graph.js';
 import { Icon } from './icons.js';
+import { MenuButton } from './menu/MenuButton.js';
 import { BODIES } from './panels/bodies.js';
-import { PANELS } from './panels/index.js';
-import type { Panel } from './ui.js';
+import { PANELS, TABS, type PanelSpec } from './panels/index.js';
 import { rememberedIds, rememberIds } from './remembered.js';
 
 export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
@@ -25,7 +27,7 @@ export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
   const [width, setWidth] = !panel && type?.previews ? forTables : usual;
   const kind =
     type?.label ?? (editing?.type.startsWith('subflow:') ? 'subflow node' : editing?.type);
-  const title = (panel?.family ? panel.label : panel?.title) ?? (kind ? `Edit ${kind}` : 'Edit');
+  const title = panel?.label ?? (kind ? `Edit ${kind}` : 'Edit');
   return (
     <aside
       className="vgd-sidebar"
@@ -35,11 +37,11 @@ export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
     >
       <SidebarEdge width={width} onWidth={setWidth} />
       <header className="vgd-panel-head">
-        {panel?.family ? (
-          <Family family={panel.family} shown={panel.id} />
+        {panel ? (
+          <PanelTabs shown={panel} />
         ) : (
           <h2>
-            {!panel && type ? (
+            {type ? (
               <span
                 className="vgd-node-icon vgd-panel-icon"
                 style={{ '--vgd-node-color': type.color } as CSSProperties}
@@ -70,28 +72,44 @@ export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
   );
 }
 
-/** Panels that belong together, as tabs. */
-function Family({ family, shown }: { family: string; shown: Panel }): JSX.Element {
+/** The main panels as tabs, and a menu of the others that names the one that is open. */
+function PanelTabs({ shown }: { shown: PanelSpec }): JSX.Element {
   const { ui } = useEditor();
+  const isTab = TABS.includes(shown.id);
   return (
-    <div className="vgd-panel-tabs" role="tablist" aria-label="Panels">
-      {PANELS.filter(panel => panel.family === family).map(({ id, title, label, icon }) => (
-        <button
-          key={id}
-          type="button"
-          role="tab"
-          aria-selected={id === shown}
-          title={label}
-          data-testid={`panel-${id}`}
-          onClick={() => {
-            ui.set({ panel: id });
-          }}
-        >
-          <Icon name={icon} size={14} />
-          <span>{title}</span>
-        </button>
-      ))}
+    <div className="vgd-panel-tabs">
+      <div role="tablist" aria-label="Panels">
+        {TABS.flatMap(tab => PANELS.filter(({ id }) => id === tab)).map(({ id, title, label }) => (
+          <button
+            key={id}
+            type="button"
+            role="tab"
+            aria-selected={id === shown.id}
+            title={label}
+            data-testid={`panel-${id}`}
+            onClick={() => {
+              ui.set({ panel: id });
+            }}
+          >
+            {title}
+          </button>
+        ))}
+      </div>
+      <MenuButton
+        name="panels"
+        label="More panels"
+        text={isTab ? 'More' : shown.title}
+        isCurrent={!isTab}
+        sections={otherPanels}
+      />
     </div>
+  );
+}
+
+function otherPanels(): MenuSection[] {
+  const others = PANELS.filter(({ id }) => !TABS.includes(id));
+  return [...new Set(others.map(({ family }) => family))].map(family =>
+    others.filter(panel => panel.family === family).map(({ id }) => commandOf(id))
   );
 }
 

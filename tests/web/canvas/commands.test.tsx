@@ -161,7 +161,7 @@ describe('commands in the editor', () => {
   it('are handed to the host, which runs them by id', () => {
     expect(runner?.isEnabled('duplicate')).toBe(false);
     expect(runner?.isEnabled('deploy')).toBe(false);
-    fireEvent.click(screen.getByTestId('tool-help'));
+    pressTool('help');
     expect(runner?.isToggled('help')).toBe(true);
   });
 });

@@ -1,6 +1,6 @@
 /** Draws the editor with a document of its own, for tests of the canvas. */
 
-import { render } from '@testing-library/react';
+import { fireEvent, render, screen } from '@testing-library/react';
 import { vi } from 'vitest';
 import { FlowEditor, type CommandRunner } from '../../../labextension/src/canvas/FlowEditor.js';
 import type { Host } from '../../../labextension/src/canvas/host.js';
@@ -47,4 +47,18 @@ export function showEditor(
     isEnabled: id => runner.now?.isEnabled(id) ?? false,
     ids: () => doc.getSnapshot().entries.map(entry => entry.id)
   };
+}
+
+/** Runs a command by its toolbar button, or else from the More menu. */
+export function pressTool(id: string): void {
+  const button = screen.queryByTestId(`tool-${id}`);
+  if (button) {
+    fireEvent.click(button);
+    return;
+  }
+  fireEvent.click(screen.getByTestId('tool-more'));
+  for (const submenu of screen.getByTestId('more-menu').querySelectorAll('[aria-haspopup]')) {
+    if (!screen.queryByTestId(`menu-${id}`)) fireEvent.click(submenu);
+  }
+  fireEvent.click(screen.getByTestId(`menu-${id}`));
 }

@@ -8,11 +8,11 @@ export const RUN: readonly EditorCommand[] = [
     id: 'run',
     label: ({ live }) => {
       const { running, where } = live.state();
-      return running && where === 'kernel' ? 'Restart with the changes' : 'Run the flow here';
+      return running && where === 'kernel' ? 'Restart with the changes' : 'Run the flow';
     },
     group: 'Run',
     icon: 'run',
-    button: { text: 'Run', tone: 'accent', priority: Infinity, appliesEditsTo: 'kernel' },
+    button: { text: 'Run', tone: 'accent', essential: true, appliesEditsTo: 'kernel' },
     keys: ['Mod+Enter'],
     offered: ({ host }) => host.capabilities.run,
     run: scope => {
@@ -27,7 +27,7 @@ export const RUN: readonly EditorCommand[] = [
       live.state().where === 'deployment' ? 'Stop the deployment' : 'Stop the run',
     group: 'Run',
     icon: 'stop',
-    button: { tone: 'danger', priority: Infinity },
+    button: { text: 'Stop', tone: 'danger', essential: true },
     offered: ({ host }) => host.capabilities.stop,
     enabled: ({ live }) => live.state().running,
     run: ({ host }) => {

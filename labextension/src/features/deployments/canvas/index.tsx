@@ -15,7 +15,7 @@ const COMMANDS: readonly EditorCommand[] = [
     label: 'Deploy this flow: the platform keeps it running',
     group: 'Run',
     icon: 'deploy',
-    button: { text: 'Deploy', tone: 'accent', priority: Infinity, appliesEditsTo: 'deployment' },
+    button: { text: 'Deploy', essential: true, appliesEditsTo: 'deployment' },
     offered: ({ host }) => host.capabilities.deploy,
     run: scope => {
       deployChecked(scope, () => {
@@ -28,7 +28,7 @@ const COMMANDS: readonly EditorCommand[] = [
     label: 'Deploy with rollout and placement …',
     group: 'Flow',
     icon: 'flask',
-    menus: ['pane', 'tab'],
+    menus: ['pane', 'tab', 'toolbar'],
     submenu: 'for-tab',
     offered: ({ host }) => host.capabilities.deploy && host.placing !== undefined,
     run: ({ ui, host: { placing } }) => {
@@ -40,7 +40,7 @@ const COMMANDS: readonly EditorCommand[] = [
 
 const feature: CanvasFeature = {
   commands: [{ after: 'run', items: COMMANDS }],
-  buttons: [{ after: 'run', items: COMMANDS }],
+  buttons: [{ after: 'stop', items: [{ id: 'deploy' }] }],
   slots: { bars: [RolloutBar, UrlBar], nodeFooters: [NodePlace], formParts: [placementPart] }
 };
 

@@ -20,8 +20,8 @@ const SCHEDULE: EditorCommand = {
   label: 'Schedule …',
   group: 'Flow',
   icon: 'clock',
-  button: { priority: 10 },
-  menus: ['pane', 'tab'],
+  button: { text: 'Schedule' },
+  menus: ['pane', 'tab', 'toolbar'],
   submenu: 'for-tab',
   offered: ({ host }) => host.schedule !== undefined && host.capabilities.schedule !== false,
   run: scope => {
@@ -31,5 +31,5 @@ const SCHEDULE: EditorCommand = {
 
 export default {
   commands: [{ before: 'stop', items: [SCHEDULE] }],
-  buttons: [{ before: 'stop', items: [SCHEDULE] }]
+  buttons: [{ before: 'record', items: [SCHEDULE] }]
 } satisfies CanvasFeature;
