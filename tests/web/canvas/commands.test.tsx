@@ -9,6 +9,7 @@ import { parseFrame } from '../../../labextension/src/model/frames.js';
 import { Live } from '../../../labextension/src/model/live.js';
 import { fakeHost } from '../fakeHost.js';
 import { ENTRIES, PALETTE } from '../samples.js';
+import { pressTool } from './host.js';
 
 const press = (key: string, more: Partial<KeyboardEvent> = {}): string =>
   chordOf({ key, ctrlKey: false, metaKey: false, altKey: false, shiftKey: false, ...more });

@@ -1,12 +1,8 @@
 import { act, fireEvent, screen } from '@testing-library/react';
 import { expect, it } from 'vitest';
-import { installFeatures } from '../../../labextension/src/canvas/features.js';
 import { PANELS } from '../../../labextension/src/canvas/panels/index.js';
-import { canvasFeatures } from '../../../labextension/src/generated/canvas.js';
 import { ENTRIES, PALETTE } from '../samples.js';
 import { pressTool, showEditor } from './host.js';
-
-installFeatures(canvasFeatures);
 
 const texts = (selector: string): string[] =>
   [...document.querySelectorAll(selector)].map(element => element.textContent);
