@@ -33,7 +33,7 @@ const COMMANDS: readonly EditorCommand[] = [
     label: 'Deploy this flow: the platform keeps it running',
     group: 'Run',
     icon: 'deploy',
-    button: { text: 'Deploy', tone: 'accent', priority: Infinity, appliesEditsTo: 'deployment' },
+    button: { text: 'Deploy', essential: true, appliesEditsTo: 'deployment' },
     offered: ({ host }) => host.capabilities.deploy,
     run: scope => {
       void deploy(scope);
@@ -44,7 +44,7 @@ const COMMANDS: readonly EditorCommand[] = [
     label: 'Deploy with rollout and placement …',
     group: 'Flow',
     icon: 'flask',
-    menus: ['pane', 'tab'],
+    menus: ['pane', 'tab', 'toolbar'],
     submenu: 'for-tab',
     offered: ({ host }) => host.capabilities.deploy && host.placing !== undefined,
     run: scope => {
@@ -55,7 +55,7 @@ const COMMANDS: readonly EditorCommand[] = [
 
 const feature: CanvasFeature = {
   commands: [{ after: 'run', items: COMMANDS }],
-  buttons: [{ after: 'run', items: COMMANDS }],
+  buttons: [{ after: 'stop', items: [{ id: 'deploy' }] }],
   slots: { bars: [RolloutBar, UrlBar], nodeFooters: [NodePlace], formParts: [placementPart] }
 };
 
