@@ -5,6 +5,7 @@ An Apprise URL contains its token, so no error quotes any part of one except the
 
 from __future__ import annotations
 
+import logging
 import re
 from typing import Any
 from urllib.parse import parse_qsl, unquote
@@ -75,6 +76,7 @@ class Destination:
             raise FlowError(
                 "This notification needs Apprise. Run: pip install 'visualgriddev[notify]'"
             ) from None
+        logging.getLogger("apprise").propagate = False  # its records quote parts of URLs
         self._url = url = url.strip().removeprefix(PREFIX)
         conceal(url)
         for option, _ in parse_qsl(url.partition("?")[2].replace(";", "&")):
