@@ -40,8 +40,8 @@ port, beside the admin API. With --hub it does the same for every user of a Jupy
 it is.
 
 With a file it is Node-RED's twin. The folder is like Node-RED's user directory: flows.json,
-flows_cred.json (encrypted credentials), .config.runtime.json; a folder of Node-RED can be taken
-over as it is. What is not there is made.
+flows_cred.json (encrypted credentials), .config.runtime.json. Missing files are created.
+settings.js is not applied: its settings are listed, and one that guards routes prevents the start.
 Tools of Node-RED work unchanged: npx node-red-admin target http://127.0.0.1:1880
 Listening for others (--host 0.0.0.0) needs a token, VGD_ADMIN_TOKEN, or users in vgd.toml.
 Credentials that Node-RED encrypted with its credentialSecret open with VGD_CREDENTIAL_SECRET.
@@ -102,6 +102,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="start nothing if a node type is unknown or has errors",
     )
+    parser.add_argument(
+        "--ignore-settings-js",
+        action="store_true",
+        help="start although the passwords, middleware or TLS of settings.js are not applied",
+    )
 
 
 def run(arguments: argparse.Namespace) -> int:
@@ -135,6 +140,7 @@ async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
     from vgd_kernel.features.nodered.admin.metrics import runtime_samples
     from vgd_kernel.features.nodered.flows_file import open_runtime
     from vgd_kernel.features.nodered.runtime import RuntimeFiles
+    from vgd_kernel.features.nodered.settings_js import check_settings_js
     from vgd_kernel.model.registry import installed
     from vgd_kernel.services.javascript.address_space import lacking
     from vgd_kernel.services.telemetry.metrics_port import metrics_port
@@ -176,6 +182,7 @@ async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
     if why := lacking():
         logger.warning("%s", why)
     serve = settings[ServeSettings]
+    check_settings_js(files.folder, serve, environment, ignore=arguments.ignore_settings_js)
     if settings.rights.users and serve.admin and not serve.is_guarded:
         logger.warning(
             "[[rights.users]] protects only the REST API. Everybody on this machine can deploy "
