@@ -48,9 +48,14 @@ def _external(settings: Settings) -> ExternalSecrets:
     return ExternalSecrets(settings.secrets, process_environment)
 
 
-def check_flow(document: FlowDocument, registry: Registry) -> tuple[Problem, ...]:
-    """Return every finding about a flow, code in its nodes included; nothing is started."""
-    found = check(document, registry, runtime_services().__getitem__)
+def check_flow(
+    document: FlowDocument, registry: Registry, services: Mapping[type, Any] | None = None
+) -> tuple[Problem, ...]:
+    """Return every finding about a flow, code in its nodes included; nothing is started.
+
+    ``services`` take the place of the process's own.
+    """
+    found = check(document, registry, {**runtime_services(), **(services or {})}.__getitem__)
     return (*found, *secret_store(registry).missing(document))
 
 

@@ -10,6 +10,7 @@ import time
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from functools import cached_property
 from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self, cast
@@ -24,11 +25,13 @@ from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.parts import Part, part_of
 from vgd_kernel.model.pins import pins_of, without_pin
 from vgd_kernel.model.python_script import python_script, run_script
+from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.revisions.difference import differences
 from vgd_kernel.model.snippet import from_snippet, to_snippet
 from vgd_kernel.model.times import Duration, to_seconds
 from vgd_kernel.model.to_notebook import notebook_of
 from vgd_kernel.model.type_names import builtin_type
+from vgd_kernel.model.variables import VARIABLE_TYPE, Variables, without_snapshots
 from vgd_kernel.notebook.drawn.flow_edits import FlowEdits
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, running_cell, this_notebook
 from vgd_kernel.notebook.node_ref import NodeLike, NodeRef, check_names, check_ports, function_code
@@ -43,6 +46,7 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
     from vgd_kernel.notebook.live_run import LiveRun, State
     from vgd_kernel.notebook.recording import FlowRecording
+    from vgd_kernel.notebook.variables import FlowVariables
     from vgd_kernel.services.inspection import Inspection
     from vgd_kernel.testing import CaseResults
 
@@ -174,14 +178,28 @@ class BaseFlow(FlowDocument):
     def _shareable(self, file: Path | None = None) -> FlowDocument:
         """Return the flow with secrets by name only; their values are now kept for a file.
 
-        The name of an environment variable is no secret, and stays.
+        The name of an environment variable is no secret, and stays. Variables of the notebook are
+        included as snapshots.
 
         Raises:
             PlatformError: The secrets cannot be written.
         """
-        entries = self.entries()
+        document = self._with_snapshots()
+        entries = document.entries()
         taken = self._take_out(entries, file or Path(f"{self.name}.flow.json"))
-        return self if taken == entries else FlowDocument(taken)
+        return document if taken == entries else FlowDocument(taken)
+
+    @cached_property
+    def _variables(self) -> FlowVariables:
+        from vgd_kernel.notebook.variables import FlowVariables
+
+        return FlowVariables(self)
+
+    def _with_snapshots(self, *, required: bool = False) -> FlowDocument:
+        """Return the flow as it can leave the notebook; see `FlowVariables.with_snapshots`."""
+        if any(has_type(entry, VARIABLE_TYPE) for entry in self):
+            return self._variables.with_snapshots(required=required)
+        return self
 
     def _take_out(self, entries: list[Entry], file: Path) -> list[Entry]:
         from vgd_kernel.app import secret_store
@@ -239,7 +257,7 @@ class BaseFlow(FlowDocument):
 
     def add(
         self,
-        node: NodeLike,
+        node: NodeLike | object,
         *,
         id: str | None = None,
         x: float | None = None,
@@ -251,6 +269,8 @@ class BaseFlow(FlowDocument):
         Args:
             node: A node's config (``Debug(name="out")``), a type name (``"debug"``) or a plain
                 Python function, which becomes a ``python`` node; or a LangGraph object.
+                Any other value, such as a DataFrame, becomes a ``notebook variable`` node, which
+                sends a copy of what the variable holds when the flow runs.
             id: Its id; made from the name or the type when absent.
             x: Centre on the canvas in pixels; a free place when absent.
             y: Likewise.
@@ -264,7 +284,8 @@ class BaseFlow(FlowDocument):
         raw = self._raw(node, self._plain_fields(named, config, {}))
         cls = self.registry.get(raw["type"])
         assert cls is not None, "the type was looked up by _raw"
-        new_id = id or self._free_id(str(raw.get("name") or cls.spec.type))
+        variable = raw.get("variable") if cls.spec.type == VARIABLE_TYPE else ""
+        new_id = id or self._free_id(str(raw.get("name") or variable or cls.spec.type))
         spot = self._free_spot(
             FIRST_X if x is None else x, FIRST_Y if y is None else y, raw["type"]
         )
@@ -354,7 +375,7 @@ class BaseFlow(FlowDocument):
         """
         return {name: _with_ids(value) for name, value in fields.items()}
 
-    def _raw(self, node: NodeLike, config: Mapping[str, Any]) -> dict[str, Any]:
+    def _raw(self, node: NodeLike | object, config: Mapping[str, Any]) -> dict[str, Any]:
         if isinstance(node, Node):
             return {**node.to_raw(), "type": self._type_name(type(node)), **config}
         if isinstance(node, type) and issubclass(node, Node):
@@ -370,6 +391,9 @@ class BaseFlow(FlowDocument):
                     "Check the spelling or install the package that has it."
                 )
             return self._raw(cls, config) | {"type": node}
+        if not callable(node):
+            fields = {"variable": self._variables.bind(node), **config}
+            return self._raw(self.registry.builtin_name(VARIABLE_TYPE), fields)
         fields = {"name": node.__name__, "code": function_code(node), **config}
         return self._raw(self.registry.builtin_name("python"), fields)
 
@@ -528,8 +552,8 @@ class BaseFlow(FlowDocument):
             other = FlowDocument.from_json(Path(other).read_text(encoding="utf-8"))
         self.take_edits()
         file = Path(self.revision_key)
-        before = self._take_out([dict(entry) for entry in other], file)
-        return Differences(differences(before, self._shareable(file)))
+        before, now = (self._take_out(without_snapshots(each), file) for each in (other, self))
+        return Differences(differences(before, now))
 
     @property
     def revision_key(self) -> str:
@@ -543,7 +567,7 @@ class BaseFlow(FlowDocument):
         from vgd_kernel.app import check_flow
 
         self.take_edits()
-        return check_flow(self, self.registry)
+        return check_flow(self, self.registry, {Variables: self._variables})
 
     def test(self, only: str = "") -> CaseResults:
         """Play the test cases that the flow carries, in virtual time; a delay takes no time.
@@ -558,9 +582,8 @@ class BaseFlow(FlowDocument):
         from vgd_kernel.testing import run_cases
 
         self.take_edits()
-        cases = run_cases(
-            FlowDocument(self.entries()), self.registry, only=only, file=self.anchor_file()
-        )
+        document = FlowDocument(self._with_snapshots().entries())
+        cases = run_cases(document, self.registry, only=only, file=self.anchor_file())
         return engine_loop().wait(cases, timeout_s=None)
 
     def svg(self) -> str:
@@ -669,7 +692,8 @@ class BaseFlow(FlowDocument):
         from vgd_kernel.notebook.live_run import LiveRun
 
         self.settle()
-        problems = check_flow(document, self.registry)
+        self._variables.release_added()
+        problems = check_flow(document, self.registry, {Variables: self._variables})
         refuse(problems, strict=strict)
         for problem in problems:
             if problem.code == "secret" and problem.severity == "error":  # else a server says no
@@ -685,6 +709,7 @@ class BaseFlow(FlowDocument):
             part=part,
             file=self.anchor_file(),
             pins=pins,
+            services={Variables: self._variables},
         )
         if self._desk is not None:
             self._desk.started(self._run)
@@ -871,6 +896,7 @@ class BaseFlow(FlowDocument):
             inspection=inspection,
             part=("to", node),
             file=self.anchor_file(),
+            services={Variables: self._variables},
         ) as run:
             run.press_starts(node)
             if not run.wait(timeout_s):

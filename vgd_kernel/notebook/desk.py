@@ -20,6 +20,7 @@ from vgd_kernel.model.flow import Change
 from vgd_kernel.model.folders import FlowFolder
 from vgd_kernel.model.parts import nodes_of, starts_of
 from vgd_kernel.model.preview import preview
+from vgd_kernel.model.variables import Variables
 from vgd_kernel.notebook.drawn.flow_edits import edit_questions
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere
 from vgd_kernel.notebook.loop import engine_loop
@@ -218,7 +219,7 @@ class Desk:
         """Return the services that a run would have, with the flow's folder."""
         folder = RunFolder.of_file(self.flow.anchor_file())
         folder.on_warning = lambda text: None  # a run reports them
-        return {**runtime_services(), FlowFolder: folder}
+        return {**runtime_services(), FlowFolder: folder, Variables: self.flow._variables}
 
     async def _reach(self, flow: list[Any], sandbox: bool | None = None) -> dict[str, Any]:
         """Return what a flow that is being imported reaches."""
@@ -238,7 +239,7 @@ class Desk:
         """Play test cases that the flow carries, all of them or by name."""
         from vgd_kernel.testing import run_case
 
-        document = FlowDocument(self.flow.entries())
+        document = FlowDocument(self.flow._with_snapshots().entries())
         results = []
         for case in cases_of(document):
             if names is None or case.name in names:

@@ -107,6 +107,7 @@ class LiveRun(ExtendedRun):
         part: tuple[Part, str] | None = None,
         file: Path | None = None,
         pins: bool = True,
+        services: Mapping[type, Any] | None = None,
     ) -> LiveRun:
         """Start a copy of a document on the engine's thread; see `Flow.run`.
 
@@ -128,7 +129,9 @@ class LiveRun(ExtendedRun):
         options = RunOptions(
             name=name, strict=strict, observer=keep, prepare=looking.prepare,
             environment=resumed, snapshot=snapshot,
-            services={StepMemory: looking.steps, PinReader: PinReader(read_pin)},
+            services={
+                StepMemory: looking.steps, PinReader: PinReader(read_pin), **(services or {})
+            },
             folder=RunFolder.of_file(file, shares_modules=True),
         )  # fmt: skip
         frozen = FlowDocument(document.entries())

@@ -82,7 +82,7 @@ class FlowAI(BaseFlow):
 
         return export_graph(self, expanded, starts[0], checkpointer)
 
-    def _raw(self, node: NodeLike, config: Mapping[str, Any]) -> dict[str, Any]:
+    def _raw(self, node: NodeLike | object, config: Mapping[str, Any]) -> dict[str, Any]:
         if is_graph(node):
             fields = {**graph_fields(node), **config}
             return super()._raw(self.registry.builtin_name("langgraph"), fields)

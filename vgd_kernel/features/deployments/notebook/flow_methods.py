@@ -157,7 +157,7 @@ class FlowDeployments(BaseFlow):
         self.settle()
         refuse(self.check(), strict=strict)
         name = name or self.name
-        entries = portable(self, self.registry, strict=strict)
+        entries = portable(self._with_snapshots(required=True), self.registry, strict=strict)
         deployed = connect(space=space).deploy(
             name, entries, placement, environment, strict=strict, kind=kind, rollout=rollout,
             sandbox=sandbox, grants=grants, **({} if space else self._origin()),

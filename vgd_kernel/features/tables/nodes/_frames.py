@@ -62,6 +62,8 @@ def to_frame(value: Any) -> pd.DataFrame:
             return value
         if isinstance(value, pd.Series):
             return value.to_frame()
+        if hasattr(value, "to_pandas"):  # polars, Arrow
+            return to_frame(value.to_pandas())
         if isinstance(value, (bytes, str)):
             text = value.decode("utf-8") if isinstance(value, bytes) else value
             return pd.read_csv(io.StringIO(text))

@@ -41,7 +41,7 @@ class FlowScripts(BaseFlow):
                 write = RunFolder.of_file(self.anchor_file()).wrap(pandas_script)
                 with ThreadPoolExecutor(1) as thread:  # this one keeps the process's directory
                     return thread.submit(
-                        write, document, self.registry, self.name, example
+                        write, document, self.registry, self.name, example, self._variables
                     ).result()
             except FlowError:
                 if style == "pandas":

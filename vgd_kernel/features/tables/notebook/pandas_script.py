@@ -27,6 +27,10 @@ from vgd_kernel.model import FlowDocument, Registry
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import has_environment
 from vgd_kernel.model.typed import parse_json
+from vgd_kernel.model.variables import VARIABLE_TYPE, Variables
+from vgd_kernel.nodes.common.notebook_variable import NotebookVariable
+from vgd_kernel.services.private_values import is_pandas
+from vgd_kernel.services.variables import Snapshots
 
 _PASSING = ("junction", "link in", "link out")
 _PLAIN = (*_PASSING, "inject", "debug", "comment")
@@ -57,23 +61,31 @@ class _Output:
 def is_of_tables(document: FlowDocument, registry: Registry) -> bool:
     """Tell whether a flow has table nodes, and nothing that pandas cannot do."""
     nodes = compile_flow(document, registry, {}).nodes.values()
+    others = (*_UNWRITTEN, VARIABLE_TYPE)
     working = [
-        node for node in nodes if node.config is not None and node.builtin_type not in _UNWRITTEN
+        node for node in nodes if node.config is not None and node.builtin_type not in others
     ]
     are_tables = all(isinstance(node.config, WritesPandas) for node in working)
     return are_tables and any(node.builtin_type not in _OLDER for node in working)
 
 
 def pandas_script(
-    document: FlowDocument, registry: Registry, name: str, example: Any = None
+    document: FlowDocument,
+    registry: Registry,
+    name: str,
+    example: Any = None,
+    variables: Variables | None = None,
 ) -> str:
     """Return the script; where steps have no source, a function of their tables.
+
+    Variables of the notebook become parameters of that function.
 
     Args:
         document: The flow.
         registry: Its node types.
         name: Of the flow.
         example: A table such as those that are sent to steps without a source.
+        variables: The variables of the notebook.
 
     Raises:
         FlowError: A table node has no plain code, or does not work on its table.
@@ -85,7 +97,7 @@ def pandas_script(
     for node in plan.nodes.values():
         for target in _targets(node):
             senders[target].append(node.id)
-    script = _Script(example)
+    script = _Script(example, variables or Snapshots())
     outputs: dict[str, _Output] = {}
     try:
         order = _in_order(senders)
@@ -118,7 +130,8 @@ def _in_order(senders: dict[str, list[str]]) -> list[str]:
 class _Script:
     """The lines so far, and their variables."""
 
-    def __init__(self, example: Any) -> None:
+    def __init__(self, example: Any, variables: Variables) -> None:
+        self._variables = variables
         self._example = None if example is None else to_frame(example)
         self._lines: list[str] = []
         self._imports: set[str] = set()
@@ -127,7 +140,7 @@ class _Script:
         self._shown: dict[str, str] = {}
         self._results: dict[str, None] = {}
         self._left_out: list[str] = []
-        self._has_report = False
+        self._has_report = self._lacks_example = False
 
     def leave_out(self, node: NodePlan) -> None:
         """Note a node that has no code, or stands behind one."""
@@ -149,6 +162,12 @@ class _Script:
                 nodes[id].builtin_type != "report" for id in _targets(node)
             )  # else a text
             result = self._injected(node) if is_read else None
+        elif isinstance(node.config, NotebookVariable):
+            value = self._variables.read(node.config.variable, node.config.snapshot)
+            if not is_pandas(value, "DataFrame"):
+                raise FlowError(f'The variable "{node.config.variable}" is not a pandas DataFrame.')
+            self._parameters.append(self._variable(node.config.variable))
+            result = Table(self._parameters[-1], value)
         elif node.type in _PLAIN or node.config is None:
             result = tables[0] if len(tables) == 1 else None
             if node.type == "debug":
@@ -222,6 +241,7 @@ class _Script:
 
     def _parameter(self) -> Table:
         self._parameters.append(self._variable("df"))
+        self._lacks_example = self._example is None
         return Table(self._parameters[-1], self._example)
 
     def _variable(self, text: str) -> str:
@@ -240,7 +260,7 @@ class _Script:
         else:
             ending = [self._shown.get(result, f"print({result})") for result in self._results]
             body = [*(wrapped(line, "") for line in self._lines), "", *ending]
-        if self._parameters and self._example is None:
+        if self._lacks_example:
             body.append(_WITHOUT_EXAMPLE)
         if self._has_report:
             body.append(_WITHOUT_PAGE)
