@@ -76,7 +76,7 @@ def splitting(
         *_single_nodes(new, flows[1], sources[1]),
         *(
             f"{_called(entry)} belongs to one machine and must not run twice there; if it may, set "
-            '"When alone" in its placement'
+            '"Offline behavior" in its placement'
             for part in after.partitions
             if part.name in pinned
             for entry in part.entries

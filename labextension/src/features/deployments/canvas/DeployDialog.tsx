@@ -158,7 +158,7 @@ export function DeployDialog(props: {
       <Section
         title="Advanced"
         open={isAdvanced}
-        wrong={isInvalid || answer.reason !== '' || Boolean(reach?.refused.length)}
+        wrong={isInvalid || Boolean(reach?.refused.length)}
       >
         <ReachSection
           reach={reach}

@@ -6,6 +6,13 @@ import { WHEN_ALONE, amountOf, checkPlacement, replaced } from '../model/placeme
 import { useEditor } from '../../../canvas/context.js';
 import { ChoiceRow, PairsRow, TextRow } from '../../../canvas/form/rows.js';
 
+const OFFLINE_BEHAVIORS = [
+  ['', 'Automatic'],
+  ['here', 'Run offline'],
+  ['once', 'Single instance'],
+  ['anywhere', 'Run on any available worker']
+] as const;
+
 interface FieldsProps {
   readonly value: JsonObject;
   readonly onChange: (value: JsonObject) => void;
@@ -73,8 +80,8 @@ export function PlacementFields({ value, onChange, children }: FieldsProps): JSX
         title="Offline behavior"
         testId="placement-when_alone"
         value={rules.find(([, words]) => words === rule)?.[0] ?? rule}
-        choices={[['', 'automatic'], ...rules]}
-        description="What it does when no server can be reached. Automatic: inherited, otherwise “run here, always” if only one machine has its labels."
+        choices={OFFLINE_BEHAVIORS}
+        description="What it does when no server can be reached. Automatic: inherited; otherwise it runs offline if only one machine has its labels."
         onChange={text => {
           set({ when_alone: text });
         }}

@@ -65,7 +65,7 @@ describe('the placement of a node', () => {
     type('placement-apart', 'a');
     type('placement-replicas', '3');
     type('placement-partition_key', 'topic');
-    type('placement-when_alone', screen.getByText<HTMLOptionElement>('run here, always').value);
+    type('placement-when_alone', screen.getByText<HTMLOptionElement>('Run offline').value);
     press('form-done');
     const placement = {
       labels: { site: 'plant-1' },
@@ -81,7 +81,7 @@ describe('the placement of a node', () => {
     for (const field of ['apart', 'replicas', 'partition_key', 'when_alone']) {
       type(`placement-${field}`, '');
     }
-    fireEvent.click(screen.getByLabelText('Remove row 1 of Labels'));
+    fireEvent.click(screen.getByLabelText('Remove row 1 of Worker labels'));
     fireEvent.click(screen.getByLabelText('Remove row 1 of Resources'));
     press('form-done');
     expect(vgdOf('b')).toBeUndefined();
