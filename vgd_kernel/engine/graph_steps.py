@@ -108,6 +108,8 @@ class GraphSteps:
             node.extra += len(msgs)
             for msg in msgs:
                 node.inbox.deliver(msg)
+            if node.on_given is not None:
+                node.on_given(msgs)
             if node.plan.config is None or node.plan.builtin_type in _SILENT:
                 self._after_queue(outcome, passes=len(msgs) + 1)  # a switch takes a turn for each
 

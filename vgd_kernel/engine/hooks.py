@@ -29,12 +29,7 @@ class _Added:
 
 
 class Hooks:
-    """The hooks of a run.
-
-    Attributes:
-        unwired_observers: Get the node id, the port and the message for outputs without a wire,
-            which Node-RED's hooks do not report. They are called only while there is a hook.
-    """
+    """The hooks of a run."""
 
     def __init__(self, changed: Then, spawn: Spawn) -> None:
         """Start without hooks.
@@ -45,7 +40,6 @@ class Hooks:
         """
         self._changed = changed
         self._spawn = spawn
-        self.unwired_observers: list[Callable[[str, int, dict[str, Any]], None]] = []
         self._added: dict[str, tuple[_Added, ...]] = {}
 
     def __bool__(self) -> bool:

@@ -15,6 +15,7 @@ from vgd_kernel.engine import diagnosis
 from vgd_kernel.engine.accounting import FlowAccount, account
 from vgd_kernel.engine.activity import Activity
 from vgd_kernel.engine.barrier import AfterHandled, Barriers
+from vgd_kernel.engine.burst_end import BurstEnd
 from vgd_kernel.engine.clock import Clock, LoopClock
 from vgd_kernel.engine.closing import close_nodes
 from vgd_kernel.engine.collector import without_collector
@@ -42,7 +43,7 @@ from vgd_kernel.engine.order import Order
 from vgd_kernel.engine.readers import Readers
 from vgd_kernel.engine.recorder import Recorder
 from vgd_kernel.engine.repairs import Repairs
-from vgd_kernel.engine.reports import Observer, Reports
+from vgd_kernel.engine.reports import Observer, OnFailure, Reports
 from vgd_kernel.engine.routing import Routing
 from vgd_kernel.engine.running_node import RunningNode, Tap
 from vgd_kernel.engine.sampling import Sampler
@@ -63,6 +64,7 @@ from vgd_kernel.model.errors import (
     UnknownNodeError,
 )
 from vgd_kernel.model.events import Event, StatusChanged
+from vgd_kernel.model.expand import Container
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.folders import FlowFolder
@@ -88,6 +90,7 @@ class Run:
         hooks: Functions that see each message on its way; see `vgd_kernel.model.hooks`.
         debugger: Breakpoints and stepping.
         tracer: Records the ways of sampled messages.
+        burst_end: Finds the last messages of a burst.
         meter: Reads its counters for the metrics.
     """
 
@@ -162,6 +165,7 @@ class Run:
         )
         self._scheduler.one_by_one = options.one_by_one
         self._limits.look = self._scheduler.look
+        self.burst_end = BurstEnd(self._scheduler)
 
     def _make_world(
         self, plan: Plan, clock: Clock, rng: random.Random, activity: Activity
@@ -326,6 +330,23 @@ class Run:
 
         return forget
 
+    def observe_nodes(
+        self, connected: Callable[[RunningNode], None], failed: OnFailure
+    ) -> Callable[[], None]:
+        """Report each node, now and whenever it gets ports, and each error; return what ends that.
+
+        A run has one such observer, which may set `Port.observe` and ``RunningNode.on_given``.
+        """
+        self._starter.on_connected, self._world.reports.on_failure = connected, failed
+        for node in self._nodes.values():
+            if node.target is not None or node.id in self._starter.left_out:
+                connected(node)
+
+        def forget() -> None:
+            self._starter.on_connected = self._world.reports.on_failure = None
+
+        return forget
+
     def answer_calls(self, caller: str, answer: Answer) -> None:
         """Hand what *link out* nodes give back to a caller that is no node to ``answer``.
 
@@ -374,6 +395,8 @@ class Run:
             self.tracer.offer(node, msg)
         node.extra += 1
         node.inbox.deliver(msg)
+        if node.on_given is not None:
+            node.on_given((msg,))
 
     def send_all(self, node_id: str, msgs: Sequence[Message]) -> None:
         """Hand messages to a node's input, for a fraction of the price of `send`.
@@ -388,6 +411,8 @@ class Run:
         node = self._node(node_id)
         node.extra += len(msgs)
         self._scheduler.deliver_all(node.inbox, msgs)
+        if node.on_given is not None:
+            node.on_given(msgs)
 
     def inject(self, node_id: str, msg: Message) -> None:
         """Hand a message to a node as a person does.
@@ -491,7 +516,7 @@ class Run:
     @property
     def handled(self) -> int:
         """How many messages (and due timers) were handled in all."""
-        return self._scheduler.handled - self._barriers.passed
+        return self._scheduler.handled - self._barriers.passed - self.burst_end.passed
 
     @property
     def commons(self) -> Commons:
@@ -501,6 +526,11 @@ class Run:
     def observe(self, observer: Observer) -> Callable[[], None]:
         """Hand every event of the run to an observer; return what ends that."""
         return self._world.reports.observe(observer)
+
+    @property
+    def containers(self) -> Mapping[str, Container]:
+        """The tabs and subflow instances, by id."""
+        return self._world.plan.flow.containers
 
     def plan_of(self, node_id: str) -> NodePlan | None:
         """Return what was planned for a node, None when it does not run."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache, partial
 from types import CellType
 from typing import Any
@@ -35,8 +35,8 @@ class RunningNode:
     """A node of a run; it stays the same object, with the same input, when it is restarted."""
 
     __slots__ = (
-        "errors", "extra", "fire", "handler", "id", "inbox", "part_ids", "plan", "ports",
-        "refuse", "samples", "sent_before", "taps", "target",
+        "errors", "extra", "fire", "from_former_wires", "handler", "id", "inbox", "on_given",
+        "part_ids", "plan", "ports", "refuse", "samples", "sent_before", "taps", "target",
     )  # fmt: skip
 
     def __init__(self, plan: NodePlan, inbox: Inbox) -> None:
@@ -47,7 +47,8 @@ class RunningNode:
         until it has started; ``ports`` are there when it is connected, which a node that starts
         late is not; ``sent_before`` counts what former ports sent; ``fire`` takes timers that are
         due; ``samples`` is None until something of it was measured; ``refuse``, if it is set,
-        takes what is sent to the plan's dead ends.
+        takes what is sent to the plan's dead ends; ``on_given``, if it is set, sees the messages
+        that come over no wire; ``from_former_wires`` is the rest of ``extra``.
         """
         self.plan = plan
         self.id = plan.id
@@ -55,7 +56,8 @@ class RunningNode:
         self.ports: tuple[Port, ...] = ()
         self.sent_before: tuple[int, ...] = ()
         self.errors = 0
-        self.extra = 0
+        self.extra = self.from_former_wires = 0
+        self.on_given: Callable[[Sequence[Message]], None] | None = None
         self.handler: Target | None = None
         self.target: Target | None = None
         self.fire: Inbox | None = None
@@ -115,6 +117,7 @@ class RunningNode:
             for id in self.plan.wires[index] if index < len(self.plan.wires) else ():
                 if id in before:
                     before[id].extra += port.sent_since_wired
+                    before[id].from_former_wires += port.sent_since_wired
             port.wire(self._inboxes(plan, index, nodes) if plan and index < len(plan.wires) else ())
 
     def _inboxes(self, plan: NodePlan, port: int, nodes: Nodes) -> tuple[Inbox, ...]:
@@ -131,6 +134,8 @@ class RunningNode:
     def receive(self, item: Any) -> None:
         """Handle a message that came over no wire, at once, as Node-RED's ``node.receive`` does."""
         self.extra += 1
+        if self.on_given is not None:
+            self.on_given((item,))
         self.inbox.target(item)
 
     def measured(self) -> Samples:

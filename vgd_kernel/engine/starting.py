@@ -74,6 +74,7 @@ class Starter:
     Attributes:
         left_out: Id of each node that did not start to the reasons.
         hooked: Hooks or the tracer see the messages.
+        on_connected: Called with each node that is about to start, and when it gets its ports.
         hosts: Play the nodes that run in another runtime.
     """
 
@@ -85,6 +86,7 @@ class Starter:
         self._former: dict[RunningNode, Target] = {}
         self.left_out: dict[str, tuple[Problem, ...]] = {}
         self.hooked = False
+        self.on_connected: Callable[[RunningNode], None] | None = None
         self._fanning: set[RunningNode] = set()
         watch.may_last = self._always_returns
 
@@ -132,6 +134,8 @@ class Starter:
         for node in in_order:
             if self._may_wait(node, late):
                 node.target = _Late(self, node)
+                if self.on_connected is not None:
+                    self.on_connected(node)
             else:
                 self.connect(node)
         starting = iter(in_order)
@@ -199,6 +203,8 @@ class Starter:
         self._share(node)
         if self.hooked:
             self._interception.connect(node)
+        if self.on_connected is not None:
+            self.on_connected(node)
 
     def share_anew(self, rewired: Iterable[RunningNode]) -> None:
         """Let nodes share clones as the present plan allows; what is queued is shared no more."""

@@ -604,7 +604,14 @@ class BaseFlow(FlowDocument):
         """The run that `run` started last and that was not stopped."""
         return self._run if self._run is not None and self._run.running else None
 
-    def run(self, *, strict: bool = False, state: State = None, pins: bool = True) -> LiveRun:
+    def run(
+        self,
+        *,
+        strict: bool = False,
+        state: State = None,
+        pins: bool = True,
+        keep_data: bool | None = None,
+    ) -> LiveRun:
         """Run the flow in this process, beside the notebook; a run of before is stopped.
 
         Args:
@@ -614,11 +621,27 @@ class BaseFlow(FlowDocument):
                 has it is stopped); or a snapshot (`LiveRun.snapshot`) to go on from.
             pins: False runs pinned nodes too. Unattended runs (jobs, papermill, nbconvert, calls
                 from another flow) and flows with an *offer* node always ignore pins.
+            keep_data: What is retained for `output` and the data panel. By default, as much as
+                does not slow the flow down. True copies every message, which is slower, and uses
+                up to 1 GB. False retains nothing.
 
         Raises:
             FlowInvalidError: The flow has errors; nothing was started.
         """
-        return self._start(self, strict=strict, state=state, pins=pins)
+        return self._start(self, strict=strict, state=state, pins=pins, keep_data=keep_data)
+
+    def output(self, node: str, port: int = 0, **options: Any) -> Any:
+        """Return the last value that a node sent in the last run; see `LiveRun.output`."""
+        return self._last_run().output(node, port, **options)
+
+    def input(self, node: str, **options: Any) -> Any:
+        """Return the last value that a node received in the last run; see `LiveRun.input`."""
+        return self._last_run().input(node, **options)
+
+    def _last_run(self) -> LiveRun:
+        if self._run is None:
+            raise FlowError("The flow has not run yet. Click Run on its canvas, or call run().")
+        return self._run
 
     def _current_run(self) -> LiveRun:
         """Return a run of the whole flow as it is now: the live one, updated, or a new one."""
@@ -664,6 +687,7 @@ class BaseFlow(FlowDocument):
         state: State = None,
         part: tuple[Part, str] | None = None,
         pins: bool = True,
+        keep_data: bool | None = None,
     ) -> LiveRun:
         from vgd_kernel.app import check_flow
         from vgd_kernel.notebook.live_run import LiveRun
@@ -685,6 +709,7 @@ class BaseFlow(FlowDocument):
             part=part,
             file=self.anchor_file(),
             pins=pins,
+            keep_data=keep_data,
         )
         if self._desk is not None:
             self._desk.started(self._run)
@@ -858,10 +883,11 @@ class BaseFlow(FlowDocument):
         from vgd_kernel.notebook.live_run import LiveRun
         from vgd_kernel.notebook.loop import engine_loop
         from vgd_kernel.services.inspection import Inspection
+        from vgd_kernel.services.inspection.last_output import last_batches
 
         entries = [without_pin(entry) if entry["id"] == node else entry for entry in self.entries()]
         inspection = Inspection()
-        inspection.peeks.expect(node)
+        inspection.retention.complete.add(node)
         part = part_of(FlowDocument(entries), node, "to")
         name = self.entry(node).get("name") or node
         with LiveRun.start(
@@ -876,10 +902,11 @@ class BaseFlow(FlowDocument):
             if not run.wait(timeout_s):
                 raise FlowError(
                     f'The run up to node "{name}" did not finish within {timeout_s:g} s, so '
-                    "nothing was pinned. Run it with the Node panel open, or give flow.pin() a "
-                    "timeout_s."
+                    "nothing was pinned. Run the flow and pin it in the data panel, or give "
+                    "flow.pin() a timeout_s."
                 )
-            outputs = engine_loop().call(inspection.peeks.last_output, node)
+            data = engine_loop().call(inspection.retention.node_data, node)
+        outputs = None if data is None else last_batches(data)
         if outputs is None:
             errors = [line.text for line in run.logs() if line.level == "error"]
             raise FlowError(

@@ -21,8 +21,9 @@ from vgd_kernel.model.folders import FlowFolder
 from vgd_kernel.model.parts import nodes_of, starts_of
 from vgd_kernel.model.preview import preview
 from vgd_kernel.notebook.drawn.flow_edits import edit_questions
-from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere
+from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, notebook_shell
 from vgd_kernel.notebook.loop import engine_loop
+from vgd_kernel.notebook.node_values import cell_code, data_of, free_name, path_of
 from vgd_kernel.notebook.pinning import pinned_bytes, why_pins_are_ignored
 from vgd_kernel.services.inspection import Ask, Questions, choice_questions, editor_questions
 from vgd_kernel.services.inspection.barrier import try_node
@@ -92,6 +93,7 @@ class Desk:
                 "tests.run": self._run_tests,
                 "pin.run": self._run_and_pin,
                 "editor.reach": self._reach,
+                "data.cell": self._cell,
             },
             editor_questions(flow.registry, self.secrets),
             choice_questions(flow.registry, self.secrets.give, self.services),
@@ -102,12 +104,14 @@ class Desk:
         for module in parts("notebook.canvas"):
             module.attach(self)
         self._forget = flow.observe(self._changed)
+        engine_loop().loop.call_soon_threadsafe(flow.inspection.retention.attach)
         if flow.live is not None:
             self.started(flow.live)
 
     def close(self) -> None:
         """Let go of the flow."""
         self._forget()
+        engine_loop().loop.call_soon_threadsafe(self.flow.inspection.retention.detach)
         if self.hosting is not None:
             self.hosting.close()
 
@@ -177,13 +181,13 @@ class Desk:
 
     def _send(self, command: dict[str, Any]) -> None:
         run = self.flow.live or self.flow.run()
+        engine_loop().call(self.flow.inspection.retention.renew)
         run.send(str(command.get("node", "")), command.get("msg"))
 
     def _run_part(self, command: dict[str, Any]) -> None:
         """Run a part of the flow; while all of it runs, only let a message go that way."""
         node, part, msg = str(command["node"]), command["part"], command.get("msg")
-        peeks = self.flow.inspection.peeks
-        engine_loop().call(peeks.expect, node)
+        engine_loop().call(self.flow.inspection.retention.renew)
         live = self.flow.live
         if live is None or live.part is not None:
             self.flow.run_part(node, part, msg)
@@ -213,6 +217,19 @@ class Desk:
             return write_pin(outputs, used_bytes=pinned_bytes(self.flow, other_than=node))
 
         return await asyncio.to_thread(make_pin)
+
+    def _cell(self, node: str, ref: str) -> str:
+        """Return the code of a cell that puts a retained value into a new variable."""
+        inspection, names = self.flow.inspection, getattr(notebook_shell(), "user_ns", {})
+        message = inspection.data.find(node, ref)
+        data = data_of(inspection.retention, node, path_of(self.flow, node))
+        variable, call = cell_code(self.flow, data, node, message, names)
+        holders = (name for name, value in tuple(names.items()) if value is self.flow)
+        holder = next((name for name in holders if not name.startswith("_")), "")
+        if not holder:
+            holder = free_name("flow", names)
+            names[holder] = self.flow
+        return f"{variable} = {holder}.{call}\n{variable}"
 
     def services(self) -> Mapping[type, Any]:
         """Return the services that a run would have, with the flow's folder."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import contextlib
 import io
 import json
 from collections.abc import Mapping
@@ -65,13 +66,25 @@ def whole_text(value: Any) -> str:
     """Return a whole value as JSON text, to be copied."""
     if isinstance(value, str):
         return redact(value)
-    found = json.dumps(to_jsonable(value), indent=2, ensure_ascii=False)
+    found = json.dumps(_redact_buffers(to_jsonable(value)), indent=2, ensure_ascii=False)
     if len(found) > LARGEST_BYTES:
         raise FlowError(
             f"The value has {len(found) // 2**20} MB as text, and the limit is "
             f"{LARGEST_BYTES // 2**20} MB. Copy a part of it."
         )
     return found
+
+
+def _redact_buffers(data: Any) -> Any:
+    if isinstance(data, list):
+        return [_redact_buffers(item) for item in data]
+    if not isinstance(data, dict):
+        return data
+    if data.keys() == {"type", "data"} and data["type"] == "Buffer":
+        with contextlib.suppress(TypeError, ValueError):  # it only looks like one
+            text = redact(bytes(data["data"]).decode("latin-1"))
+            return {**data, "data": list(text.encode("latin-1"))}
+    return {key: _redact_buffers(item) for key, item in data.items()}
 
 
 def is_figure(value: Any) -> bool:

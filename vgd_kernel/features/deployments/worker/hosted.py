@@ -259,6 +259,7 @@ class HostedFlow:
         push(self.status())
         self._watchers[key] = push
         if self._frames is None:
+            self.inspection.retention.attach()
             self._frames = self.inspection.frames()
             self._frames.next_frame(whole=True)
             self._next_frame_later()
@@ -269,6 +270,7 @@ class HostedFlow:
         if not self._watchers and self._frames is not None:
             self._frames.close()
             self._frames = None
+            self.inspection.retention.detach()
             if self._frame_handle is not None:
                 self._frame_handle.cancel()
 
