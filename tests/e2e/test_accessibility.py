@@ -141,7 +141,7 @@ def watching(page: Page, editor: Locator) -> Iterator[str]:
     use_tool(editor, "peek")
     stand_still(page)  # the panel has asked for the node's messages
     press("press-start")
-    expect(editor.get_by_test_id("peek-list").get_by_role("listitem")).to_have_count(1)
+    expect(editor.get_by_test_id("data-list").get_by_role("listitem")).to_have_count(1)
     yield "messages of a node"
     press("node-out")
     page.keyboard.press("F9")

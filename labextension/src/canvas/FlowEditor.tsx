@@ -21,6 +21,7 @@ import { Chooser } from './Chooser.js';
 import { isEnabled, labelOf, type Scope } from './commands/command.js';
 import { commandOf } from './commands/index.js';
 import { EditorContext, useSnapshot } from './context.js';
+import { DataPanel } from './data/DataPanel.js';
 import { ExportDialog } from './dialog/ExportDialog.js';
 import { ImportDialog } from './dialog/ImportDialog.js';
 import { FlowTabs } from './FlowTabs.js';
@@ -203,6 +204,9 @@ function Inner(props: FlowEditorProps): JSX.Element {
             <Sidebar graph={graph} />
           </Still>
         </div>
+        <Still when={settled}>
+          <DataPanel graph={graph} />
+        </Still>
         {view.menu ? <ContextMenu menu={view.menu} /> : null}
         {view.dialog?.kind === 'import' ? <ImportDialog initial={view.dialog.text} /> : null}
         {view.dialog?.kind === 'export' ? <ExportDialog /> : null}

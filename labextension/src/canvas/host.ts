@@ -14,6 +14,13 @@ export const PALETTE_CHANGED = 'vgd-palette-changed';
  */
 export const SCHEDULING = 'vgd-scheduling';
 
+/** An event at a canvas that asks the notebook around it to add and run a cell; it cancels it. */
+export const NEW_CELL = 'vgd-new-cell';
+
+export interface NewCellRequest {
+  readonly code: string;
+}
+
 export interface Capabilities {
   readonly run: boolean;
   readonly stop: boolean;
@@ -75,6 +82,8 @@ export interface Host {
   readonly placing?: Placing;
   /** Revisions of the flow; absent where nobody keeps them. */
   readonly history?: History;
+  /** Runs code in a new cell of the flow's kernel; absent: `NEW_CELL` is dispatched. */
+  newCell?(code: string): Promise<void>;
   /** Opens the file as text; absent where there is no file. */
   openAsText?(): void;
   /**

@@ -11,6 +11,7 @@ import type { Json, JsonObject } from '../model/entry.js';
 import { parseFrame } from '../model/frames.js';
 import type { Presence } from '../model/presence.js';
 import type { History } from '../model/revisions/history.js';
+import type { RunInConsole } from './console.js';
 import type { EditWatch } from './editWatch.js';
 import { KernelRun } from './kernelRun.js';
 import { reasonOf } from '../model/reason.js';
@@ -28,6 +29,7 @@ export interface DocumentOptions extends Omit<DeployerOptions, 'isHidden' | 'isE
   readonly history: History;
   readonly presence: Presence;
   openAsText(): void;
+  readonly runInConsole: RunInConsole;
   path(): string;
   /** Opens the form of a job for a file. */
   schedule(path: string): void;
@@ -138,7 +140,13 @@ export class DocumentHost implements Host {
     if (ABOUT_FLOW.test(question)) return this.kernel.ask(question, args, true);
     if (isKernelQuestion(question)) return this.kernel.ask(question, args, false);
     if (this.isDeployed()) return this.deployment.ask(question, args);
+    // selecting a node must not start a kernel
+    if (question === 'data.node' && !this.kernel.connected) return Promise.resolve(null);
     return this.kernel.ask(question, args, false);
+  }
+
+  newCell(code: string): Promise<void> {
+    return this.options.runInConsole(this.kernel.kernelId, this.title, code);
   }
 
   extras(): Promise<Extras> {

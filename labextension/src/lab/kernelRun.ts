@@ -49,6 +49,10 @@ export class KernelRun {
     return this.comm !== null;
   }
 
+  get kernelId(): string {
+    return this.session?.kernel?.id ?? '';
+  }
+
   /** Finds the kernel that an earlier page of this document left running. */
   async find(): Promise<void> {
     const { sessions, path } = this.options;

@@ -28,13 +28,6 @@ export const PANELS: PanelSpec[] = [
     family: 'watch'
   },
   {
-    id: 'peek',
-    title: 'Node',
-    label: 'Messages in and out of a node',
-    icon: 'eye',
-    family: 'watch'
-  },
-  {
     id: 'breakpoints',
     title: 'Breakpoints',
     label: 'Breakpoints and held messages',

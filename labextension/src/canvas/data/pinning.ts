@@ -1,36 +1,11 @@
-/** The last messages that went into and came out of a node. */
+/** Reuses the retained data of a node: as a pin, or as the start of a message to send. */
 
 import { isObject, type Json, type JsonObject } from '../../model/entry.js';
+import { newestOf, type NodeData } from '../../model/nodeData.js';
 import { pinnedBytes, setPin } from '../../model/pins.js';
 import { reasonOf } from '../../model/reason.js';
 import { plainOf } from '../../model/value.js';
 import type { Scope } from '../commands/command.js';
-
-export type Way = 'in' | 'out';
-
-export interface Seen {
-  readonly number: number;
-  readonly time: number;
-  readonly port: number;
-  readonly msg: unknown;
-  readonly ref: number;
-}
-
-/** What `peek.read` answers for a way, newest first. */
-export function seenOf(answer: Json, way: Way): Seen[] {
-  const list: unknown = isObject(answer) ? answer[way] : null;
-  if (!Array.isArray(list)) return [];
-  return list
-    .filter(isObject)
-    .map(item => ({
-      number: Number(item['number']),
-      time: Number(item['time']),
-      port: Number(item['port']),
-      msg: item['msg'],
-      ref: Number(item['ref'])
-    }))
-    .reverse();
-}
 
 /** The last message into a node as JSON, to begin with when one is to be given; null: none. */
 export async function lastInput(
@@ -38,8 +13,10 @@ export async function lastInput(
   node: string
 ): Promise<JsonObject | null> {
   try {
-    const [last] = seenOf(await ask('peek.read', { node }), 'in');
-    const plain = plainOf(last?.msg);
+    const data = (await ask('data.node', { node })) as unknown as NodeData | null;
+    const time = newestOf(data?.inputs ?? []);
+    const last = data?.inputs.flatMap(port => port.messages).findLast(each => each.time === time);
+    const plain = last && plainOf(await ask('data.get', { node, ref: last.ref }));
     return isObject(plain) ? withoutId(plain as JsonObject) : null;
   } catch {
     return null; // nothing runs, so nothing was seen
@@ -57,7 +34,7 @@ export async function pinOutput(scope: Scope, node: string): Promise<void> {
   };
   live.say(
     'info',
-    'The output of this node was not recorded. Run the flow with this panel open, then pin it.',
+    'The whole last output of this node is not retained. Run the flow, then pin it.',
     host.capabilities.parts ? { label: 'Run up to here and pin', run } : undefined
   );
 }
