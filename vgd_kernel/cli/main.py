@@ -58,7 +58,7 @@ def make_parser(wanted: str = "") -> argparse.ArgumentParser:
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
     for module in subcommands(wanted):
         command = commands.add_parser(module.NAME, help=module.HELP, description=_described(module))
-        command.add_argument("--json", action="store_true", help="print JSON, an object per line")
+        command.add_argument("--json", action="store_true", help="print JSON, one object per line")
         module.add_arguments(command)
         if module.PERMISSION:
             take_space(command)
@@ -72,7 +72,7 @@ def _described(module: ModuleType) -> str:
         return str(module.HELP)
     if not isinstance(needed, str):
         needed = ", ".join(f"{permission} ({verb})" for verb, permission in needed.items())
-    return f"{module.HELP}. Needs on the server: {needed}."
+    return f"{module.HELP}. Required server permissions: {needed}."
 
 
 def report(error: VgdError, *, as_json: bool) -> None:

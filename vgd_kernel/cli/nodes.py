@@ -11,13 +11,15 @@ from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.palette import describe
 
 NAME = "nodes"
-HELP = "list the node types of the palette, or show one"
+HELP = "list the installed node types, or show details for one"
 PERMISSION = ""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.add_argument("type", nargs="?", metavar="TYPE", help="show this type with its help")
+    parser.add_argument(
+        "type", nargs="?", metavar="TYPE", help="show the help and fields of this type"
+    )
 
 
 def run(arguments: argparse.Namespace) -> int:
@@ -42,8 +44,8 @@ def _show(type_name: str, *, as_json: bool) -> int:
     if cls is None:
         known, broken = ", ".join(installed().classes), installed().broken.values()
         raise UnknownNodeError(
-            f'no node type "{type_name}"; expected one of {known}. '
-            + " ".join(("Check the spelling or install the package that has it.", *broken))
+            f'Unknown node type "{type_name}". Available types: {known}. '
+            + " ".join(("Check the spelling, or install the package that provides it.", *broken))
         )
     facts = describe(cls, type_name)
     if as_json:

@@ -29,43 +29,50 @@ from vgd_kernel.model.serialise import Numbers, to_jsonable, to_line
 from vgd_kernel.model.well_formed import well_formed
 
 NAME = "run"
-HELP = "run a flow file in this process and print what reaches its debug nodes"
+HELP = "run a flow file in this process and print the output of its debug nodes"
 PERMISSION = ""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.add_argument("file", metavar="FILE", help="flow file; - reads standard input")
+    parser.add_argument("file", metavar="FILE", help="flow file, or - for standard input")
     parser.add_argument(
         "--inject",
         action="append",
         default=[],
         metavar="NODE=JSON",
-        help="send a message to a node (id or name): a JSON object is the message, any other JSON "
-        "is its payload; without =JSON, the node's button is pressed; may be repeated",
+        help=(
+            "send a message to a node (ID or name). A JSON object is used as the message, and any "
+            "other JSON value as its payload; without =JSON, the node's button is pressed. Can be "
+            "repeated"
+        ),
     )
     parser.add_argument(
         "--until-idle",
         action="store_true",
-        help="stop when nothing is left to do; waits for messages that a node holds for a time "
-        "(delay, trigger), but not for those that it holds until others arrive (join)",
+        help=(
+            "stop when the flow is idle; waits for messages held by a timer (delay, trigger), but "
+            "not for messages waiting for other messages (join)"
+        ),
     )
     parser.add_argument(
         "--timeout", type=durations.seconds, metavar="S", help="stop after S seconds"
     )
     parser.add_argument(
         "--state", type=Path, metavar="PATH",
-        help="file or folder that keeps node state and context data between runs",
+        help="file or folder in which to persist node state and context data between runs",
     )  # fmt: skip
     parser.add_argument(
         "--strict",
         action="store_true",
-        help="start nothing if there is any error; by default, nodes with errors are left out "
-        "and the rest runs, and the exit code is 1",
+        help=(
+            "do not start if there are any errors; by default, nodes with errors are skipped, the "
+            "rest of the flow runs, and the exit code is 1"
+        ),
     )
     parser.add_argument(
         "--node-timeout", type=durations.seconds, default=30.0, metavar="S",
-        help="interrupt a node that does not return within S seconds (default 30)",
+        help="interrupt a node that does not return within S seconds (default: 30)",
     )  # fmt: skip
     add_number_format(parser)
 
@@ -102,8 +109,8 @@ def parse_injection(text: str, document: FlowDocument) -> tuple[str, dict[str, A
         value = json.loads(body)
     except json.JSONDecodeError as error:
         raise FlowSyntaxError(
-            f"--inject {node}: saw {body!r}, not JSON ({error.msg} at column {error.colno}); "
-            f"expected NODE=JSON. For example, write --inject '{node}={{\"payload\": 1}}'."
+            f"--inject {node}: {body!r} is not valid JSON ({error.msg} at column {error.colno}); "
+            f"expected NODE=JSON. For example: --inject '{node}={{\"payload\": 1}}'."
         ) from None
     return id, value if isinstance(value, dict) else {"payload": value}
 
@@ -142,7 +149,7 @@ class Printer:
             if fault.kind != "left-out":
                 self.fail(str(fault))
         if names := [f'"{each.name or each.node}"' for each in faults if each.kind == "left-out"]:
-            self.fail(f"The flow ran without these nodes, which were left out: {', '.join(names)}.")
+            self.fail(f"These nodes were skipped: {', '.join(names)}.")
 
     def _debug(self, event: DebugMessage) -> None:
         try:
@@ -182,7 +189,9 @@ async def _run(
     try:
         for node, msg in injections:
             if reasons := flow_run.reasons(node):
-                printer.fail(f"--inject: the node was left out and takes no messages: {reasons[0]}")
+                printer.fail(
+                    f"--inject: the node was skipped and cannot receive messages: {reasons[0]}"
+                )
             else:
                 flow_run.inject(node, msg)
         await _wait(flow_run, stopped, arguments)

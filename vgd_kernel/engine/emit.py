@@ -90,8 +90,8 @@ def _messages(result: Any, refuse: Callable[[str], None]) -> Iterator[Message]:
 
 def _not_a_message(value: Any) -> str:
     return (
-        f"tried to send a value of type {type(value).__name__}; expected a message (dict), "
-        "None, or a list of them per output. Return a message, for example {'payload': value}."
+        f"Cannot send a value of type {type(value).__name__}. Return a message (a dict such as "
+        "{'payload': value}), None, or a list with one entry per output."
     )
 
 

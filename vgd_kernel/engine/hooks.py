@@ -60,9 +60,9 @@ class Hooks:
         """
         kind, _, label = name.partition(".")
         if kind not in HOOKS:
-            raise FlowError(f"no hook {kind!r}; expected one of {', '.join(HOOKS)}.")
+            raise FlowError(f"Unknown hook {kind!r}; expected one of {', '.join(HOOKS)}.")
         if label and self.has(name):
-            raise FlowError(f"hook {name!r} already exists; remove it first.")
+            raise FlowError(f"Hook {name!r} already exists. Remove it first.")
         had = bool(self._added)
         added = _Added(hook, label, _takes_done(hook))
         self._added[kind] = (*self._added.get(kind, ()), added)
@@ -77,7 +77,7 @@ class Hooks:
         """
         kind, _, label = name.partition(".")
         if not label:
-            raise FlowError(f"cannot remove hook {name!r}: it has no label; expected NAME.LABEL.")
+            raise FlowError(f"Cannot remove hook {name!r} because it has no label. Use NAME.LABEL.")
         for each in tuple(self._added) if kind == "*" else (kind,):
             kept = []
             for added in self._added.get(each, ()):

@@ -50,8 +50,8 @@ class KeptValues:
         """
         if number not in self._values:
             raise FlowError(
-                "this value is no longer available; expected one of the newest "
-                f"{MOST_VALUES} (and {MOST_BYTES // 2**20} MB). Send the message again."
+                f"This value is no longer available. Only the latest {MOST_VALUES} values (up to "
+                f"{MOST_BYTES // 2**20} MB) are retained. Send the message again."
             )
         value = self._values[number][0]
         for step in path:
@@ -68,7 +68,7 @@ def _part(value: Any, step: str | int) -> Any:
         return value[int(step)]
     except (StopIteration, IndexError, KeyError, TypeError, ValueError):
         raise FlowError(
-            f"no part {step!r} in a {type(value).__name__}; expected a key or an index of it."
+            f"{step!r} is not a valid key or index for this {type(value).__name__}."
         ) from None
 
 

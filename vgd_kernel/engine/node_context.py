@@ -369,9 +369,9 @@ class NodeContext(Cooperating):
         if found is None:
             names = ", ".join(sorted(known.__name__ for known in self._world.services)) or "none"
             raise PlatformError(
-                f"{self._node} needs the service {protocol.__name__}, and this run has {names}; "
-                "expected a run that was started with it. Start the flow by vgd_kernel.app or "
-                "give the service to RunOptions(services=...)."
+                f"{self._node} requires the service {protocol.__name__}, but this run provides "
+                f"{names}. Start the flow with vgd_kernel.app, or pass the service in "
+                "RunOptions(services=...)."
             )
         return found
 

@@ -103,7 +103,7 @@ class Reports:
             try:
                 observer(event)
             except Exception:
-                logger.exception("an observer of a run raised on %s", type(event).__name__)
+                logger.exception("A run observer failed on %s", type(event).__name__)
 
     def log(
         self, node: RunningNode | None, level: LogLevel, text: str, msg: Message | None = None

@@ -263,9 +263,7 @@ class Run:
         """
         async with self._deployer.lock:
             if self._stopping:
-                raise PlatformError(
-                    "the run has stopped; expected one that runs. Start the flow again."
-                )
+                raise PlatformError("The run has stopped. Start the flow again.")
             if planned is None or planned.before is not self._world.plan:
                 planned = self.plan(document, kind, strict=strict)
             self._folder.take(planned.change.plan)
@@ -352,8 +350,8 @@ class Run:
         if node is None:
             known = ", ".join(f'"{known}"' for known in list(self._nodes)[:8]) or "none"
             raise UnknownNodeError(
-                f'no node "{id}" runs here; expected one of the running nodes ({known}). '
-                "Use the id of a node that is not disabled and has no problem."
+                f'Node "{id}" is not running here. Check that it is enabled and has no errors. '
+                f"Running nodes: {known}."
             )
         return node
 

@@ -382,14 +382,12 @@ class Starter:
             return error
         if self._watch.flooded:
             return QueueFullError(
-                f"{node} queued more than {self._most_queued:,} messages without returning "
-                "and was interrupted; expected a handler that sends as many as others can handle. "
-                "Look for a loop around its send."
+                f"{node} queued more than {self._most_queued:,} messages without returning and "
+                "was interrupted. Check for a loop around its send call."
             )
         return NodeTimeoutError(
-            f"{node} did not return within {self._watch.limit_s:g} s and was "
-            "interrupted; expected a handler that returns soon. Let it wait with async "
-            "def, or do long work in a thread or a process."
+            f"{node} did not return within {self._watch.limit_s:g} s and was interrupted. Use "
+            "async def for code that waits, or run long tasks in a thread or a process."
         )
 
 
@@ -404,10 +402,12 @@ def _not_started(node: RunningNode, error: BaseException) -> Problem:
         node=node.id,
         type=node.type,
         field="",
-        seen=f"it did not start: {error_text(error)}",
-        expected="a node that starts",
-        action="It is left out while the rest runs; change its configuration or provide what it "
-        "needs.",
+        seen=f"Failed to start: {error_text(error)}",
+        expected="",
+        action=(
+            "The node is skipped and the rest of the flow runs; fix its configuration or provide "
+            "what it needs."
+        ),
     )
 
 

@@ -23,6 +23,7 @@ VgdError
 
 from __future__ import annotations
 
+import re
 import traceback
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
@@ -57,8 +58,9 @@ ProblemCode = Literal[
 class VgdError(Exception):
     """Root of all errors that VGD raises on purpose.
 
-    The text usually reads ``SEEN; expected EXPECTED. ACTION``. Code that needs a part of it reads
-    `seen` or `remedy`; code that raises an error with a different text may assign them.
+    The message gives the cause in its first sentence and then what to do; the cause may end in
+    ``; expected …``. Code that needs one of the two parts reads `seen` or `remedy`; code that
+    raises an error with a different message may assign them.
     """
 
     http_status: ClassVar[int] = 500
@@ -71,12 +73,20 @@ class VgdError(Exception):
 
     @cached_property
     def remedy(self) -> str:
-        """What was expected and what to do: the text after the word "expected"; may be empty."""
+        """The text after "; expected", or else after the first sentence; may be empty."""
         return _parts(str(self))[1]
 
 
+_EXPECTED = "; expected "
+_QUOTE_OR_SENTENCE_END = re.compile(r'"[^"]*"|\([^()]*\)|(\. )(?=[A-Z`])')
+
+
 def _parts(text: str) -> tuple[str, str]:
-    seen, _, remedy = text.partition("; expected ")
+    seen, marked, remedy = text.partition(_EXPECTED)
+    if not marked:
+        for match in _QUOTE_OR_SENTENCE_END.finditer(text):
+            if match[1]:
+                return text[: match.start()], text[match.end() :]
     return seen, remedy
 
 
@@ -225,7 +235,7 @@ class Problem:
         type: Node type, empty when the whole document is meant.
         field: Field of the node, empty when the whole node is meant.
         seen: What stands there.
-        expected: What should stand there.
+        expected: What should be there; empty when the action says it.
         action: What to do about it.
         code: What kind of finding it is, for programs.
         name: Name of the node, empty when it has none.
@@ -255,7 +265,8 @@ class Problem:
     @property
     def finding(self) -> str:
         """What was seen, what was expected and what to do, without the place."""
-        return f"{self.seen}; expected {self.expected}. {self.action}"
+        expected = f"{_EXPECTED}{self.expected}" if self.expected else ""
+        return f"{self.seen}{expected}. {self.action}"
 
     def to_json(self) -> dict[str, Any]:
         """Return the finding as a JSON object, with the one-line text under ``text``."""
@@ -269,17 +280,20 @@ def field_problem(node: str, type_name: str, field: str, error: Exception) -> Pr
         node: Id of the node.
         type_name: Its type.
         field: Name of the field.
-        error: Its text reads ``SEEN; expected EXPECTED. ACTION``; what is absent is filled in.
+        error: Its message reads ``SEEN[; expected EXPECTED]. ACTION``; the action has a default.
     """
-    seen, rest = _parts(explained(error))
-    expected, _, action = rest.partition(". ")
+    text = explained(error)
+    seen, action = _parts(text)
+    expected = ""
+    if _EXPECTED in text:
+        expected, _, action = action.partition(". ")
     return Problem(
         severity="error",
         node=node,
         type=type_name,
         field=field,
-        seen=seen,
-        expected=expected.rstrip(".") or "a valid value",
+        seen=seen.removesuffix("."),
+        expected=expected.rstrip("."),
         action=action or "Change the field in the node's form.",
     )
 
@@ -287,7 +301,7 @@ def field_problem(node: str, type_name: str, field: str, error: Exception) -> Pr
 def wanted(item: Mapping[str, Any]) -> str:
     """Return what pydantic expected where it found an error, to follow the word expected."""
     if item["type"] == "extra_forbidden":
-        return "no field of this name"
+        return "no field with this name"
     if item["type"] == "missing":
         return "a value"
     return str(item["msg"]).removeprefix("Input should be ").removeprefix("Value error, ")

@@ -269,13 +269,15 @@ def bad_instance(entry: Mapping[str, Any], id: str, *, known: bool) -> Problem:
         node=entry["id"],
         type=entry["type"],
         field="type",
-        seen=f'the subflow "{id}" contains itself' if known else f'no subflow "{id}" in the flow',
-        expected="a subflow that does not contain itself"
+        seen=f'The subflow "{id}" contains itself'
         if known
-        else "the id of a subflow of this flow",
+        else f'The subflow "{id}" is not in the flow',
+        expected="",
         action="Remove the instance from its own subflow."
         if known
-        else "It is left out while the rest runs; add the subflow or remove the node.",
+        else (
+            "The node is skipped and the rest of the flow runs; add the subflow or remove the node."
+        ),
         code="config" if known else "unknown-type",
     )
 

@@ -18,7 +18,7 @@ SOURCES_S = START_LIMIT_S + 5.0
 """Longest wait of a client for the sources of a running deployment; a report takes a heartbeat."""
 
 _VERBS: dict[FaultKind, str] = {
-    "left-out": "was left out",
+    "left-out": "was skipped",
     "not-started": "could not start",
     "interrupted": "stopped working",
     "starting": "is starting",
@@ -46,7 +46,7 @@ class Fault:
     @classmethod
     def of_problem(cls, problem: Problem, kind: FaultKind = "left-out") -> Self:
         """Return the fault of the node that a problem is about."""
-        error = problem.seen.removeprefix("it did not start: ")
+        error = problem.seen.removeprefix("Failed to start: ")
         finding = problem.finding if error == problem.seen else error
         cause = f'field "{problem.field}": {finding}' if problem.field else finding
         return cls(problem.node, problem.type, problem.name, kind, cause)

@@ -230,8 +230,8 @@ class Node(BaseModel):
         taken = sorted(DOCUMENT_FIELDS & {f.alias or name for name, f in cls.model_fields.items()})
         if taken:
             raise TypeError(
-                f"{cls.__name__} has the fields {', '.join(taken)}, which belong to the document; "
-                "expected other names. Rename them."
+                f"{cls.__name__} uses reserved field names: {', '.join(taken)}. Rename these "
+                "fields."
             )
 
     @classmethod
@@ -444,7 +444,7 @@ def config_field(
         kwargs: See `pydantic.Field`.
     """
     extra: JsonDict = {"x-vgd": {"widget": "config", "type": type_name, "required": required}}
-    text = description or f"Id of a {type_name} node."
+    text = description or f"ID of a {type_name} node."
     return Field(default="", title=title, description=text, json_schema_extra=extra, **kwargs)
 
 

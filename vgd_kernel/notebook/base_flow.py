@@ -122,7 +122,7 @@ class BaseFlow(FlowDocument):
             flow.replace(under_policy(document, "imported").entries())
         except (OSError, UnicodeDecodeError) as error:
             raise FlowSyntaxError(
-                f"{file}: {error}; expected a readable flow file. Check the path."
+                f"Could not read the flow file {file}: {error}. Check the path."
             ) from None
         except FlowSyntaxError as error:
             raise FlowSyntaxError(f"{file}: {error}") from None
@@ -211,7 +211,10 @@ class BaseFlow(FlowDocument):
         self.settle()
         file, running = Path(path or f"{self.name}.ipynb"), this_notebook()
         if not path and running and running.file and running.file.resolve() == file.resolve():
-            raise FlowError(f"{file} is the notebook that is running. Give to_notebook() a path.")
+            raise FlowError(
+                f"Cannot overwrite {file}, which is the running notebook. Pass a different path "
+                "to to_notebook()."
+            )
         notebook = notebook_of(self._shareable(), self.name)
         file.write_text(json.dumps(notebook, indent=1, ensure_ascii=False) + "\n", "utf-8")
         return file
@@ -319,8 +322,9 @@ class BaseFlow(FlowDocument):
             entry.get("g") or "x" not in entry for entry in entries
         ):
             raise FlowError(
-                f"{', '.join(entry['id'] for entry in entries) or 'no nodes'} cannot be a group; "
-                "expected nodes of one tab that are in no other group, and no config nodes."
+                f"Cannot group {', '.join(entry['id'] for entry in entries) or 'no nodes'}. "
+                "Grouped nodes must be on the same tab, must not be in another group, and cannot "
+                "be config nodes."
             )
         xs, ys = [entry["x"] for entry in entries], [entry["y"] for entry in entries]
         id = self._free_id(name or "group")
@@ -366,8 +370,8 @@ class BaseFlow(FlowDocument):
             cls = self.registry.get(node)
             if cls is None:
                 raise UnknownNodeError(
-                    f'no node type "{node}"; expected one of {", ".join(self.registry.classes)}. '
-                    "Check the spelling or install the package that has it."
+                    f'Unknown node type "{node}". Check the spelling, or install the package that '
+                    f"provides it. Available types: {', '.join(self.registry.classes)}."
                 )
             return self._raw(cls, config) | {"type": node}
         fields = {"name": node.__name__, "code": function_code(node), **config}
@@ -799,10 +803,10 @@ class BaseFlow(FlowDocument):
         self.settle()
         id = str(self.find(node)["id"])
         if msg is not UNDEFINED and outputs is not None:
-            raise FlowError("pin() takes either a message or outputs=, not both.")
+            raise FlowError("Pass either a message or outputs= to pin(), not both.")
         available = len(self.entry(id).get("wires") or ())
         if (1 if outputs is None else len(outputs)) > available:
-            raise FlowError(f'Node "{node}" has {available} outputs, too few for this pin.')
+            raise FlowError(f'Node "{node}" has only {available} outputs, but the pin has more.')
         if outputs is not None:
             messages = [_messages(output) for output in outputs]
         elif msg is not UNDEFINED:
@@ -875,15 +879,15 @@ class BaseFlow(FlowDocument):
             run.press_starts(node)
             if not run.wait(timeout_s):
                 raise FlowError(
-                    f'The run up to node "{name}" did not finish within {timeout_s:g} s, so '
-                    "nothing was pinned. Run it with the Node panel open, or give flow.pin() a "
-                    "timeout_s."
+                    f'Running up to node "{name}" did not finish within {timeout_s:g} s, so '
+                    "nothing was pinned. Run it with the Node panel open, or pass timeout_s to "
+                    "flow.pin()."
                 )
             outputs = engine_loop().call(inspection.peeks.last_output, node)
         if outputs is None:
             errors = [line.text for line in run.logs() if line.level == "error"]
             raise FlowError(
-                f'Node "{name}" sent nothing in a run up to it, so nothing was pinned. '
+                f'Node "{name}" produced no output, so nothing was pinned. '
                 + (errors[0] if errors else "Send it a message, or pass a value to flow.pin().")
             )
         return outputs
@@ -904,8 +908,8 @@ def _messages(output: Any) -> list[Message]:
     messages = [] if output is None else output if isinstance(output, list) else [output]
     if not all(isinstance(msg, dict) for msg in messages):
         raise FlowError(
-            "Each item of outputs must be a message (a dict), a list of messages, or None. "
-            'Write {"payload": value}.'
+            "Each item of outputs must be a message (a dict), a list of messages, or None. For "
+            'example, use {"payload": value}.'
         )
     return messages
 

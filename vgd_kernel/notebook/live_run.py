@@ -553,7 +553,7 @@ class LiveRun(ExtendedRun):
         errors = sum(node.errors for node in counted)
         name = json.dumps(self._run.options.name or "flow")
         left_out = sum(problem.severity == "error" for problem in self._run.problems)
-        more = f"; {left_out} left out, see flow.check()" if left_out else ""
+        more = f"; {left_out} skipped, see flow.check()" if left_out else ""
         return f"<LiveRun {name} {state}: {received} messages, {errors} errors{more}>"
 
     def _repr_html_(self) -> str:

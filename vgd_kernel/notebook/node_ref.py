@@ -55,8 +55,8 @@ class NodeRef:
         cls = self.flow.registry.get(self.entry["type"])
         if cls is None:
             raise UnknownNodeError(
-                f'node "{self.id}" has the unknown type "{self.entry["type"]}"; expected a type of '
-                "the palette. Install the package that has it."
+                f'Node "{self.id}" has the unknown type "{self.entry["type"]}". Install the '
+                "package that provides it."
             )
         return cls.parse(self.entry)
 
@@ -110,13 +110,14 @@ def check_ports(source: NodeRef, target: NodeRef) -> None:
     count = max(count, len(source.entry.get("wires") or ()))  # a file may say more
     if not 0 <= source.port < count:
         raise UnknownNodeError(
-            f'no output {source.port} on {source.entry["type"]} "{source.id}": it has {count}. '
-            "Count them from 0, or set its field outputs where it has one."
+            f'Output {source.port} does not exist on {source.entry["type"]} "{source.id}", '
+            f"which has {count}. Outputs are numbered from 0; if the node has an outputs field, "
+            "you can increase it."
         )
     if receiving is not None and not receiving.spec.inputs:
         raise UnknownNodeError(
-            f'no input on {target.entry["type"]} "{target.id}": it only sends. Draw the wire in '
-            "the other direction, or to another node."
+            f'The {target.entry["type"]} node "{target.id}" has no input. Reverse the wire, or '
+            "connect it to a different node."
         )
 
 
@@ -142,10 +143,10 @@ def function_code(function: Callable[..., Any]) -> str:
     name = getattr(function, "__name__", repr(function))
     source = source_of(function)
     if source is None:
-        raise refused(name, "has no source to read", "a function defined by `def`", _DEFINE)
+        raise refused(name, "has no readable source code", "a function defined with `def`", _DEFINE)
     if not source.startswith(("def ", "async def ")):
         raise refused(
-            name, "is not a plain `def`", "a function defined by `def`, undecorated", _DEFINE
+            name, "is not a plain `def`", "an undecorated function defined with `def`", _DEFINE
         )
     needed = NeededCode(name, home=function.__module__, known=(name,))
     needed.take(used_by(source), namespace_of(function, {}))

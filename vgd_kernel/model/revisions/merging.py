@@ -56,7 +56,7 @@ class Conflict:
         if self.field:
             return f"{self.id}.{self.field}: ours {self.ours!r}, theirs {self.theirs!r}"
         who = "we" if self.ours is MISSING else "they"
-        return f"{self.id}: {who} removed what the other side changed; it stays"
+        return f"{self.id}: {who} removed an entry that the other side changed; the entry was kept"
 
 
 @dataclass(frozen=True, slots=True)

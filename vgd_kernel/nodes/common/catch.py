@@ -51,7 +51,7 @@ class Catch(Node):
     )
 
     scope: list[str] | Literal["group"] | None = nodes_field(
-        None, title="Nodes", description="Empty: all nodes on the tab."
+        None, title="Nodes", description="Leave empty for all nodes on the tab."
     )
     uncaught: bool = Field(
         default=False,

@@ -65,23 +65,29 @@ class Sandbox(Node):
 
     scope: Literal["flow", "nodes"] = Field(
         default="flow",
-        title="Confines",
+        title="Applies to",
         json_schema_extra={
-            "x-vgd": {"labels": {"flow": "the whole flow", "nodes": "the nodes that name it"}}
+            "x-vgd": {"labels": {"flow": "the whole flow", "nodes": "nodes that select it"}}
         },
     )
     network: str = text_field(title="Allowed hosts", description="example.org:443, *.example.org")
     read: str = text_field(title="Readable paths", description="{folder}, data, /srv/prices.csv")
     write: str = text_field(title="Writable paths", description="{output}, results")
-    nodes: str = text_field(title="Allowed nodes", description="Types without limits: exec, udp in")
-    variables: str = text_field(title="Visible variables", description="Of the process: TZ, APP_*")
+    nodes: str = text_field(
+        title="Allowed nodes", description="Unrestricted node types, such as exec, udp in"
+    )
+    variables: str = text_field(
+        title="Visible variables", description="Process environment variables, such as TZ, APP_*"
+    )
     time_s: float = Field(default=TRUSTED.time_s, gt=0, le=1e6, title="Time per message (s)")
     cpu_s: float = Field(default=TRUSTED.cpu_s, gt=0, le=1e6, title="CPU per message (s)")
     memory_mib: int = Field(default=TRUSTED.memory_mib, ge=16, le=1 << 20, title="Memory (MiB)")
     output_mib: int = Field(default=TRUSTED.output_mib, ge=1, le=2047, title="Output (MiB)")
     scratch_mib: int = Field(default=TRUSTED.scratch_mib, ge=1, le=1 << 20, title="Scratch (MiB)")
     least_level: Literal["process", "kernel", "namespaces"] = Field(
-        default="process", title="Lowest level", description="Below it the code does not start."
+        default="process",
+        title="Minimum level",
+        description="Code does not start if the sandbox level is lower than this.",
     )
 
     def policy(self, platform: Policy = TRUSTED) -> Policy:

@@ -40,10 +40,18 @@ class Trace(Node):
     starts_traces: ClassVar[bool] = True
 
     condition: Text = text_field(
-        "", title="Condition", description="JSONata, as in payload.total > 1000. Empty: all."
+        "",
+        title="Condition",
+        description=(
+            "A JSONata expression, such as payload.total > 1000. Leave empty to match all messages."
+        ),
     )
     percent: float = Field(
-        default=100, ge=0, le=100, title="Share (%)", description="Of those that meet it."
+        default=100,
+        ge=0,
+        le=100,
+        title="Sample rate (%)",
+        description="Applies to the messages that match the condition.",
     )
 
     def start(self, ctx: Context) -> Receive:

@@ -68,7 +68,7 @@ class HttpResponseNode(Node):
         align_right=True,
         tags=("server", "rest", "api", "answer"),
         form={
-            "statusCode": hint(description="Empty: msg.statusCode, or 200."),
+            "statusCode": hint(description="Leave empty to use msg.statusCode, or 200."),
             "headers": hint(widget="pairs"),
         },
         labels=(Label("http ({statusCode})"), Label("http")),

@@ -78,18 +78,18 @@ class TlsConfig(NodeWithCredentials):
     certType: Literal["files", "pfx", "env"] = Field(  # noqa: N815 - Node-RED's name
         default="files", title="Kind"
     )
-    cert: Text = text_field("", title="Certificate", description="Path of a PEM file.")
-    key: Text = text_field("", title="Private key", description="Path of a PEM file.")
-    p12: Text = text_field("", title="PKCS#12", description="Path of a .p12 or .pfx file.")
+    cert: Text = text_field("", title="Certificate", description="Path to a PEM file.")
+    key: Text = text_field("", title="Private key", description="Path to a PEM file.")
+    p12: Text = text_field("", title="PKCS#12", description="Path to a .p12 or .pfx file.")
     p12name: Text = hidden_field("")
-    ca: Text = text_field("", title="Authorities", description="Path of a PEM file.")
+    ca: Text = text_field("", title="CA certificates", description="Path to a PEM file.")
     certname: Text = hidden_field("")
     keyname: Text = hidden_field("")
     caname: Text = hidden_field("")
     servername: Text = text_field(
-        "", title="Server name", description="Expected in the certificate."
+        "", title="Server name", description="The name that the certificate must contain."
     )
-    verifyservercert: Flag = Field(default=True, title="Check the server's certificate")
+    verifyservercert: Flag = Field(default=True, title="Verify the server certificate")
     alpnprotocol: Text = text_field("", title="ALPN protocol")
     certEnv: Text = text_field("", title="Certificate variable")  # noqa: N815 - Node-RED's name
     keyEnv: Text = text_field("", title="Private key variable")  # noqa: N815 - Node-RED's name
@@ -153,8 +153,7 @@ def _check_pair(certificate: str | bytes, key: str | bytes) -> None:
     if bool(certificate) != bool(key):
         seen, missing = ("certificate", "key") if certificate else ("key", "certificate")
         raise FlowError(
-            f"a {seen} without its {missing}; expected both or neither. Add the {missing}, or "
-            f"clear the {seen}."
+            f"A {seen} is set without its {missing}. Add the {missing}, or clear the {seen}."
         )
 
 

@@ -105,9 +105,11 @@ class File(Node):
     filename: Text = typed_field("", title="File", type_field="filenameType", types=FILENAME_TYPES)
     filenameType: Literal["str", "msg", "jsonata", "env"] = hidden_field("str")  # noqa: N815 - Node-RED's name
     overwriteFile: Literal["false", "true", "delete"] = Field(  # noqa: N815 - Node-RED's name
-        default="false", title="Action", description="false: append; true: overwrite; or delete."
+        default="false",
+        title="Action",
+        description="false: append; true: overwrite; delete: delete the file.",
     )
-    appendNewline: Flag = Field(default=True, title="Add a line break")  # noqa: N815 - Node-RED's name
+    appendNewline: Flag = Field(default=True, title="Add a newline")  # noqa: N815 - Node-RED's name
     createDir: Flag = Field(default=False, title="Create missing folders")  # noqa: N815 - Node-RED's name
     encoding: Text = text_field("none", title="Encoding", description="none: UTF-8.")
 

@@ -62,7 +62,7 @@ class FileIn(Node):
             "format": hint(
                 description="",
                 labels={
-                    "utf8": "a single text",
+                    "utf8": "a single string",
                     "lines": "a message per line",
                     "": "a single buffer",
                     "stream": "a stream of buffers",
@@ -84,7 +84,9 @@ class FileIn(Node):
     )
     filenameType: Literal["str", "msg", "jsonata", "env"] = hidden_field("str")  # noqa: N815 - Node-RED's name
     format: Literal["utf8", "lines", "", "stream"] = Field(
-        default="utf8", title="Output", description="Empty: one buffer; stream: many buffers."
+        default="utf8",
+        title="Output",
+        description="Empty: a single buffer; stream: a stream of buffers.",
     )
     encoding: Text = text_field("none", title="Encoding", description="none: UTF-8.")
     sendError: bool = Field(default=False, title="Send a message on error")  # noqa: N815 - Node-RED's name

@@ -54,7 +54,7 @@ class Watch(Node):
         labels=(Label("{files}"),),
     )
 
-    files: Text = text_field("", title="Files", description="Paths, separated by commas.")
+    files: Text = text_field("", title="Files", description="Comma-separated paths.")
     recursive: Flag = Field(default=False, title="Watch folders recursively")
 
     def input_files(self) -> Iterable[Input]:
@@ -107,7 +107,7 @@ class Watch(Node):
                 looking = True
                 ctx.spawn(work(), source=True)
 
-        ctx.report_starting("taking its first look")
+        ctx.report_starting("scanning files")
         tick()
         if any(paths):
             ctx.every(LOOK_EVERY_S, tick)

@@ -39,11 +39,13 @@ class FlowEdits:
         if drawn is not None and drawn.keeping.problem:
             return drawn.keeping.problem
         if drawn is None or not drawn.edits:
-            return "no edits on the canvas"
+            return "no canvas changes"
         lines = [str(difference) for difference in differences(drawn.code, drawn.flow)]
         lines += [f"? {conflict}" for conflict in drawn.questions()]
         if waiting := drawn.waiting():
-            lines.append(f"not in the flow yet, since no cell has built them: {', '.join(waiting)}")
+            lines.append(
+                f"not applied yet, because no cell has created these nodes: {', '.join(waiting)}"
+            )
         return "\n".join(lines)
 
     def drop(self) -> None:
@@ -76,7 +78,7 @@ class FlowEdits:
             ValueError: The side is neither.
         """
         if side not in ("canvas", "code"):
-            raise ValueError(f'saw the side {side!r}; expected "canvas" or "code".')
+            raise ValueError(f'Invalid side {side!r}; expected "canvas" or "code".')
         if self._drawn is not None:
             self._drawn.decide(side, self._drawn.id_of(node) if node else "")
 
@@ -91,9 +93,7 @@ def edit_questions(flow: Flow) -> dict[str, Ask]:
     def drawn() -> Drawn:
         flow.take_edits()
         if flow._drawn is None:
-            raise FlowError(
-                "there is no notebook here; expected a canvas below a cell. Edit the flow's file."
-            )
+            raise FlowError("This canvas is not in a notebook. Edit the flow file instead.")
         return flow._drawn
 
     def flows() -> dict[str, Any]:
@@ -136,8 +136,8 @@ def rewrite(drawn: Drawn) -> dict[str, str]:
     flow = drawn.flow
     if flow._built_in is None:
         raise FlowError(
-            "no cell built this flow; expected one to write the edits into. Save the flow with "
-            "flow.save() and load it in a cell."
+            "This flow was not built by a cell, so there is no cell to write the changes to. Save "
+            "it with flow.save() and load it in a cell."
         )
     before = flow._built_in.source
     path = drawn.keeping.flow_file(before)

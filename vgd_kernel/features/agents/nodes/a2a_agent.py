@@ -59,11 +59,13 @@ class A2aAgent(TargetConfig):
         },
     )
 
-    url: str = text_field(title="URL", description="Of the agent, or of its card.")
-    trust_card: bool = Field(default=False, title="Send credentials to hosts that the card names")
-    push: bool = Field(default=False, title="Ask for push notifications")
+    url: str = text_field(title="URL", description="The URL of the agent or its agent card.")
+    trust_card: bool = Field(
+        default=False, title="Send credentials to hosts listed in the agent card"
+    )
+    push: bool = Field(default=False, title="Request push notifications")
     own_url: str = own_url_field()
-    look_every: float = Field(default=30, gt=0, le=86400, title="Look at tasks at least every (s)")
+    look_every: float = Field(default=30, gt=0, le=86400, title="Maximum polling interval (s)")
 
     @checked
     def _check_urls(self) -> Self:

@@ -77,10 +77,13 @@ class A2aSend(CallingNode):
     )
 
     agent: str = config_field(
-        "a2a agent", title="Agent", required=True, description="Its URL and credentials."
+        "a2a agent", title="Agent", required=True, description="The agent's URL and credentials."
     )
     days: float = Field(
-        default=30, gt=0, title="Give up after (days)", description="Then the task is cancelled."
+        default=30,
+        gt=0,
+        title="Task timeout (days)",
+        description="The task is canceled after this time.",
     )
 
     def start(self, ctx: Context) -> Receive:
@@ -221,7 +224,7 @@ class OpenTasks:
                 if not task.id or error.code in _FINAL:
                     raise
                 if complaint != error.code:
-                    self._ctx.log(f"{error} The task is kept.", level="warn", msg=task.msg)
+                    self._ctx.log(f"{error} The task remains open.", level="warn", msg=task.msg)
                 complaint, follows = error.code, False
             else:
                 task.state = reply.properties["task"]["state"]
@@ -233,8 +236,8 @@ class OpenTasks:
             left_s = task.time + self._limit_s - self._ctx.time()
             if left_s <= 0:
                 raise CallFailedError(
-                    f"the task {task.id} is still {task.state} after {self._limit_s / 86400:g} "
-                    "days; expected it to end. It is cancelled; raise Give up after if need be.",
+                    f"Task {task.id} is still {task.state} after {self._limit_s / 86400:g} days "
+                    'and was canceled. Increase "Task timeout" if needed.',
                     "ETIMEDOUT",
                 )
             if not (follows and pieces.is_heard):
@@ -268,7 +271,7 @@ class OpenTasks:
         try:
             await self._agent.link.call(self._agent.call_of(f"cancel:{task.id}"))
         except CallFailedError as error:
-            self._ctx.log(f"the task could not be cancelled: {error}", level="warn", msg=task.msg)
+            self._ctx.log(f"Could not cancel the task: {error}", level="warn", msg=task.msg)
 
     def _show(self) -> None:
         count = len(self._open)

@@ -22,7 +22,9 @@ class Need(Item):
     name: str = Field(default="answer", title="Name")
     kind: Literal["person", "model", "roots"] = Field(default="person", title="From")
     text: str = Field(default="", title="Question", description="A Mustache template.")
-    form: str = Field(default="", title="Form", description="A JSON Schema. Empty: one text.")
+    form: str = Field(
+        default="", title="Form", description="A JSON Schema. Leave empty for a single string."
+    )
     required: bool = Field(default=True, title="Required")
 
 
@@ -61,7 +63,7 @@ class AskTheCaller(Node):
     def _check_needs(self) -> Self:
         names = [need.name.strip() for need in self.needs]
         if not names or not all(names) or len(set(names)) < len(names):
-            raise ValueError("at least one row, and a different name in each")
+            raise ValueError("at least one row, each with a unique name")
         for need in self.needs:
             if need.form.strip():
                 parse_schema(need.form)

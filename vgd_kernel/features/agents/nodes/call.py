@@ -71,7 +71,9 @@ class CallNode(CallingNode):
         title="Address", description="https://…, mqtt://…, mcp://…#tool or a2a://…"
     )
     endpoint: str = config_field(
-        "endpoint", title="Endpoint", description="Credentials and retries; none: the defaults."
+        "endpoint",
+        title="Endpoint",
+        description="Credentials and retry settings. Leave empty for the defaults.",
     )
     method: Literal["POST", "GET", "PUT", "PATCH", "DELETE"] = Field(default="POST", title="Method")
     headers: dict[str, str] = Field(default={}, title="Headers")
@@ -96,8 +98,8 @@ class CallNode(CallingNode):
             address = shared.target.address.join(text) if shared else Address.parse(text)
             if address.place not in links:
                 if shared or len(links) >= MOST_PLACES:
-                    allowed = shared.target.address if shared else f"{MOST_PLACES} services at most"
-                    raise AddressError(f"the address is {address!s:.200}; expected {allowed}.")
+                    allowed = shared.target.address if shared else f"at most {MOST_PLACES} services"
+                    raise AddressError(f"The address is {address!s:.200}; expected {allowed}.")
                 links[address.place] = router_of(ctx.service).link(Target(address), ctx)
             return links[address.place], address
 

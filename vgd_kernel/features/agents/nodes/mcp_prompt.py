@@ -46,7 +46,7 @@ class McpPrompt(CallingNode):
     )
 
     server: str = _mcp.server_field()
-    prompt: str = text_field(title="Prompt", description="Empty: msg.prompt.")
+    prompt: str = text_field(title="Prompt", description="Leave empty to use msg.prompt.")
     arguments: dict[str, Any] = _arguments.arguments_field()
     fields: dict[str, Any] = hidden_field({})
 

@@ -46,7 +46,7 @@ class McpResource(CallingNode):
     )
 
     server: str = _mcp.server_field()
-    uri: str = text_field(title="URI", description="Empty: msg.uri.")
+    uri: str = text_field(title="URI", description="Leave empty to use msg.uri.")
 
     async def choices(self, field: str, service: FindService) -> Iterable[str]:
         """Return the URIs and templates of the server."""
@@ -66,7 +66,7 @@ class McpResource(CallingNode):
             )
             if missing := sorted(name for name in names if values.get(name) is None):
                 raise FlowError(
-                    f"no {', '.join(missing)} in the payload; expected it for {template}."
+                    f"The payload is missing {', '.join(missing)}, which {template} requires."
                 )
             uri = _VARIABLE.sub(
                 lambda match: quote(

@@ -79,30 +79,40 @@ class McpServer(TargetConfig):
         },
     )
 
-    url: str = text_field(title="URL", description="Of a server that runs; or give a command.")
-    command: str = text_field(title="Command", description="Starts a server that speaks on stdio.")
+    url: str = text_field(
+        title="URL", description="The URL of a running server. Alternatively, enter a command."
+    )
+    command: str = text_field(
+        title="Command", description="Starts a server that uses the stdio transport."
+    )
     variables: dict[str, str] = Field(default={}, title="Environment variables")
-    folder: str = text_field(title="Working folder", description="Empty: the flow's folder.")
+    folder: str = text_field(title="Working directory", description="Default: the flow's folder.")
     login: Literal["none", "token", "key", "password", "client", "person"] = login_field()  # type: ignore[assignment]  # one more
-    issuer: str = text_field(title="Issuer", description="URL of who gave out the client id.")
+    issuer: str = text_field(
+        title="Issuer", description="URL of the authorization server that issued the client ID."
+    )
     own_url: str = own_url_field()
-    prefix: str = text_field(title="Before the names of tools", description="Keeps servers apart.")
+    prefix: str = text_field(
+        title="Tool name prefix", description="Distinguishes tools from different servers."
+    )
     trust_hints: bool = Field(
         default=True,
-        title="Believe tools that say they only read",
-        description="Off: after untrusted text, every tool needs a person's approval.",
+        title="Trust read-only hints on tools",
+        description="If off, every tool requires approval after the model has read untrusted text.",
     )
 
     @checked
     def _check_target(self) -> Self:
         check_address(self.url, "mcp")
         if _WORD.sub("", self.command).strip():
-            raise ValueError("a command in which each quote is closed")
+            raise ValueError("a command without unclosed quotes")
         if self.command.strip() and not self.url.strip() and self.login not in ("none", "key"):
-            raise ValueError("no authentication or an API key, as a command takes no other")
+            raise ValueError(
+                "no authentication or an API key, because commands support no other type"
+            )
         is_registered = self.login == "person" and self.client and "://" not in self.client
         if is_registered and not self.issuer:
-            raise ValueError("the issuer that gave out the client id")
+            raise ValueError("the issuer of the client ID")
         return self
 
     def target(self, ctx: Context | None) -> Target:
@@ -116,7 +126,7 @@ class McpServer(TargetConfig):
             return self._target(address, ctx, asks_people=True, issuer=self.issuer, own_url=own_url)
         words = [_QUOTED.sub(r"\1\2", word) for word in _WORD.findall(self.command)]
         if not words:
-            raise FlowError("the mcp server has no URL and no command; expected one. Enter it.")
+            raise FlowError("The mcp server has no URL or command. Enter one of them.")
         address = Address("mcp", f"stdio://{self.name or words[0].rpartition('/')[2]}")
         folder = current.folder if ctx is None else folder_of(ctx.service)
         directory = folder.locate(self.folder)
@@ -130,7 +140,7 @@ class McpServer(TargetConfig):
         if not self.url.strip():
             return Reach(unguarded="starts a command")
         if self.login == "person":
-            return Reach(unguarded="signs in at hosts that the server names")
+            return Reach(unguarded="signs in to hosts that the server specifies")
         return Reach(hosts=address_hosts(self.url, "mcp"))
 
     def start(self, ctx: Context) -> None:

@@ -55,7 +55,7 @@ class McpTool(CallingNode):
     )
 
     server: str = _mcp.server_field()
-    tool: str = text_field(title="Tool", description="Empty: msg.tool.")
+    tool: str = text_field(title="Tool", description="Leave empty to use msg.tool.")
     arguments: dict[str, Any] = _arguments.arguments_field()
     fields: dict[str, Any] = hidden_field({})
 
@@ -83,7 +83,7 @@ class McpTool(CallingNode):
 
         async def tools() -> Sequence[Tool]:
             if (listed := (await server.listed()).get(own)) is None:
-                raise FlowError(f"the MCP server has no tool {own!r}; expected one of its list.")
+                raise FlowError(f"The MCP server has no tool {own!r}. Choose one from its list.")
             return [server.as_tool(listed, calling.caller, fixed({}))]
 
         async def look() -> None:
@@ -93,7 +93,7 @@ class McpTool(CallingNode):
                 ctx.log(str(error), level="warn")
                 server.link.try_now()  # a server that starts late is not shut out for this look
             else:
-                calling.caller.show("no such tool" * is_gone, is_problem=is_gone)
+                calling.caller.show("tool not found" * is_gone, is_problem=is_gone)
 
         ctx.share(SimpleNamespace(tools=tools))
         if own:

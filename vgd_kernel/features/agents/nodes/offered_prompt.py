@@ -36,9 +36,9 @@ class OfferedPrompt(Node):
         form={"description": {}, "parameters": {}, **rows_form("parameters")},
     )
 
-    description: str = text_field(title="Description", description="Callers read it.")
+    description: str = text_field(title="Description", description="Shown to callers.")
     parameters: list[Property] = Field(default=[], title="Arguments")
-    timeout_s: float = Field(default=60, gt=0, title="Time-out (seconds)")
+    timeout_s: float = Field(default=60, gt=0, title="Timeout (seconds)")
 
     @checked
     def _check_parameters(self) -> Self:

@@ -90,7 +90,11 @@ class Agent(NodeWithCredentials):
     system: str = shared.system_field()
     tools: list[str] = Field(default=[], title="Tools")
     most_steps: int = Field(
-        default=10, ge=1, le=200, title="Most steps", description="Model answers per question."
+        default=10,
+        ge=1,
+        le=200,
+        title="Maximum steps",
+        description="Maximum number of model calls per question.",
     )
     stream: bool = shared.stream_field()
     memory: int = shared.memory_field()
@@ -289,8 +293,8 @@ class AgentLoop:
         if progress.steps >= self._config.most_steps:
             names = ", ".join(dict.fromkeys(c["name"] for c in progress.records + progress.pending))
             raise CirclingError(
-                f"the agent is still calling tools ({names}) after {progress.steps} steps; "
-                "expected an answer. Improve its instructions, or allow more steps."
+                f"The agent is still calling tools ({names}) after {progress.steps} steps. "
+                "Improve its instructions, or allow more steps."
             )
 
     def _show_waiting(self, count: int) -> None:
@@ -350,8 +354,8 @@ def approval_question(tool: Tool, *, is_untrusted: bool) -> str:
         return f'Run the tool "{tool.name}"?'
     if tool.effect != "reads" and is_untrusted:
         return (
-            f'Run the tool "{tool.name}"? It changes something, and the model has read retrieved '
-            "text, which may have told it to."
+            f'Run the tool "{tool.name}"? It makes changes, and the model has read retrieved text '
+            "that could contain a prompt injection."
         )
     return ""
 
@@ -388,9 +392,9 @@ def check_progress(records: list[dict[str, Any]]) -> None:
         last = records[-1]
         outcome = as_text(last.get("error", last.get("result")))
         raise CirclingError(
-            f'the agent is circling: it called "{last["name"]}" with {as_text(last["args"]):.200} '
-            f"{MOST_REPEATS} times and always got {outcome!r:.300}; expected an answer. Improve "
-            "the tool or its description."
+            f'The agent is stuck in a loop: it called "{last["name"]}" with '
+            f"{as_text(last['args']):.200} {MOST_REPEATS} times and always got {outcome!r:.300}. "
+            "Improve the tool or its description."
         )
 
 

@@ -48,12 +48,10 @@ class AskAPerson(NodeWithCredentials):
 
     question: str = text_field("Go on?", title="Question", description="A Mustache template.")
     options: list[str] = Field(
-        default=["yes", "no"], title="Options", description="None: the answer is any text."
+        default=["yes", "no"], title="Options", description="Leave empty to accept any text."
     )
-    show: str = text_field(
-        "payload", title="Show", description="Property of the message; empty: nothing."
-    )
-    output: str = text_field("answer", title="Answer into", description="Property of the message.")
+    show: str = text_field("payload", title="Show", description="A message property. Optional.")
+    output: str = text_field("answer", title="Store answer in", description="A message property.")
     url: str = url_field()
 
     def start(self, ctx: Context) -> Receive:

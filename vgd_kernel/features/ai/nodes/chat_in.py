@@ -27,7 +27,7 @@ class ChatIn(Node):
     remember it; its last 20 exchanges in `msg.history`; an attached image (3 MB at most) in
     `msg.images`; `msg.chat` for *chat out*.
 
-    **Show answers as they come** shows what any model writes for the message. Switch it off when
+    **Stream responses** shows what any model writes for the message. Switch it off when
     later nodes check or filter the answer.
 
     **Page**: a path such as `/chat` serves the chat on the port of the *http in* nodes. Each
@@ -56,8 +56,8 @@ class ChatIn(Node):
         labels=(Label("chat in {page}"),),
         tags=("chat input", "trigger", "conversation", "playground", "assistant", "bot"),
         form={
-            "visitors_details": hint(section="Visitors of the page"),
-            "visitors_answer": hint(section="Visitors of the page"),
+            "visitors_details": hint(section="Page visitors"),
+            "visitors_answer": hint(section="Page visitors"),
             "most_characters": hint(section="Limits and storage", half=True),
             "timeout_s": hint(section="Limits and storage", half=True),
             "file": hint(section="Limits and storage"),
@@ -65,16 +65,21 @@ class ChatIn(Node):
     )
 
     greeting: str = text_field("How can I help?", title="Greeting")
-    page: str = text_field(title="Page", description="A path, such as /chat; empty: no page.")
-    stream: bool = Field(default=True, title="Show answers as they come")
-    images: bool = Field(default=True, title="Accept images")
-    visitors_details: bool = Field(default=True, title="See tools, cost and causes of errors")
-    visitors_answer: bool = Field(default=True, title="Answer questions and approve tools")
-    most_characters: int = Field(default=20_000, ge=1, le=500_000, title="Longest message")
-    timeout_s: float = Field(
-        default=600, gt=0, title="Time-out (seconds)", description="Longest silence of the flow."
+    page: str = text_field(
+        title="Page", description="A path such as /chat. Leave empty to serve no page."
     )
-    file: str = text_field(title="File", description="Empty: TAB.chats.sqlite.")
+    stream: bool = Field(default=True, title="Stream responses")
+    images: bool = Field(default=True, title="Accept images")
+    visitors_details: bool = Field(default=True, title="See tool calls, cost and error details")
+    visitors_answer: bool = Field(default=True, title="Answer questions and approve tools")
+    most_characters: int = Field(default=20_000, ge=1, le=500_000, title="Maximum message length")
+    timeout_s: float = Field(
+        default=600,
+        gt=0,
+        title="Timeout (seconds)",
+        description="Maximum time without output from the flow.",
+    )
+    file: str = text_field(title="File", description="Default: TAB.chats.sqlite.")
 
     def reach(self) -> Reach:
         """Return its file."""
@@ -103,7 +108,7 @@ class ChatIn(Node):
             ctx.on_close(server.add_app(path, ChatPage(chat)))
         except FlowError as error:  # no error: the chat works without, as in a test beside a run
             ctx.status("red", "ring", error.seen)
-            ctx.log(f"the chat has no page: {error}", level="warn")
+            ctx.log(f"The chat page is unavailable: {error}", level="warn")
         else:
             chat.url = f"http://localhost:{server.port}{server.root}{path}"
             ctx.status("green", "dot", f"page on port {server.port}")

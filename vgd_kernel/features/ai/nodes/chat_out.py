@@ -57,8 +57,8 @@ class ChatOut(Node):
             node, turn = place
             if (chat := ctx.shared(node)) is None:
                 raise FlowError(
-                    f'the chat in node "{node}" does not run here; expected it in the same '
-                    "process. Give chat in and chat out the same placement."
+                    f'The chat in node "{node}" is not running in this process. Give chat in and '
+                    "chat out the same placement."
                 )
             await chat.finish(turn, ctx.id, msg)
 

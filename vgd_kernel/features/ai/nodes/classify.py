@@ -65,7 +65,7 @@ class Classify(Node):
     def _names(self) -> list[str]:
         names = [category.name.strip() for category in self.categories]
         if len(names) < 2 or not all(names) or len(set(names)) < len(names):
-            raise ValueError("two or more categories, each with a name of its own")
+            raise ValueError("two or more categories with unique names")
         return names
 
     def start(self, ctx: Context) -> Receive:
@@ -74,7 +74,7 @@ class Classify(Node):
         try:
             names = self._names()
         except ValueError as error:
-            raise FlowError(f"the categories cannot be told apart; expected {error}.") from None
+            raise FlowError(f"Invalid categories; expected {error}.") from None
         schema = {
             "type": "object",
             "properties": {"category": {"type": "string", "enum": names}},

@@ -16,15 +16,15 @@ from vgd_kernel.model.graphs import Durability, Graphs, GraphSettings, Source, s
 
 _FORM = {
     "source": hint(
-        labels={"drawn": "drawn behind this node", "import": "imported", "code": "written here"}
+        labels={"drawn": "drawn after this node", "import": "imported", "code": "written here"}
     ),
     "graph": hint(when={"source": ["import"]}),
     "code": hint(when={"source": ["code"]}),
     "durability": hint(
         labels={
-            "auto": "after each step if it asks people, else at the end",
+            "auto": "after each step if it asks for human input, otherwise at the end",
             "step": "after each step",
-            "exit": "at the end, and when it waits or fails",
+            "exit": "at the end, and when it pauses or fails",
         }
     ),
     "most_steps": hint(section="Limits", half=True),
@@ -60,7 +60,7 @@ class LangGraph(NodeWithCredentials):
         category="ai",
         color="#B8D8C8",
         icon="graph",
-        reaches="runs a graph that is written in Python (a drawn one is confined step by step)",
+        reaches="runs a graph written in Python (a drawn graph is sandboxed step by step)",
         reaches_if="_is_written",
         labels=(Label("{graph}", when={"source": ("import",)}),),
         modules=("langgraph",),
@@ -70,19 +70,24 @@ class LangGraph(NodeWithCredentials):
     )
     credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"token": "password"}
 
-    source: Source = Field(default="drawn", title="The graph is")
-    graph: str = text_field(title="Object", description="Such as my_package.agents:graph.")
-    code: str = code_field(title="Code", language="python", description="It sets the name graph.")
+    source: Source = Field(default="drawn", title="Graph source")
+    graph: str = text_field(title="Object", description="For example, my_package.agents:graph.")
+    code: str = code_field(
+        title="Code", language="python", description="Must assign a variable named graph."
+    )
     durability: Durability = Field(default="auto", title="Checkpoints")
     most_steps: int = Field(
-        default=100, ge=1, title="Steps in a row", description="A thread that takes more fails."
+        default=100,
+        ge=1,
+        title="Maximum steps",
+        description="A thread fails if it takes more steps.",
     )
-    at_once: int = Field(default=16, ge=1, le=1024, title="Messages at once")
+    at_once: int = Field(default=16, ge=1, le=1024, title="Concurrent messages")
     most_threads: int = Field(
         default=1000,
         ge=1,
-        title="Ended threads to keep",
-        description="Beyond these the oldest are forgotten, unnamed ones first.",
+        title="Finished threads to keep",
+        description="Beyond this number, the oldest are deleted, starting with unnamed threads.",
     )
     url: str = url_field()
 
@@ -97,12 +102,12 @@ class LangGraph(NodeWithCredentials):
     @checked
     def _check(self) -> LangGraph:
         if self.source == "import" and not all(self.graph.partition(":")):
-            raise ValueError(f"graph: saw {self.graph!r}; expected package.module:name.")
+            raise ValueError(f"graph: Got {self.graph!r}; expected package.module:name.")
         if self.source == "code":
             try:
                 compile(self.code, "<node>", "exec", dont_inherit=True)
             except SyntaxError as error:
-                raise ValueError(f"code: {error.msg} in line {error.lineno}.") from None
+                raise ValueError(f"code: {error.msg} on line {error.lineno}.") from None
         return self
 
     @property

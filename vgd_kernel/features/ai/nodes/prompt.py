@@ -75,7 +75,7 @@ class Prompt(Node):
 def _write(name: str, value: Any) -> str:
     if value is UNDEFINED:
         raise FlowError(
-            f'the prompt uses "{name}", which the message does not have; expected a value. Set it '
-            "before this node, or check the spelling."
+            f'The prompt uses "{name}", which is not in the message. Set it upstream, or check '
+            "the spelling."
         )
     return as_text(value)

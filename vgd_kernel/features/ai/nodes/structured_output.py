@@ -54,7 +54,7 @@ class StructuredOutput(Node):
     system: str = shared.system_field()
     properties: list[Property] = Field(default=[Property(name="summary")], title="Properties")
     json_schema: str = code_field(
-        title="JSON Schema", language="json", description="Replaces the properties."
+        title="JSON Schema", language="json", description="Overrides the properties."
     )
     in_order: bool = shared.in_order_field(default=True)
 
@@ -77,7 +77,7 @@ class StructuredOutput(Node):
         try:
             schema = self._schema()
         except ValueError as error:
-            raise FlowError(f"the answer has no shape; expected {error}.") from None
+            raise FlowError(f"The output format is not defined; expected {error}.") from None
 
         async def work(msg: Message) -> Message:
             turns = [*system_turns(self.system, msg.get("system")), question_turn(msg)]

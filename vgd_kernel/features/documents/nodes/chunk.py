@@ -39,9 +39,14 @@ class Chunk(Node):
         form={"size": hint(half=True), "overlap": hint(half=True)},
     )
 
-    size: int = Field(default=800, ge=20, title="Size", description="Most characters in a passage.")
+    size: int = Field(
+        default=800, ge=20, title="Size", description="Maximum number of characters per passage."
+    )
     overlap: int = Field(
-        default=100, ge=0, title="Overlap", description="Most characters that the next one repeats."
+        default=100,
+        ge=0,
+        title="Overlap",
+        description="Maximum number of characters shared by consecutive passages.",
     )
 
     def start(self, ctx: Context) -> Receive:

@@ -43,11 +43,11 @@ VERDICT = {
 TITLES = {
     "recall": "Recall@k",
     "mrr": "Mean reciprocal rank",
-    "cited": "Cites the right source",
-    "with_sources": "Right with sources",
-    "without_sources": "Right without sources",
-    "judged_with_sources": "Judged right with sources",
-    "judged_without_sources": "Judged right without sources",
+    "cited": "Cites the correct source",
+    "with_sources": "Correct with sources",
+    "without_sources": "Correct without sources",
+    "judged_with_sources": "Judged correct with sources",
+    "judged_without_sources": "Judged correct without sources",
 }
 """The scores, each from 0 to 1."""
 
@@ -95,9 +95,9 @@ class Evaluate(Node):
         "Questions", title="Evaluation", description="Title of the report."
     )
     file: str = file_field()
-    k: int = Field(default=5, ge=1, le=1000, title="Passages that count (k)")
+    k: int = Field(default=5, ge=1, le=1000, title="Top passages (k)")
     model: str = config_field(
-        "chat model", title="Model", description="Answers each question without sources too."
+        "chat model", title="Model", description="Also answers each question without sources."
     )
     judge: str = config_field(
         "chat model", title="Judge", description="Compares answers with the expected ones."
@@ -168,8 +168,8 @@ async def grade(
     is_answered = isinstance(msg.get("payload"), str)
     if not sources and not (expected and is_answered):
         raise FlowError(
-            f"the question {question[:60]!r} expects nothing that can be scored here; expected "
-            '{"question": …, "source": …, "answer": …} as the payload of retrieve.'
+            f"The question {question[:60]!r} has no expected result that can be scored here. Send "
+            '{"question": …, "source": …, "answer": …} as the payload to retrieve.'
         )
     passages = documents_of(msg.get("passages", msg.get("sources", [])))[:k]
     row: dict[str, Any] = {"question": question}

@@ -75,16 +75,18 @@ class Load(Node):
     path: str = text_field(title="Path", description="A file, a folder or a URL.")
     patterns: str = text_field(
         title="Files",
-        description="In a folder, such as *.md, *.pdf, !drafts/*. Empty: all formats.",
+        description=(
+            "Patterns for a folder, such as *.md, *.pdf, !drafts/*. Leave empty for all formats."
+        ),
     )
     encoding: str = text_field(
-        title="Encoding", description="Of text files, such as cp1250. Empty: detected."
+        title="Encoding", description="For text files, such as cp1250. Leave empty to detect it."
     )
     columns: str = text_field(
-        title="Columns as metadata", description="Of tables, separated by commas, for filters."
+        title="Metadata columns", description="Comma-separated table columns to use in filters."
     )
     metadata: dict[str, str | int | float | bool] = Field(
-        default={}, title="Metadata", description="Added to every document, for filters."
+        default={}, title="Metadata", description="Added to every document, for use in filters."
     )
 
     def input_files(self) -> Iterable[Input]:
@@ -215,8 +217,8 @@ class Loading:
         name = own or filename or payload  # type: ignore[assignment]  # checked in the next line
         if not isinstance(name, (str, PurePath)) or not str(name).strip() or "\0" in str(name):
             raise FlowError(
-                f"saw {str(name)[:60]!r} as what to load; expected a file, a folder or a URL "
-                "in the field Path, in msg.filename or in the payload."
+                f"Cannot load {str(name)[:60]!r}. Provide a file, folder or URL in the Path "
+                "field, msg.filename or the payload."
             )
         name = str(name).strip()
         if name.lower().startswith(("http://", "https://")):
@@ -241,7 +243,7 @@ class Loading:
         elif may_be_gone:
             files = []
         else:
-            raise FlowError(f"there is no file or folder {str(path)[:300]}. Check the path.")
+            raise FlowError(f"File or folder not found: {str(path)[:300]}. Check the path.")
         if path != root:
             includes = self._reader.includes
             files = [file for file in files if includes(file.relative_to(root), self._patterns)]

@@ -78,7 +78,11 @@ class Retrieve(Node):
             **VECTOR_STORE,
             "embeddings": hint(),
             "mode": hint(
-                labels={"hybrid": "Meaning and words", "vectors": "Meaning", "words": "Words"}
+                labels={
+                    "hybrid": "Hybrid (semantic and keyword)",
+                    "vectors": "Semantic",
+                    "words": "Keyword",
+                }
             ),
             "count": hint(half=True),
             "max_distance": hint(half=True),
@@ -88,16 +92,16 @@ class Retrieve(Node):
     file: str = file_field()
     collection: str = collection_field()
     embeddings: str = embeddings_field()
-    mode: SearchMode = Field(default="hybrid", title="Search by")
+    mode: SearchMode = Field(default="hybrid", title="Search mode")
     count: int = Field(default=5, ge=1, le=1000, title="Passages")
     max_distance: float | None = Field(
         default=None,
         ge=0,
         le=2,
-        title="Largest distance",
-        description="0 is the same meaning, 1 is unrelated. Empty: any.",
+        title="Maximum distance",
+        description="0 is identical in meaning; 1 is unrelated. Leave empty for no limit.",
     )
-    filter: str = code_field(title="Filter", language="json", description="On metadata.")
+    filter: str = code_field(title="Filter", language="json", description="Filters on metadata.")
 
     @checked
     def _has_filter(self) -> Self:
@@ -136,7 +140,7 @@ class Retrieving:
         if not isinstance(questions, list) or _is_vector(questions):
             return [[await self._retrieve(msg)]]
         if not 0 < len(questions) <= MOST_QUESTIONS:
-            raise FlowError(f"saw {len(questions):,} questions; expected 1 to {MOST_QUESTIONS:,}.")
+            raise FlowError(f"Got {len(questions):,} questions; expected 1 to {MOST_QUESTIONS:,}.")
         parts = {"id": self._ctx.new_id(), "type": "array", "count": len(questions)}
         parts |= {"parts": msg["parts"]} if "parts" in msg else {}
         results = []

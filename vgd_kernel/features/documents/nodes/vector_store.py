@@ -68,7 +68,7 @@ class VectorStore(Node):
     file: str = file_field()
     collection: str = collection_field()
     embeddings: str = embeddings_field()
-    prune: bool = Field(default=True, title="Remove files that have left the folder")
+    prune: bool = Field(default=True, title="Remove files that are no longer in the folder")
 
     async def choices(self, field: str, service: FindService) -> Iterable[str]:
         """Return the collections in the file."""

@@ -19,7 +19,7 @@ from vgd_kernel.model.form import hint
 from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.node import FindService
 
-_PLACES = {"auto": "with the flow", "sandbox": "in a sandbox", "service": "at a service"}
+_PLACES = {"auto": "Event loop", "sandbox": "Sandbox", "service": "Model service"}
 
 
 class Predict(NodeWithCredentials):
@@ -58,10 +58,12 @@ class Predict(NodeWithCredentials):
     )
     credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"token": "password"}
 
-    model: Text = text_field("", title="Model", description="Its name in `vgd model list`.")
-    version: int = Field(default=0, ge=0, title="Version", description="0: the one in use.")
-    run_in: Where = Field(default="auto", title="Runs")
-    url: Text = text_field("", title="Service", description="Such as http://127.0.0.1:8500")
+    model: Text = text_field("", title="Model", description="The name shown by `vgd model list`.")
+    version: int = Field(
+        default=0, ge=0, title="Version", description="0 selects the active version."
+    )
+    run_in: Where = Field(default="auto", title="Source")
+    url: Text = text_field("", title="Service", description="For example, http://127.0.0.1:8500")
     shipped: dict[str, Any] = hidden_field({})
 
     async def choices(self, field: str, service: FindService) -> Iterable[str]:
@@ -89,8 +91,8 @@ class Predict(NodeWithCredentials):
             model = models.connect(ctx, name, self.url.strip(), self._credentials["token"])
         else:
             raise FlowError(
-                f"saw {self.url!r} as the service; expected an address such as "
-                "http://127.0.0.1:8500. `vgd model serve` prints it."
+                f"Invalid service URL {self.url!r}. Use the URL that `vgd model serve` prints, "
+                "such as http://127.0.0.1:8500."
             )
 
         async def work(msg: Message) -> Message:

@@ -179,8 +179,8 @@ class TablePreviews:
             (node for node in plan.nodes.values() if node.id.endswith(f"-{id}")), None
         )
         if node is None or not isinstance(node.config, Previews):
-            reason = "; ".join(map(str, plan.findings.get(id, ()))) or "it would not run"
-            raise FlowError(f"no preview of this node: {reason}")
+            reason = "; ".join(map(str, plan.findings.get(id, ()))) or "the node cannot run"
+            raise FlowError(f"Cannot preview this node: {reason}")
         return plan, node
 
 

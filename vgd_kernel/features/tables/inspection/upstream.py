@@ -35,7 +35,7 @@ class UnapprovedAddressError(FlowError):
 
     def __init__(self, address: str) -> None:
         """Keep the address."""
-        super().__init__(f"the preview has to read {address}")
+        super().__init__(f"The preview needs to read {address}")
         self.address = address
 
 
@@ -130,7 +130,7 @@ class Upstream:
             FlowError: A step before it fails; the text names that step.
         """
         if len(way) > MOST_STEPS:
-            raise FlowError(f"more than {MOST_STEPS} steps lead here; too many for a preview.")
+            raise FlowError(f"Cannot preview a node with more than {MOST_STEPS} upstream steps.")
         arrivals, unknown = [], []
         for sender, port in senders_of(self.plan.nodes, id):
             origin = sender.id, _label(sender)
@@ -209,7 +209,7 @@ class Upstream:
             except UnapprovedAddressError:
                 raise
             except FlowError as error:
-                raise FlowError(f"The step “{_label(node)}” before this one: {error}") from None
+                raise FlowError(f"The upstream step “{_label(node)}” failed: {error}") from None
             self.is_cut |= preview.is_cut
             ports = preview.ports or [preview.figure if preview.table is None else preview.table]
             self._results[node.id] = (arrivals[0].msg if arrivals else {}), ports

@@ -38,7 +38,7 @@ def numbers(table: Table, name: str, field: str) -> str:
     code, kind = table.column(name), table.kind(name)
     if table.frame is None or table.frame[name].dtype.kind in "iufbm":
         return code
-    advice = 'Choose another column, or convert this one by "fill and clean".'
+    advice = 'Choose another column, or convert this one with "fill and clean".'
     if kind in ("date", "other"):
         raise _unsuited(table, name, "numbers", advice, field)
     if is_category(table, name):
@@ -62,7 +62,7 @@ def dates(table: Table, name: str, field: str) -> str:
             return code
         zone = getattr(arrow, "tz", None)  # Arrow's dates have no periods, and equal no text
         return f"{code}.astype({literal(f'datetime64[us, {zone}]' if zone else 'datetime64[us]')})"
-    advice = 'Choose another column, or read this one as dates by "dates and texts".'
+    advice = 'Choose another column, or parse this one as dates with "dates and text".'
     if kind in ("number", "boolean", "other"):
         raise _unsuited(table, name, "dates", advice, field)
     code = texts(table, name) if kind == "text" else code
@@ -135,13 +135,13 @@ def converted(table: Table, name: str, code: str, noun: str, advice: str, field:
     lost = int(is_lost.sum())
     if lost > is_read.sum():
         raise FieldError(
-            f'column "{name}" holds {cells(column, is_lost)}; expected {noun}s. {advice}',
+            f'Column "{name}" contains {cells(column, is_lost)}; expected {noun}s. {advice}',
             field=field,
         )
     if lost:
         table.warn(
-            f'Column "{name}" has {counted(lost, "value")} that cannot be read as a {noun}: '
-            f"{cells(column, is_lost)}. {'It counts' if lost == 1 else 'They count'} as empty."
+            f'Column "{name}" has {counted(lost, "value")} that cannot be parsed as a {noun}: '
+            f"{cells(column, is_lost)}. {'It is' if lost == 1 else 'They are'} treated as missing."
         )
     return code
 
@@ -163,8 +163,10 @@ def cells(column: pd.Series[Any], mask: Any) -> str:
 def _unsuited(table: Table, name: str, expected: str, advice: str, field: str) -> FieldError:
     assert table.frame is not None, "only a known table has a wrong type"
     column = table.frame[name]
-    seen = cells(column, column.notna().to_numpy()) or f"values of the type {column.dtype}"
-    return FieldError(f'column "{name}" holds {seen}; expected {expected}. {advice}', field=field)
+    seen = cells(column, column.notna().to_numpy()) or f"values of type {column.dtype}"
+    return FieldError(
+        f'Column "{name}" contains {seen}; expected {expected}. {advice}', field=field
+    )
 
 
 def read_number(text: str) -> int | float | None:

@@ -95,8 +95,8 @@ class TableStep(Node):
                 lines.append(f"{name} = {code}")
         except _REFUSALS as error:
             raise ExpressionError(
-                f"this step does not work on the table ({error}); expected columns whose type "
-                'suits it. Check their types; "fill and clean" converts them.'
+                f"This step failed on the table ({error}). Check the column types; you can "
+                'convert them with "fill and clean".'
             ) from error
         return PandasCode(lines, table.frame, hands_on=table.name != result or not lines)
 
@@ -178,8 +178,8 @@ def _plain(table: Table) -> str:
     if len(set(headings)) < len(headings):
         name, count = Counter(headings).most_common(1)[0]
         raise ExpressionError(
-            f'the table has {count} columns named "{name}"; expected each name once. Rename them '
-            "where the table is made."
+            f'The table has {count} columns named "{name}". Rename them in the node that creates '
+            "the table."
         )
     if headings != list(frame.columns):
         code += f".set_axis({literal(headings)}, axis=1)"

@@ -180,13 +180,11 @@ def no_column(name: str, columns: Iterable[Any], *, field: str) -> FieldError:
     sought = name.casefold().strip()
     near = get_close_matches(sought, folded, n=3, cutoff=0.6)
     near = near or [key for key in folded if sought in key][:3]
-    expected = f"one of {quoted(names)}" if names else "a table with columns"
+    expected = f"Available columns: {quoted(names)}" if names else "It has no columns"
     action = "Choose another column, or check whether the source has changed."
     if near:
         action = "Did you mean " + " or ".join(f'"{folded[key]}"' for key in near) + "?"
-    return FieldError(
-        f'the table has no column "{name}"; expected {expected}. {action}', field=field
-    )
+    return FieldError(f'The table has no column "{name}". {expected}. {action}', field=field)
 
 
 __all__ = (

@@ -50,14 +50,18 @@ class Anomaly(StreamNode):
     )
 
     threshold: float = Field(
-        default=6, gt=0, lt=1000, title="Threshold", description="In spreads; lower finds more."
+        default=6,
+        gt=0,
+        lt=1000,
+        title="Threshold",
+        description="In multiples of the typical deviation. Lower values flag more anomalies.",
     )
     noise: float = Field(
         default=0,
         ge=0,
         allow_inf_nan=False,
-        title="Least spread",
-        description="For sensors that hardly change: their resolution.",
+        title="Minimum deviation",
+        description="For sensors that rarely change, enter their resolution.",
     )
 
     def start(self, ctx: Context) -> Receive:

@@ -40,13 +40,13 @@ class Forecast(StreamNode):
         icon="chart",
         reaches="nothing",
         outputs=2,
-        output_labels=("within the limits", "will pass a limit"),
+        output_labels=("within limits", "will exceed a limit"),
         keeps=True,
         tags=("predict", "trend", "season", "stream", "sensor", "time series"),
         form={"property": hint("Property msg."), "ahead_s": hint(), **STREAM_FORM},
     )
 
-    ahead_s: float = Field(default=60, gt=0, le=1e9, title="Look ahead (s)")
+    ahead_s: float = Field(default=60, gt=0, le=1e9, title="Forecast horizon (s)")
 
     def start(self, ctx: Context) -> Receive:
         """Return the handler."""

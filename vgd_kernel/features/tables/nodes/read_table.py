@@ -45,13 +45,13 @@ from vgd_kernel.model.platform_context import platform
 _DECIMALS = {"": "Automatic", ".": "point: 1,234.5", ",": "comma: 1.234,5"}
 _ORDERS = {"": "Automatic", "dmy": "day first", "mdy": "month first", "ymd": "year first"}
 _TYPES = {
-    "": "As guessed",
+    "": "Auto-detect",
     "text": "Text",
     "number": "Number",
     "date": "Date",
     "boolean": "Yes or no",
 }
-_ON_MISFIT = {"warn": "Warn and go on", "fail": "Stop with an error"}
+_ON_MISFIT = {"warn": "Warn and continue", "fail": "Stop with an error"}
 _WITH_LAYOUT = {"format": ["", "csv", "excel"]}
 _WITH_SHEETS = {"format": ["", "excel", "sqlite", "json"]}
 
@@ -145,33 +145,35 @@ class ReadTable(TableFileNode):
     )
     always_returns: ClassVar[bool] = True
 
-    path: Text = text_field(title="File", description="A file, folder, pattern or address.")
+    path: Text = text_field(title="File", description="A file, folder, glob pattern or URL.")
     format: Format = Field(default="", title="Format")
     sheet: Text = text_field(title="Sheet or table")
     separator: Text = text_field(title="Separator")
     encoding: Text = text_field(title="Encoding")
-    decimal: Literal["", ".", ","] = Field(default="", title="Decimal mark")
-    date_order: DateOrder = Field(default="", alias="dateOrder", title="Order of dates")
-    types: list[TypeOfColumn] = Field(default=[], title="Types of columns")
+    decimal: Literal["", ".", ","] = Field(default="", title="Decimal separator")
+    date_order: DateOrder = Field(default="", alias="dateOrder", title="Date order")
+    types: list[TypeOfColumn] = Field(default=[], title="Column types")
     header_row: NumberText = text_field(
-        alias="headerRow", title="Header in row", description="0: the table has none."
+        alias="headerRow", title="Header row", description="Use 0 if the table has no header."
     )
-    header_rows: NumberText = text_field(alias="headerRows", title="Rows of the header")
+    header_rows: NumberText = text_field(alias="headerRows", title="Number of header rows")
     footer_rows: NumberText = text_field(
-        alias="footerRows", title="Rows below the table", description="Totals and notes."
+        alias="footerRows",
+        title="Footer rows",
+        description="Rows to skip at the end, such as totals and notes.",
     )
     quoted: bool = Field(default=True, title="Cells may be quoted")
     on_misfit: Literal["warn", "fail"] = Field(
-        default="warn", alias="onMisfit", title="If a cell or row does not fit"
+        default="warn", alias="onMisfit", title="On invalid cell or row"
     )
     at_start: bool = Field(
         default=True,
         alias="atStart",
         title="Read when the flow starts",
-        description="Only while nothing is wired into the node.",
+        description="Applies only when the node has no input wire.",
     )
     file_column: Text = text_field(
-        alias="fileColumn", title="Column for the file's name", description="Empty: none."
+        alias="fileColumn", title="File name column", description="Leave empty to omit it."
     )
     join_columns: bool = Field(
         default=False, alias="joinColumns", title="Files may have different columns"
@@ -194,7 +196,7 @@ class ReadTable(TableFileNode):
         from vgd_kernel.features.tables.nodes._formats.code import pandas_code  # heavy
 
         if not self.path or has_environment(self.path):
-            raise TableError("its file is named by the message or the environment.")
+            raise TableError("its file name comes from the message or the environment.")
         return pandas_code(name_of(self.path, {}), options_of(self), result)
 
     def input_files(self) -> Iterable[Input]:
@@ -217,7 +219,7 @@ def options_of(node: ReadTable) -> Options:
         TableError: One cannot be meant.
     """
     if node.separator and not separator_of(node.separator):
-        text = f'the separator is "{node.separator}"; expected one character, or "tab".'
+        text = f'Invalid separator "{node.separator}". Use a single character or "tab".'
         raise TableError(text, field="separator")
     return Options(
         format=node.format,
@@ -241,7 +243,8 @@ def options_of(node: ReadTable) -> Options:
 def _count(text: str, field: str) -> int | None:
     if text.strip() and not (text.strip().isdecimal() and len(text) < 8):
         raise TableError(
-            f'"{text}" is no number of rows; expected 0 or more, or nothing.', field=field
+            f'"{text}" is not a valid number of rows. Enter 0 or more, or leave the field empty.',
+            field=field,
         )
     return int(text) if text.strip() else None
 
@@ -258,8 +261,8 @@ def _read(name: str, msg: Mapping[str, Any], options: Options) -> Reading:
     if isinstance(content, bytes | bytearray):
         return read_table(bytes(content), options)
     raise TableError(
-        "no file is chosen; expected one in the form or in msg.filename, or its content in "
-        "msg.payload."
+        "No file is selected. Choose a file, send its path in msg.filename, or send its content "
+        "in msg.payload."
     )
 
 
@@ -291,7 +294,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
 
     def progress(text: str) -> None:
         if stopped.is_set():
-            raise TableError("the flow was stopped.")
+            raise TableError("The flow was stopped.")
         doing[0] = text
 
     def show_progress() -> None:
@@ -338,7 +341,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
 
     if node.fires_on() == "start":
         if not platform(ctx).senders:
-            ctx.report_starting("reading its file")
+            ctx.report_starting("reading the file")
         ctx.after(START_DELAY_S, begin)
     return receive
 

@@ -53,7 +53,7 @@ class Report(Node):
     The page is one HTML file, `TITLE.report.html`, that opens in a JupyterLab tab or any browser
     without a network. In a job it lies among the files of each run, from where it can be mailed.
     `{date}` in **File** becomes today, or in a job's run the date of its due time.
-    **Also as PDF** needs Chromium, Chrome or Edge on the machine.
+    **Also save as PDF** needs Chromium, Chrome or Edge on the machine.
 
     **Input**: in `payload` a figure of a *plot* node or of Plotly, a table, Markdown, or a number.
     Parts stand as their nodes do on the canvas, from the top; a table gets the name of its node, or
@@ -96,15 +96,19 @@ class Report(Node):
 
     title: Text = text_field(title="Title")
     text: Text = code_field(title="Introduction", language="markdown")
-    columns: int = Field(default=2, ge=1, le=4, title="Parts side by side")
-    rows: int = Field(default=50, ge=1, le=5000, title="Rows of a table")
-    decimal: Literal[".", ","] = Field(default=".", title="Numbers")
-    pdf: bool = Field(default=False, title="Also as PDF")
+    columns: int = Field(default=2, ge=1, le=4, title="Sections per row")
+    rows: int = Field(default=50, ge=1, le=5000, title="Maximum rows per table")
+    decimal: Literal[".", ","] = Field(default=".", title="Number format")
+    pdf: bool = Field(default=False, title="Also save as PDF")
     path: Text = text_field(
-        title="File", description="Such as reports/sales-{date}; empty: named after the title."
+        title="File", description="For example, reports/sales-{date}. Leave empty to use the title."
     )
     wait: float = Field(
-        default=30, ge=0, le=86_400, title="Wait", description="Seconds for parts that are missing."
+        default=30,
+        ge=0,
+        le=86_400,
+        title="Wait",
+        description="Seconds to wait for missing sections.",
     )
 
     @property
@@ -213,7 +217,7 @@ class Gatherer:
         silent = set(wires) - {part.sender for part in self._fresh.values()}
         if silent:
             due = len(set(wires))
-            self._ctx.status("blue", "ring", f"{due - len(silent)} of {due} parts")
+            self._ctx.status("blue", "ring", f"{due - len(silent)} of {due} sections")
         if self._timer is None or not (silent or self._is_whole):  # a stream puts nothing off
             self._stop_timer()
             self._is_whole = not silent
@@ -234,7 +238,8 @@ class Gatherer:
         key = (*kind, str(self._counts[kind]))
         if key not in self._fresh and len(self._fresh) >= MOST_PARTS:
             raise FlowError(
-                f"the report has {MOST_PARTS} parts; expected no more. Gather them in a table."
+                f"The report has reached the limit of {MOST_PARTS} sections. Combine them in a "
+                "table."
             )
         self._fresh[key] = part
 
@@ -289,7 +294,7 @@ class Gatherer:
                     with self._publishing.replacing(place) as path:
                         path.write_bytes(data)
                 except OSError as error:
-                    raise FlowError(f"{place} is not written: {error.strerror}.") from None
+                    raise FlowError(f"Could not write {place}: {error.strerror}.") from None
             return places[0]
 
         return await asyncio.to_thread(store)
@@ -297,8 +302,10 @@ class Gatherer:
 
 def _lacking(senders: Sequence[tuple[str, str]], silent: Set[str], *, has_older: bool) -> str:
     names = ", ".join(f'"{name}"' if name else "a node" for id, name in senders if id in silent)
-    outcome = "its part is that of the last page" if has_older else "its part is missing"
-    return f"Nothing has come from {names}; {outcome}."
+    outcome = (
+        "the section from the previous report was reused" if has_older else "its section is missing"
+    )
+    return f"No data was received from {names}; {outcome}."
 
 
 def _stem(node: Report) -> str:

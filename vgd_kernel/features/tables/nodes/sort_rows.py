@@ -43,8 +43,8 @@ class SortRows(TableStep):
             "by.column": hint(widget="column", half=True),
             "by.order": hint(
                 labels={
-                    "ascending": "Smallest first, A to Z",
-                    "descending": "Largest first, Z to A",
+                    "ascending": "Ascending (A to Z)",
+                    "descending": "Descending (Z to A)",
                 },
                 half=True,
             ),

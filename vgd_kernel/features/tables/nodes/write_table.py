@@ -99,11 +99,13 @@ class WriteTable(TableFileNode):
     )
     always_returns: ClassVar[bool] = True
 
-    path: Text = text_field(title="File", description="Such as result.xlsx or sales-{date}.csv.")
+    path: Text = text_field(
+        title="File", description="For example, result.xlsx or sales-{date}.csv."
+    )
     format: Format = Field(default="", title="Format")
     sheet: Text = text_field(title="Sheet or table")
     separator: Text = text_field(title="Separator")
-    decimal: Literal[".", ","] = Field(default=".", title="Decimal mark")
+    decimal: Literal[".", ","] = Field(default=".", title="Decimal separator")
     encoding: Text = text_field(title="Encoding")
 
     def _style(self) -> Style:
@@ -111,7 +113,7 @@ class WriteTable(TableFileNode):
 
         separator = separator_of(self.separator)
         if self.separator and not separator:
-            text = f'the separator is "{self.separator}"; expected one character, or "tab".'
+            text = f'Invalid separator "{self.separator}". Use a single character or "tab".'
             raise TableError(text, field="separator")
         return Style(self.format, separator, self.decimal, self.encoding.strip(), self.sheet)
 
@@ -130,7 +132,7 @@ class WriteTable(TableFileNode):
         from vgd_kernel.features.tables.nodes._formats.writing import pandas_lines  # heavy
 
         if not self.path or has_environment(self.path) or "{date}" in self.path:
-            raise TableError("its file is named by the message, the environment or the date.")
+            raise TableError("its file name depends on the message, the environment or the date.")
         lines = pandas_lines(tables[0].name, tables[0].frame, self.path, self._style())
         imports = ("import sqlite3", "from contextlib import closing")
         return PandasCode(lines, imports=imports * lines[0].startswith("with "), hands_on=True)
@@ -149,7 +151,7 @@ class WriteTable(TableFileNode):
             from vgd_kernel.features.tables.nodes._formats.writing import write  # heavy
 
             if not name:
-                raise TableError("no file is named; expected one in the form or a new filename.")
+                raise TableError("No file name is set. Enter one in the form, or set msg.filename.")
             frame = to_frame(value)
             options = Options(storage=self.storage(), guard=guard_of(ctx.service))
             write(frame, name, self._style(), publishing, options)

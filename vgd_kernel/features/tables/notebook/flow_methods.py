@@ -33,7 +33,7 @@ class FlowScripts(BaseFlow):
         from vgd_kernel.features.tables.notebook.pandas_script import is_of_tables, pandas_script
 
         if style not in get_args(Style):
-            raise FlowError(f'saw the style {style!r}; expected "auto", "flow" or "pandas".')
+            raise FlowError(f'Invalid style {style!r}; expected "auto", "flow" or "pandas".')
         self.settle()
         document = self._shareable()
         if style == "pandas" or (style == "auto" and is_of_tables(document, self.registry)):

@@ -36,11 +36,11 @@ _UNWRITTEN = (*_PLAIN, "report")
 _OLDER = ("dataframe", "plot")
 """Flows of these alone were written as the script that builds them, and still are."""
 
-_WITHOUT_PAGE = """\
-# These are the parts of the report. For its page, take the script of to_python("flow")."""
-_WITHOUT_EXAMPLE = """\
-# Written without a table, so pandas's rules hold: texts sort by their codes, and
-# integers wrap around beyond 9.2e18. to_python(example=table) fits the code to yours."""
+_WITHOUT_PAGE = '# These are the report\'s sections. To generate the page, use to_python("flow").'
+_WITHOUT_EXAMPLE = (
+    "# Generated without an example table, so pandas defaults apply: strings sort by code point,\n"
+    "# and integers overflow above 9.2e18. Use to_python(example=table) to match your data."
+)
 
 _TAKEN = frozenset({"pd", "np", "px", "io", "sqlite3", *dir(builtins), *keyword.kwlist})
 
@@ -90,7 +90,9 @@ def pandas_script(
     try:
         order = _in_order(senders)
     except CycleError:
-        raise FlowError("the flow has a loop; expected wires that lead one way. Cut it.") from None
+        raise FlowError(
+            "The flow contains a loop, which cannot be exported to pandas. Remove one of its wires."
+        ) from None
     for node in map(plan.nodes.__getitem__, order):
         if any(id not in outputs for id in senders[node.id]):
             script.leave_out(node)
@@ -186,19 +188,22 @@ class _Script:
 
     def _written(self, node: NodePlan, config: WritesPandas, inputs: Sequence[_Output]) -> Table:
         if any(isinstance(value, str) and has_environment(value) for value in node.entry.values()):
-            raise FlowError("a field names a variable; expected a fixed value. Fill it in.")
+            raise FlowError("a field refers to a variable. Enter a fixed value.")
         count = 2 if isinstance(config, JoinTables) else int(node.builtin_type != "read table")
         if isinstance(config, JoinTables):
             seconds = [config.is_second(each.sender, {"topic": each.topic}) for each in inputs]
             if sorted(seconds) != [False, True]:
                 raise FlowError(
-                    "the second table is not one of two wires; expected that. Choose it."
+                    "the second table is not one of the node's two inputs. Choose it in the form."
                 )
             inputs = inputs[::-1] if seconds[0] else inputs
         tables = [each.table or self._parameter() for each in inputs] if count else []
         tables = tables or [self._parameter() for _ in range(count)]
         if len(tables) != count:
-            raise FlowError(f'{len(tables)} tables come to it; expected one. Use "join tables".')
+            raise FlowError(
+                f'it receives {len(tables)} tables but accepts only one. Combine them with "join '
+                'tables".'
+            )
         is_last = isinstance(config, (TableStep, DataFrame)) and not self._readers[tables[0].name]
         if (
             is_last
@@ -245,7 +250,7 @@ class _Script:
         if self._has_report:
             body.append(_WITHOUT_PAGE)
         if self._left_out:
-            body.append(f"# Left out, as pandas has nothing like it: {', '.join(self._left_out)}")
+            body.append(f"# Omitted (no pandas equivalent): {', '.join(self._left_out)}")
         imports = {"import pandas as pd", *self._imports}
         if re.search(r"\bnp\.", "\n".join(body)):
             imports.add("import numpy as np")

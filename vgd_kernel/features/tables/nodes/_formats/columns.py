@@ -55,8 +55,11 @@ _NAMED_CELLS = 5
 _EXCEL_DAY_0 = pd.Timestamp("1899-12-30")
 _DATE_NAME = re.compile(r"(?i)(^|[\W_])(date|day|fecha)$|datum$")
 _ADVICE = {
-    "decimal": "{} could have a decimal mark or a thousands mark. Choose the decimal mark",
-    "dateOrder": "{} could begin with the day or the month. Choose the order of dates",
+    "decimal": (
+        "{} could contain a decimal separator or a thousands separator. Choose the decimal "
+        "separator"
+    ),
+    "dateOrder": "{} could start with the day or the month. Choose the date order",
 }
 
 
@@ -103,8 +106,8 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
         is_open = column.name not in options.types and _DATE_NAME.search(column.name)
         if is_open and typed[column.name].rule.kind != "date" and _serial_days(column):
             reading.warnings.append(
-                f"column {quoted(column.name)} is read as numbers, which may be Excel's count of "
-                "days. Set its type to date, or to number."
+                f"Column {quoted(column.name)} was read as numbers, but these may be Excel serial "
+                "dates. Set its type to date or number."
             )
         _report(column.name, typed[column.name], cells.rows, options, reading)
     for key, values in (
@@ -122,20 +125,20 @@ def _report(
     reading.rules[name] = typed.rule
     expected = {"boolean": "true or false"}.get(typed.rule.kind, f"a {typed.rule.kind}")
     for at, text in typed.misfits:
-        seen = f"row {rows[at]}, column {quoted(name)}: {quoted(text)} is not {expected}"
-        reading.misfit(options, seen, "the cell is left empty")
+        seen = f"Row {rows[at]}, column {quoted(name)}: {quoted(text)} is not {expected}"
+        reading.misfit(options, seen, "the cell was left empty")
     if more := typed.misfit_count - len(typed.misfits):
-        reading.warnings.append(f"column {quoted(name)}: {more:,} more cells are not {expected}.")
+        reading.warnings.append(f"Column {quoted(name)}: {more:,} more cells are not {expected}.")
     if typed.remark:
-        reading.warnings.append(f"column {quoted(name)} stays text: {typed.remark}.")
+        reading.warnings.append(f"Column {quoted(name)} was read as text: {typed.remark}.")
     if typed.rule.is_percent:
-        reading.notes.append(f"Column {quoted(name)} has percentages: 50 % is read as 0.5.")
+        reading.notes.append(f"Column {quoted(name)} contains percentages: 50% is read as 0.5.")
     if any("%y" in format for format in typed.rule.formats):
         year = pc.max(pc.year(typed.values)).as_py() or 0
         if _FAR_YEAR <= year <= 2068:  # strptime reads 69 as 1969
             reading.warnings.append(
-                f"column {quoted(name)} has years of two digits, and {year % 100} is read as "
-                f"{year}. If {year - 100} is meant, save the file with years of four digits."
+                f"Column {quoted(name)} has two-digit years, and {year % 100} was read as {year}. "
+                f"If you meant {year - 100}, save the file with four-digit years."
             )
 
 
@@ -205,7 +208,7 @@ def _converted(column: Column, kind: str, options: Options, sample: list[str]) -
     rule.is_mixed = rule.has_own_values and fitting > 0
     if column.values is not None:
         if fitting and values.type != column.values.type and kind == "date":
-            raise MixedDatesError("only some of its times have a time zone")
+            raise MixedDatesError("only some of its timestamps have a time zone")
         own = column.values
         if fitting and values.type != own.type:  # whole numbers beside fractions
             own, values = (each.cast(pa.float64(), safe=False) for each in (own, values))
@@ -217,7 +220,8 @@ def _converted(column: Column, kind: str, options: Options, sample: list[str]) -
         text = _as_text(column, sample)
         if fitting >= len(strangers) > 0:
             text.remark = (
-                f"it has cells such as {quoted(strangers[0])}. Set its type to change that"
+                f"it contains values such as {quoted(strangers[0])}. Set the column type to "
+                "override this"
             )
         return text
     first = zip(

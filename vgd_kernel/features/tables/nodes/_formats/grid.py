@@ -34,7 +34,7 @@ def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Rea
         if not (row and row[0] != "" and not str(row[0]).isspace()) and not filled(row):
             reading.has_empty_rows = True
         elif row in repeated:
-            reading.notes.append(f"Row {number} repeats the header and is left out.")
+            reading.notes.append(f"Row {number} repeats the header and was skipped.")
             reading.irregularity = "its header is repeated"
         elif len(row) > width and filled(row[width:]):
             long.append(number)
@@ -46,16 +46,21 @@ def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Rea
     if len(long) > max(1, len(data) / 4) or (long and not data):
         raise TableError(
             f"row {long[0]} has {len(rows[long[0] - 1])} cells, and {len(long) - 1:,} more rows "
-            f"have too many; expected a table of {width} columns. Check the separator and the "
-            "header row; a cell that holds the separator needs quotation marks.",
+            f"also have too many; expected {width} columns. Check the separator and the header "
+            "row. Cells that contain the separator must be quoted.",
             field="separator",
         )
-    for wrong, outcome in ((long, "it is left out"), (short, "the last ones are left empty")):
+    for wrong, outcome in (
+        (long, "the row was skipped"),
+        (short, "the remaining cells were left empty"),
+    ):
         for number in wrong[:_NAMED_ROWS]:
-            seen = f"row {number} has {len(rows[number - 1])} cells, not {width}"
+            seen = f"Row {number} has {len(rows[number - 1])} cells instead of {width}"
             reading.misfit(options, seen, outcome)
         if wrong[_NAMED_ROWS:]:
-            reading.warnings.append(f"{len(wrong) - _NAMED_ROWS:,} more rows are like that.")
+            reading.warnings.append(
+                f"{len(wrong) - _NAMED_ROWS:,} more rows have the same problem."
+            )
     if long:
         reading.irregularity = "some of its rows have too many cells"
     names = column_names(header, reading)

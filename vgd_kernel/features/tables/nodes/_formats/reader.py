@@ -55,9 +55,9 @@ def read_parts(location: str | bytes, options: Options) -> list[Part]:
             raise
         name = getattr(error, "filename", "") or without_secrets(str(location[:200]))
         reason = getattr(error, "strerror", "") or error
-        raise TableError(f"{name} cannot be read: {reason}.") from None
+        raise TableError(f"Could not read {name}: {reason}.") from None
     except MemoryError:
-        raise TableError("the table does not fit into this machine's memory. Split it.") from None
+        raise TableError("The table does not fit in memory. Split the file.") from None
 
 
 def _read(source: Source, options: Options) -> Reading:
@@ -91,7 +91,7 @@ def _in_accord(parts: list[Part], options: Options) -> list[Part]:
             parts[at] = source, _read(source, replace(options_of.get(at, options), types=types))
     for name, files in torn.items():
         places = " and ".join(f"{kind} in {file}" for kind, file in files.items())
-        parts[0][1].warnings.append(f"column {quoted(name)} stays text: it is {places}.")
+        parts[0][1].warnings.append(f"Column {quoted(name)} was read as text: it is {places}.")
     return parts
 
 
@@ -113,7 +113,7 @@ def joined(parts: list[Part], options: Options) -> Reading:
             raise _different(source, list(frame.columns), first, names)
         if options.file_column:
             if options.file_column in frame.columns:
-                text = f"{source.name} has a column {quoted(options.file_column)} already."
+                text = f"{source.name} already has a column named {quoted(options.file_column)}."
                 raise TableError(text, field="fileColumn")
             frame = frame.assign(**{options.file_column: source.name})
         frames.append(frame)
@@ -149,11 +149,13 @@ def _one_below_the_other(frames: list[pd.DataFrame]) -> pd.DataFrame:
 def _different(source: Source, own: list[str], first: Source, names: list[str]) -> TableError:
     lacks = [name for name in names if name not in own]
     has = [name for name in own if name not in names]
-    seen = [f"{verb} {listed(each)}" for verb, each in (("lacks", lacks), ("has", has)) if each]
+    seen = [
+        f"{verb} {listed(each)}" for verb, each in (("is missing", lacks), ("has", has)) if each
+    ]
     return TableError(
-        f"{source.name} {' and '.join(seen)}, unlike {first.name}; expected the same columns in "
-        'all files. Narrow the files by a pattern such as sales-*.csv, or tick "Files may have '
-        'different columns".',
+        f"{source.name} {' and '.join(seen)}, unlike {first.name}. Select files with the same "
+        'columns using a pattern such as sales-*.csv, or turn on "Files may have different '
+        'columns".',
         field="joinColumns",
     )
 

@@ -142,7 +142,10 @@ class Reading:
             TableError: The reading is strict.
         """
         if options.is_strict:
-            raise TableError(f"{seen}. Mend the file, or let the node go on.", field="onMisfit")
+            raise TableError(
+                f'{seen}. Fix the file, or set "On invalid cell or row" to "Warn and continue".',
+                field="onMisfit",
+            )
         self.warnings.append(f"{seen}; {outcome}.")
 
 
