@@ -118,7 +118,7 @@ def test_an_unknown_type_is_named_and_left_out_while_the_rest_runs(
     assert main(["run", str(flow), "--inject", "set=1", "--until-idle", "--json"]) == 1
     captured = capsys.readouterr()
     assert len(lines(captured.out)) == 1
-    assert 'node "al" (alien), field "type": unknown node type "alien"' in captured.err
+    assert 'node "al" (alien), field "type": Unknown node type "alien"' in captured.err
     assert flow.read_text("utf-8") == text
 
 
@@ -166,7 +166,11 @@ def test_what_is_no_flow_is_an_error_that_names_the_file(
 
 @pytest.mark.parametrize(
     ("injection", "message"),
-    [("gone=1", 'no node "gone"'), ("set={oops", "not JSON"), ("set=", "not JSON")],
+    [
+        ("gone=1", 'Node "gone" was not found'),
+        ("set={oops", "not valid JSON"),
+        ("set=", "not valid JSON"),
+    ],
 )
 def test_a_bad_injection_is_refused_before_anything_starts(
     flow: Path, capsys: pytest.CaptureFixture[str], injection: str, message: str
@@ -215,7 +219,7 @@ def test_a_message_that_cannot_be_serialised_is_an_error_that_names_node_and_pat
     flow.write_text(json.dumps(entries), "utf-8")
     assert main(["run", str(flow), "--inject", "py=0", "--until-idle", "--json"]) == 1
     captured = capsys.readouterr()
-    assert "msg.payload is a _thread.lock; expected text, number" in captured.err
+    assert "msg.payload is a _thread.lock, which cannot be serialized" in captured.err
     assert lines(captured.out)[0]["msg"]["payload"]["type"] == "lock"
 
 
@@ -251,7 +255,7 @@ def test_nodes_lists_the_palette_and_shows_a_type(capsys: pytest.CaptureFixture[
     assert main(["nodes", "change"]) == 0
     assert "rules" in capsys.readouterr().out
     assert main(["nodes", "alien"]) == 2
-    assert 'no node type "alien"' in capsys.readouterr().err
+    assert 'Unknown node type "alien"' in capsys.readouterr().err
 
 
 def test_every_subcommand_takes_json_and_has_a_help_line() -> None:

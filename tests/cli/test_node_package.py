@@ -74,7 +74,7 @@ def test_each_fault_of_a_package_is_named_and_no_wheel_is_left(package: Path, ca
         'node type "delay": error: no page names',
         "examples/cut.flow.json: error: ",
         "examples/say_hello.flow.json: error: ",
-        'node type "delay": error: no flow in examples',
+        'node type "delay": error: no example flow',
         "tests: error: they fail",
     ]
     assert [

@@ -62,7 +62,7 @@ def test_a_cell_s_canvas_deploys_and_schedules_as_a_document_s_does(lab: Lab, pa
     dialog = editor.get_by_test_id("schedule-dialog")
     dialog.get_by_test_id("schedule-cron").fill("0 6 * *")
     dialog.get_by_test_id("schedule-now").click()
-    expect(dialog.get_by_role("alert")).to_contain_text("the cron text '0 6 * *' cannot be read")
+    expect(dialog.get_by_role("alert")).to_contain_text("Invalid cron expression '0 6 * *'")
     prepare(page)
     found = violations(page, "the dialog of a schedule")
     picture(page, "cell-schedule-dialog")

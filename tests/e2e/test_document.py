@@ -138,7 +138,7 @@ def test_a_file_that_is_no_flow_is_shown_as_such_and_never_overwritten(
     text = '[{"id": "a",'
     (lab.root / "broken.flow.json").write_text(text, "utf-8")
     open_lab(page, lab, "broken.flow.json")
-    expect(page.get_by_test_id("broken-flow")).to_contain_text("not JSON")
+    expect(page.get_by_test_id("broken-flow")).to_contain_text("Invalid JSON")
     picture(page, "document-broken")
     page.keyboard.press("Control+s")
     page.wait_for_timeout(1500)  # a save would have come by now

@@ -58,7 +58,7 @@ def test_a_notebook_is_scheduled_watched_compared_changed_and_removed(lab: Lab, 
     form.get_by_test_id("job-parameters.rows").fill("many")
     expect(form).to_contain_text("expected int, as its default 20")
     form.get_by_test_id("job-trigger.cron").fill("99 * * * *")
-    expect(form).to_contain_text("the cron text '99 * * * *' cannot be read")
+    expect(form).to_contain_text("Invalid cron expression '99 * * * *'")
     found += violations_of_panel(page, "jobs-wrong")
     form.get_by_test_id("job-parameters.rows").fill("40")
     form.get_by_test_id("job-trigger.cron").fill("30 6 29 2 *")  # never due while this test runs

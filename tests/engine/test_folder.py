@@ -194,7 +194,7 @@ async def test_a_file_beside_the_flow_hides_no_installed_module(launch, root):
         (root / "a" / f"{name}.py").write_text("raise SystemExit")
     flow = await launch("a", python("json.dumps(1)", "import json, pydantic"))
     assert await flow.ask() == "1"
-    assert ["pydantic.py is not imported" in line for line in flow.logs] == [True]
+    assert ["pydantic.py was not imported" in line for line in flow.logs] == [True]
 
 
 OLD_PLACE = {
@@ -302,7 +302,7 @@ async def test_a_run_follows_its_folder_and_never_falls_into_another_one(launch,
 async def test_code_in_a_deleted_folder_writes_nowhere_else(launch, root):
     flow = await launch("gone", python("os.mkdir('made')", "import os"))
     assert "made" in await flow.ask()
-    assert "does not exist anymore" in flow.logs[0]
+    assert "no longer exists" in flow.logs[0]
     assert not (root / "made").exists()
 
 
@@ -319,7 +319,7 @@ async def test_a_missing_folder_is_a_fault_and_is_neither_replaced_nor_recreated
     launch, root, node
 ):
     flow = await launch("gone", node)
-    assert "gone does not exist anymore. Deploy the flow again" in str(flow.run.faults()[0])
+    assert "gone no longer exists. Redeploy the flow" in str(flow.run.faults()[0])
     await flow.ask(payload="x")
     assert flow.values == []
     assert not (root / "gone").exists()

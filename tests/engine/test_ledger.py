@@ -144,7 +144,10 @@ def test_a_held_message_that_cannot_be_kept_is_left_out_and_told_once(contexts, 
     contexts.hold("n", lambda: [{"msg": 1}, {"msg": object()}, {"msg": 2}])
     assert dict(ledger.changes())[STATES, "n", HELD] == b'[{"msg": 1}, {"msg": 2}]'
     dict(ledger.changes(whole=True))
-    assert caplog.text.count("what it holds in the state of n is not kept: for some messages") == 1
+    assert (
+        caplog.text.count("Could not save the buffered data in the state of n: for some messages")
+        == 1
+    )
 
 
 def test_pieces_go_back_to_their_node_and_to_no_changed_one(contexts, ledger):

@@ -222,7 +222,7 @@ async def test_a_full_asynchronous_node_fails_each_message_under_fail(flow, node
             await asyncio.sleep(0)
         while not bench.got["c"]:
             await asyncio.sleep(0)
-        assert "in the hands of asynchronous nodes" in bench.got["c"][0]["error"]["message"]
+        assert "in progress in asynchronous nodes" in bench.got["c"][0]["error"]["message"]
         release.set()
 
 

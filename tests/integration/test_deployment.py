@@ -77,7 +77,7 @@ async def test_the_own_cluster_runs_a_flow_that_hears_and_tells(tmp_path, ticks)
         await until(lambda: any(r.body["msg"].get("heard") for r in journal.read("debug")))
         status = await service.status("plant")
         assert status["nodes"]["echo"]["received"] == 1
-        with pytest.raises(UnknownNodeError, match="no node"):
+        with pytest.raises(UnknownNodeError, match='Node "nobody" is not running'):
             await service.send("plant", "nobody", {})
 
         await service.set_desired("plant", running=False)

@@ -100,7 +100,7 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
             served.next_line("[error] The job echo failed; ")
             served.next_line("[info] The job echo succeeds again; ")
 
-            with pytest.raises(ServerError, match="cannot be read"):
+            with pytest.raises(ServerError, match="Invalid cron expression"):
                 client.create_job("echo.flow.json", trigger={"kind": "cron", "cron": "99 * * * *"})
 
             # 6. every command gives the same verdict on a source that cannot start

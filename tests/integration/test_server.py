@@ -129,7 +129,7 @@ def test_a_notebook_is_scheduled_and_run_once(client, tmp_path, capsys, monkeypa
         asyncio.run(starter.run("weekly", {}))
 
     code, _, err = vgd("add", file, "--cron", "every day")
-    assert (code, "the cron text 'every day' cannot be read" in err) == (2, True)
+    assert (code, "Invalid cron expression 'every day'" in err) == (2, True)
     assert vgd("rm", "report")[0] == 0
     assert client.jobs() == []
 

@@ -196,7 +196,7 @@ async def test_a_package_cannot_take_the_place_of_the_sandbox(install):
     assert asked_by(entries).confined
     run = await start_run(FlowDocument(entries), installed())
     await run.stop()
-    assert {p.node for p in run.problems if "is confined" in str(p)} == {"own", "shell"}
+    assert {p.node for p in run.problems if "is sandboxed" in str(p)} == {"own", "shell"}
 
 
 @pytest.mark.parametrize(

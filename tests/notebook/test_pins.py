@@ -189,7 +189,7 @@ def test_what_cannot_be_pinned_is_refused_and_changes_nothing(rate):
 
 def test_a_node_that_fails_is_not_pinned_and_the_error_says_why(flow):
     flow.add("read table", name="src", path="missing.csv")
-    with pytest.raises(FlowError, match=r"sent nothing.*missing\.csv"):
+    with pytest.raises(FlowError, match=r"produced no output.*missing\.csv"):
         flow.pin("src")
 
 

@@ -147,13 +147,13 @@ def refusals(
         has_any = ("files" in kinds and has_paths) or ("network" in kinds and policy.network)
         if not (has_any or reach.unguarded):  # every message would be refused
             kind, what = ("read", "PATH") if "files" in kinds else ("host", "HOST")
-            text = f"The sandbox blocked this node: the flow is sandboxed, and the node {overstep}."
+            text = f"The sandbox refused this node: the flow is sandboxed, and the node {overstep}."
             yield kind, "", SandboxError(f"{text} {how_to_grant(kind, what)}", "refused")
             return
         overstep = reach.unguarded
     if overstep:
         name = allowed_as(cls)
-        text = f"The sandbox blocked this node: the flow is sandboxed, and the node {overstep}."
+        text = f"The sandbox refused this node: the flow is sandboxed, and the node {overstep}."
         yield "node", name, SandboxError(f"{text} {how_to_grant('node', name)}", "refused")
 
 

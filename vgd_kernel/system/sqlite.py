@@ -368,7 +368,7 @@ def _advice(error: Exception) -> str:
     """Return what was expected where SQLite gave up, and what to do."""
     match _code(error):
         case sqlite3.SQLITE_FULL:
-            return "the disk may be full. Free up some space."
+            return "free up some disk space."
         case sqlite3.SQLITE_BUSY:
             return "another process is using it. Wait for that process, or stop it."
         case sqlite3.SQLITE_CORRUPT if "malformed database schema" in str(error):

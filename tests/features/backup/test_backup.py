@@ -386,7 +386,7 @@ def test_a_space_comes_back_under_another_name_or_as_a_folder(hub, tmp_path, vgd
 
 def test_the_plan_of_a_hub_moves_with_it_and_can_be_ended(hub, vgd, monkeypatch):
     monkeypatch.setattr("vgd_kernel.services.local_zone.local_zone", lambda: "UTC")
-    assert "cron text" in vgd("backup", hub, "--schedule", "at night", code=2)
+    assert "cron expression" in vgd("backup", hub, "--schedule", "at night", code=2)
     vgd("backup", hub, "--schedule", "0 2 * * *", "--keep", 7, "--to", hub / "safe")
     assert read_plan(hub / "spaces").order.arguments() == ["--to=safe", "--keep=7"]
     vgd("backup", hub, "--schedule", "off")

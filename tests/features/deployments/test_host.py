@@ -158,7 +158,7 @@ async def test_a_newer_revision_is_taken_while_what_did_not_change_goes_on(host)
 
 @pytest.mark.parametrize(
     ("entries", "why"),
-    [(UNKNOWN, "nobody knows"), (BROKEN, "it did not start: ValueError: not today")],
+    [(UNKNOWN, "nobody knows"), (BROKEN, "Failed to start: ValueError: not today")],
 )
 async def test_a_revision_that_strict_refuses_leaves_the_old_one_running(host, entries, why):
     flow = await host.start(order(1))
@@ -312,7 +312,7 @@ async def test_records_of_before_are_not_told_again_when_a_revision_is_taken(hos
 async def test_errors_of_the_worker_come_back_as_themselves(host):
     async with served(host) as (endpoint, _), linked(endpoint.card) as (link, _):
         await link.request("start", **START)
-        with pytest.raises(UnknownNodeError, match='no node "nobody"'):
+        with pytest.raises(UnknownNodeError, match='Node "nobody"'):
             await link.request("send", name="f", node="nobody", msg={})
         with pytest.raises(FlowError, match="is not running"):
             await link.request("status", name="other")
@@ -361,7 +361,7 @@ async def test_a_pulse_that_is_silent_ends_the_link(host):
 
 
 async def test_nobody_listening_is_said(host):
-    with pytest.raises(WorkerLostError, match="does not answer"):
+    with pytest.raises(WorkerLostError, match="does not support"):
         await Link.connect(
             WorkerCard("w", "127.0.0.1", closed_port(), closed_port(), "", protocol=PROTOCOL)
         )

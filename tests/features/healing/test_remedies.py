@@ -114,7 +114,7 @@ async def test_the_circuit_to_a_service_that_has_gone_is_opened_on_approval(plan
         assert (action["state"], action["target"]) == ("done", origin)
         is_back, count = True, len(calls)
         await plant.play(1, [1])
-        await until(lambda: "the circuit to" in str(plant.outputs()[-1:]))
+        await until(lambda: "the circuit breaker for" in str(plant.outputs()[-1:]))
         assert len(calls) == count
         await plant.undo(action)
         await plant.play(1, [1])

@@ -42,7 +42,7 @@ async def test_while_the_disk_is_full_what_is_due_waits_and_runs_once_then(
     job = await schedule.create({**MINUTELY, "parameters": big})
     runner.ends.set()
     disk(full=True)
-    with pytest.raises(PlatformError, match=r"Free some\. Nothing was changed"):
+    with pytest.raises(PlatformError, match=r"free up some disk space\. Nothing was changed"):
         await schedule.run_now(job.id)
     clock.now += MINUTE
     schedule._execution.changed.set()

@@ -53,7 +53,7 @@ def test_predict_takes_data_a_model_type_and_a_node_id(http):
         ({"data": [1, 2, 3]}, 400, "expected 2: a, b"),
         ({"data": {"a": 1}}, 400, "lacks b"),
         ({"data": [1, "two"]}, 400, "type FP32"),
-        ({"data": [1, None]}, 400, "none missing"),
+        ({"data": [1, None]}, 400, "no missing values"),
         ({"data": [1, 1e300]}, 400, "type FP32"),
         ({"data": []}, 400, "no data"),
         ({"date": [1, 2]}, 400, "unknown field `date`"),

@@ -168,7 +168,7 @@ return {"payload": [urlopen(msg["payload"]).read(), env("PLANT"), env("TOKEN")]}
             urls = (f"http://{host}:{port}" for host in ("127.0.0.1", "localhost"))
             assert await flow.send(*urls) == [[b"hello", "7", None]]
             assert "starts commands" in flow.run.reasons("exec")[0].seen
-            with pytest.raises(ExpressionError, match="outside of the sandbox"):
+            with pytest.raises(ExpressionError, match="outside this flow's sandbox"):
                 flow.run.debugger.add("code", condition="msg.payload > 1", language="python")
     assert [msg["error"]["code"] for msg in flow.caught] == ["sandbox-network"]
 

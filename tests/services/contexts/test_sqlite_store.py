@@ -80,7 +80,7 @@ async def test_stores_share_a_file(tmp_path):
 async def test_a_file_that_is_something_else_is_refused_and_left_alone(tmp_path):
     path = tmp_path / "flow.json"
     path.write_text("[" + "1, " * 500 + "1]")
-    with pytest.raises(PlatformError, match="expected a database of VisualGridDev"):
+    with pytest.raises(PlatformError, match="not a valid VisualGridDev database"):
         opened(path)
     assert path.read_text().startswith("[1, 1")
     with pytest.raises(PlatformError, match="cannot be read"):

@@ -227,7 +227,7 @@ class Requester:
         except RequestError as error:
             self._failed(error, call, msg)
         except SandboxError as error:
-            self._ctx.status("red", "ring", "blocked by the sandbox")
+            self._ctx.status("red", "ring", "refused by the sandbox")
             self._ctx.error(error, msg)
         else:
             self._answered(answer, call.url, msg)

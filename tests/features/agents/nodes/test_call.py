@@ -119,7 +119,7 @@ def test_an_open_circuit_spares_the_service_until_a_person_sends_again(service):
         assert run.send_again() == 2
         assert run.wait(60)
         assert (run.values("out"), run.dead_letters()) == ([1, 3], [])
-        with pytest.raises(FlowError, match="no dead letter x"):
+        with pytest.raises(FlowError, match="Dead letter x was not found"):
             run.send_again("x")
 
 

@@ -134,7 +134,7 @@ def test_an_mcp_client_gets_tools_resources_prompts_progress_and_questions(offer
             completed = await client.complete(ref, {"name": "tone", "value": "F"})
             assert completed.completion.values == ["firm", "friendly"]
         async with Client(url, mode=mode) as client:
-            with pytest.raises(MCPError, match="expected a client with elicitation"):
+            with pytest.raises(MCPError, match="requires a client that supports elicitation"):
                 await client.call_tool("ask")
 
     asyncio.run(talk())
@@ -246,7 +246,7 @@ def test_bad_calls_are_named_caught_and_leave_nothing_open(offered):
         ("nothing", b"", 404, "expected one of add"),
         ("broken", b"", 500, "out of paper"),
         ("huge", b"", 500, "20.0 MB; expected at most 16 MB"),
-        ("late", b"", 504, "no answer within 0.01 s"),
+        ("late", b"", 504, "did not respond within 0.01 s"),
     ]:
         reply = client.post(f"/tools/{tool}", content=body)
         assert (reply.status_code, text in reply.json()["error"]) == (status, True), reply.text
@@ -313,7 +313,7 @@ def test_push_addresses_in_the_own_network_need_the_owners_leave(offered):
         port = url.rpartition(":")[2]
         for host in ("127.0.0.1", "localhost", "2130706433", "[::ffff:127.0.0.1]"):
             push = {"taskPushNotificationConfig": {"url": f"http://{host}:{port}"}}
-            assert "own network" in send(client, "", "who", push)["message"]
+            assert "private network" in send(client, "", "who", push)["message"]
         assert notes.empty()
 
         assert flow.offer(push_hosts=["127.0.0.1"]).url == offer.url
@@ -331,7 +331,7 @@ def test_push_addresses_in_the_own_network_need_the_owners_leave(offered):
 async def test_a_name_is_refused_by_the_numbers_that_it_has():
     from vgd_kernel.features.agents.offering.a2a_push import Guard
 
-    with pytest.raises(FlowError, match="own network"):
+    with pytest.raises(FlowError, match="private network"):
         await Guard([]).resolve("localhost")
     assert await Guard(["127.0.0.0/8"]).resolve("localhost")
 
@@ -350,7 +350,7 @@ def test_questions_and_tasks_outlive_a_restart(tmp_path):
         assert client.post(asked["url"], json={"answer": "Rome"}).json() == "ROME"
         answer = send(client, "Oslo", taskId=task["id"])
         assert answer["artifacts"][0]["parts"] == [{"text": "OSLO"}]
-        assert "asks nothing" in send(client, "yes", taskId=refund["id"])["message"]
+        assert "is not waiting for input" in send(client, "yes", taskId=refund["id"])["message"]
         run.answer(run.questions(count=1)[0], "yes")
         wait_until(lambda: rpc(client, "GetTask", id=refund["id"]).get("artifacts"))
 

@@ -170,7 +170,7 @@ async def test_a_flow_in_parts_is_one_deployment_with_partitions(call, echo):
         await call("POST", NAME + "/messages", name="plant", body=body, expect=202)
         asked = {"node": body["node"], "question": "why"}
         error = await call("POST", NAME + "/questions", name="plant", body=asked, expect=400)
-        assert "does not answer 'why'" in error["message"]
+        assert "does not support 'why'" in error["message"]
     seen, after = [], 0
     while len(seen) < 3:
         query = {"after": after, "wait_s": 5}

@@ -195,7 +195,7 @@ def test_a_full_disk_changes_nothing_and_the_rows_come_when_there_is_room(pair):
     b.tables.write(STOCK, [{"part": str(number), "note": "x" * 2000} for number in range(20)])
     with a.tables.replica() as open_file:
         open_file.connection.execute("PRAGMA max_page_count = 1")  # as many as it has
-    with pytest.raises(PlatformError, match="expected free space"):
+    with pytest.raises(PlatformError, match="free up some disk space"):
         a.pull(b)
     assert a.rows() == bolt(1, "new")
     a.tables.close()

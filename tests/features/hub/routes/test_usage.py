@@ -26,7 +26,7 @@ async def row_of(call, name):
 async def test_limits_are_set_listed_audited_and_lifted(call, limit):
     assert await limit("pump", memory="2GB", cpu=1) == {"memory": 2e9, "cpu": 1}
     assert await limit("pump", memory="3GB", cpu=None) == {"memory": 3e9}
-    assert "with its unit" in (await limit("pump", expect=400, disk="much"))["message"]
+    assert "with a unit" in (await limit("pump", expect=400, disk="much"))["message"]
     assert await call("GET", "/limits") == {"limits": {"pump": {"memory": 3e9}}, "of_hub": {}}
     change = (await call("GET", "/audit/changes", query={"thing": "limit pump"}))["changes"][1]
     assert (change["before"], change["after"]) == (

@@ -27,7 +27,7 @@ def test_in_a_hub_the_nearer_name_wins_and_a_space_can_only_ask_for_less():
 @pytest.mark.parametrize(
     ("name", "fields", "text"),
     [
-        ("ada", {"memory": "2"}, "with its unit"),
+        ("ada", {"memory": "2"}, "with a unit"),
         ("ada", {"disk": -5}, "1MB or more"),
         ("ada", {"cpu": "nan"}, "number of cores"),
         ("ada", {"workers": 1.5}, "whole number"),

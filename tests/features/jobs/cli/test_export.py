@@ -40,7 +40,7 @@ def test_json_has_code_and_notes(file, capsys) -> None:
     [
         (["--strict", "--notify", "log"], "expected none with --strict"),
         (["--image", "mine"], "for Argo alone"),
-        (["--cron", "often"], "the cron text 'often' cannot be read"),
+        (["--cron", "often"], "Invalid cron expression 'often'"),
         (["-o", "report.ipynb"], "no flow and no notebook"),
         (["-o", "no/such/dag.py"], "cannot be written"),
     ],

@@ -221,7 +221,9 @@ def test_a_name_that_is_none_or_several_is_refused(server, name, text, capsys):
 def test_a_wrong_time_or_parameter_is_named(server, capsys):
     with pytest.raises(SystemExit):
         main(["job", "add", "a.ipynb", "--every", "often"])
-    assert "'often' is not a duration; expected one such as 90s" in capsys.readouterr().err
+    assert (
+        "'often' is not a valid duration; expected a value such as 90s" in capsys.readouterr().err
+    )
     assert main(["job", "add", "a.ipynb", "-p", "days"]) == 2
     assert "expected NAME=VALUE" in capsys.readouterr().err
 

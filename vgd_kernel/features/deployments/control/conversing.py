@@ -175,7 +175,7 @@ async def _ask_owners(copies: Mapping[str, Link], question: str, args: Json) -> 
             return answer
         rows += answer
     if refusals:  # those that do not have it say "no …"; the reason of the one that does counts
-        raise min(refusals, key=lambda error: str(error).startswith("no "))
+        raise min(refusals, key=lambda error: str(error).lower().startswith("no "))
     return rows
 
 

@@ -45,17 +45,17 @@ does the same for every user.
 With a file, it behaves like Node-RED. The folder has the layout of Node-RED's user directory:
 flows.json, flows_cred.json (encrypted credentials) and .config.runtime.json. You can use an
 existing Node-RED directory as is. Missing files are created.
-Tools of Node-RED work unchanged: npx node-red-admin target http://127.0.0.1:1880
-Listening for others (--host 0.0.0.0) needs a token, VGD_ADMIN_TOKEN, or users in vgd.toml.
-Credentials that Node-RED encrypted with its credentialSecret open with VGD_CREDENTIAL_SECRET.
-Ctrl-C or SIGTERM stops the flows and ends.
+Node-RED tools work unchanged: npx node-red-admin target http://127.0.0.1:1880
+Remote access (--host 0.0.0.0) requires a token (VGD_ADMIN_TOKEN) or users in vgd.toml.
+To decrypt Node-RED credentials, set VGD_CREDENTIAL_SECRET to its credentialSecret.
+Ctrl-C or SIGTERM stops the flows and exits.
 
-  vgd serve                                     everything of this folder
-  vgd serve --join TOKEN@HOST:PORT              as one of several servers; see `vgd servers -h`
-  vgd serve flows.json --port 1880              one file, its folder is the user directory
+  vgd serve                                     run everything in this folder
+  vgd serve --join TOKEN@HOST:PORT              join other servers; see `vgd servers -h`
+  vgd serve flows.json --port 1880              run one file, with its folder as user directory
   curl -X POST http://127.0.0.1:1880/inject/ID  press the button of an inject node
   curl -X POST -H "Node-RED-Deployment-Type: reload" http://127.0.0.1:1880/flows
-                                                read the file again, after it was drawn elsewhere
+                                                reload the file after editing it elsewhere
 """
 
 

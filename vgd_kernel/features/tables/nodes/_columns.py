@@ -135,7 +135,7 @@ def converted(table: Table, name: str, code: str, noun: str, advice: str, field:
     lost = int(is_lost.sum())
     if lost > is_read.sum():
         raise FieldError(
-            f'Column "{name}" contains {cells(column, is_lost)}; expected {noun}s. {advice}',
+            f'Column "{name}" contains {cells(column, is_lost)} instead of {noun}s. {advice}',
             field=field,
         )
     if lost:
@@ -165,7 +165,7 @@ def _unsuited(table: Table, name: str, expected: str, advice: str, field: str) -
     column = table.frame[name]
     seen = cells(column, column.notna().to_numpy()) or f"values of type {column.dtype}"
     return FieldError(
-        f'Column "{name}" contains {seen}; expected {expected}. {advice}', field=field
+        f'Column "{name}" contains {seen} instead of {expected}. {advice}', field=field
     )
 
 

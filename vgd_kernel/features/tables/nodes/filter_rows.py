@@ -79,7 +79,7 @@ class Condition(Item):
         try:
             claim = self._claim(scope, test, column)
         except FieldError as error:
-            if str(error).startswith("column"):
+            if str(error).startswith("Column"):
                 raise FieldError(str(error), field=f"{field}.column") from None
             raise FieldError(f'Column "{self.column}": {error}', field=error.field) from None
         return claim if claim is None or test == self.test else operate(scope, "not", [claim])

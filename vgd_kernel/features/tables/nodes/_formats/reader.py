@@ -118,7 +118,7 @@ def joined(parts: list[Part], options: Options) -> Reading:
             frame = frame.assign(**{options.file_column: source.name})
         frames.append(frame)
         whole.notes += [f"{source.name}: {note}" if parts[1:] else note for note in part.notes]
-        whole.warnings += [f"{source.name}, {warning}" for warning in part.warnings]
+        whole.warnings += [f"{source.name}: {warning}" for warning in part.warnings]
         whole.files.append(source.name)
         whole.is_cut |= part.is_cut
     whole.frame = _one_below_the_other(frames) if frames[1:] else frames[0]

@@ -196,7 +196,7 @@ def _check_storage(protocol: str, arguments: Mapping[str, Any], guard: Guard) ->
     """Allow only S3 at an allowed endpoint; other file systems choose their own hosts and files."""
     if not arguments.get("endpoint_url") or not (arguments["anon"] or "key" in arguments):
         raise SandboxError(
-            f"The sandbox blocked a {protocol}:// URL. It supports only files, http(s)://, and "
+            f"The sandbox refused a {protocol}:// URL. It supports only files, http(s)://, and "
             "s3:// with an explicit endpoint and without the machine's credentials. "
             + how_to_grant("node", "TYPE"),
             "network",
