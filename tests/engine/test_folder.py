@@ -163,7 +163,7 @@ async def test_tables_are_read_and_written_in_a_folder_with_any_name(launch, roo
     await (await launch("b[1]", {"type": "write table", "path": "u.csv"})).ask(payload=table)
     assert [path.parent.name for path in root.rglob("u.csv")] == ["b[1]"]
     missing = await launch("a", {"type": "read table", "path": "no.csv", "atStart": False})
-    assert "there is no file no.csv" in await missing.ask()
+    assert "File not found: no.csv" in await missing.ask()
 
 
 async def test_packages_import_their_parts_and_a_new_run_gets_the_changed_code(launch, root):

@@ -43,8 +43,9 @@ served on the main port, alongside the admin API. With --hub, it runs as a Jupyt
 does the same for every user.
 
 With a file, it behaves like Node-RED. The folder has the layout of Node-RED's user directory:
-flows.json, flows_cred.json (encrypted credentials) and .config.runtime.json. You can use an
-existing Node-RED directory as is. Missing files are created.
+flows.json, flows_cred.json (encrypted credentials) and .config.runtime.json. Missing files are
+created. settings.js is not applied: its settings are listed, and any that protect routes prevent
+the server from starting.
 Node-RED tools work unchanged: npx node-red-admin target http://127.0.0.1:1880
 Remote access (--host 0.0.0.0) requires a token (VGD_ADMIN_TOKEN) or users in vgd.toml.
 To decrypt Node-RED credentials, set VGD_CREDENTIAL_SECRET to its credentialSecret.
@@ -114,6 +115,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="do not start if a node type is unknown or has errors",
     )
+    parser.add_argument(
+        "--ignore-settings-js",
+        action="store_true",
+        help="start although the passwords, middleware or TLS of settings.js are not applied",
+    )
 
 
 def run(arguments: argparse.Namespace) -> int:
@@ -147,6 +153,7 @@ async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
     from vgd_kernel.features.nodered.admin.metrics import runtime_samples
     from vgd_kernel.features.nodered.flows_file import open_runtime
     from vgd_kernel.features.nodered.runtime import RuntimeFiles
+    from vgd_kernel.features.nodered.settings_js import check_settings_js
     from vgd_kernel.model.registry import installed
     from vgd_kernel.services.javascript.address_space import lacking
     from vgd_kernel.services.telemetry.metrics_port import metrics_port
@@ -188,6 +195,7 @@ async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
     if why := lacking():
         logger.warning("%s", why)
     serve = settings[ServeSettings]
+    check_settings_js(files.folder, serve, environment, ignore=arguments.ignore_settings_js)
     if settings.rights.users and serve.admin and not serve.is_guarded:
         logger.warning(
             "[[rights.users]] protects only the REST API. Anyone on this machine can deploy flows "

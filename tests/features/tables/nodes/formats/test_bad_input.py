@@ -64,7 +64,9 @@ def test_a_file_that_is_not_there_is_named_with_those_like_it(tmp_path: Path) ->
     with pytest.raises(FlowError, match="contains no table files"):
         read_table(str(tmp_path), Options())
     (tmp_path / "Sales.CSV").touch()
-    with pytest.raises(FlowError, match=r'no file .*sales\.csv\. Did you mean "Sales\.CSV"'):
+    with pytest.raises(
+        FlowError, match=r'File not found: .*sales\.csv\. Did you mean "Sales\.CSV"'
+    ):
         read_table(str(tmp_path / "sales.csv"), Options())
 
 
