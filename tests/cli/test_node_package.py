@@ -75,7 +75,7 @@ def test_each_fault_of_a_package_is_named_and_no_wheel_is_left(package: Path, ca
         "examples/cut.flow.json: error: ",
         "examples/say_hello.flow.json: error: ",
         'node type "delay": error: no example flow',
-        "tests: error: they fail",
+        "tests: error: the tests failed",
     ]
     assert [
         text[: len(start)] for text, start in zip(findings, beginnings, strict=True)

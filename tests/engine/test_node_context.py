@@ -112,7 +112,7 @@ async def test_a_service_is_found_by_its_protocol(flow, node, grab):
         assert kept["ctx"].service(NotebookRunner) is runner
     async with flow(entries, code={"a": handler}):
         with pytest.raises(
-            PlatformError, match="requires the service NotebookRunner.* provides none"
+            PlatformError, match=r"requires the service NotebookRunner.* provides none"
         ):
             kept["ctx"].service(NotebookRunner)
 

@@ -47,5 +47,5 @@ def test_a_node_with_ever_new_targets_remembers_the_last_ones():
     node = Node()
     for number in range(MOST_TARGETS + 1):
         node.call(str(number))
-    with pytest.raises(FlowError, match="No connection to 0 was found. Known connections: "):
+    with pytest.raises(FlowError, match=r"No connection to 0 was found. Known connections: "):
         node.offers[SWITCH]("0", True)

@@ -117,7 +117,7 @@ def test_wire_and_unwire_draw_and_take_away_one_wire() -> None:
 
 def test_a_wire_to_a_node_that_is_not_there_is_refused() -> None:
     with pytest.raises(
-        UnknownNodeError, match='Node "zz" was not found in this flow. Available IDs: "a"'
+        UnknownNodeError, match=r'Node "zz" was not found in this flow. Available IDs: "a"'
     ):
         FlowDocument([A]).wire("a", "zz")
 

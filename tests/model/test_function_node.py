@@ -112,7 +112,7 @@ def test_a_module_with_a_function_is_a_package_of_nodes():
 
 @pytest.mark.parametrize("function", [lambda: None, lambda payload, *rest: None])
 def test_a_function_without_a_message_is_refused(function):
-    with pytest.raises(TypeError, match="cannot be used as a node. Its first parameter"):
+    with pytest.raises(TypeError, match=r"cannot be used as a node. Its first parameter"):
         function_node()(function)
 
 

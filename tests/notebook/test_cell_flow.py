@@ -89,13 +89,13 @@ def test_each_end_has_a_result_of_its_own() -> None:
 @pytest.mark.parametrize(
     ("source", "message"),
     [
-        ("x = 1", "line 1 of the cell is not a function"),
+        ("x = 1", "Line 1 of the cell is not a function"),
         ("def a(:", "Syntax error on line 1 of the cell"),
         ("", "Found: none"),
         ("def a(x): return x\ndef a(x): return x", "Found: a, a"),
         ("def handle(x): return x", "unique names other than handle"),
         ("def a(b): return b\ndef b(a): return a", "a, b depend on each other's results"),
-        ("def a(msg, other): return msg", "saw def a(msg, other)"),
+        ("def a(msg, other): return msg", "def a(msg, other) cannot be used"),
         ("def a(*rest): return rest", "Use an undecorated function that takes named parameters"),
     ],
 )
@@ -118,7 +118,7 @@ def test_functions_use_what_other_cells_and_each_other_define() -> None:
         run.send("price", 11)
         run.wait()
         assert run.values("result") == [13]
-    with pytest.raises(FunctionCodeError, match="the function price uses VAT, which is not defi"):
+    with pytest.raises(FunctionCodeError, match="The function price uses VAT, which is not defi"):
         flow_of_cell(Flow("shop"), source, {"math": math})
     imported = flow_of_cell(Flow("roots"), "from math import *\ndef root(n): return sqrt(n)\n")
     assert imported.map([9]) == [3]

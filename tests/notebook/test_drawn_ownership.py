@@ -251,7 +251,7 @@ def test_notebooks_of_one_command_run_only_if_they_agree(notebooks, monkeypatch)
 
 
 @pytest.mark.parametrize(
-    ("change", "message"), [({"format": 99}, "newer version"), ({"edits": 5}, "damaged")]
+    ("change", "message"), [({"format": 99}, "newer version"), ({"edits": 5}, "corrupted")]
 )
 def test_a_record_that_cannot_be_read_stops_the_flow(folder, monkeypatch, change, message):
     def damage(document):

@@ -126,7 +126,7 @@ def test_a_wrong_value_is_refused_and_changes_nothing(flow: Flow) -> None:
         flow["out"].set(active="maybe")
     with pytest.raises(NodeConfigError, match='field "active"'):
         flow.add("debug", active="maybe")
-    with pytest.raises(UnknownNodeError, match='Unknown node type "alien".*Available types'):
+    with pytest.raises(UnknownNodeError, match=r'Unknown node type "alien".*Available types'):
         flow.add("alien")
     assert flow.to_json() == before
 
@@ -139,7 +139,9 @@ def test_a_field_with_a_typing_error_is_refused(flow: Flow) -> None:
 
 
 def test_a_wire_needs_an_output_and_an_input(flow: Flow) -> None:
-    with pytest.raises(UnknownNodeError, match=r'no output 3 on python "double": it has 1\.'):
+    with pytest.raises(
+        UnknownNodeError, match=r'Output 3 does not exist on python "double", which has 1\.'
+    ):
         flow["double"][3] >> flow["out"]
     with pytest.raises(UnknownNodeError, match='no output 0 on debug "out": it has 0'):
         flow["out"] >> flow["start"]

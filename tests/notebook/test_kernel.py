@@ -166,5 +166,5 @@ def test_what_a_function_cannot_take_along_stands_first_without_the_frames_of_th
         "flow.add(reads)\nflow.add(waits)"
     )
     sentence, line = execute(kernel, code)[0].splitlines()
-    assert sentence.startswith("the function waits uses LOCK, which is a _thread.lock; expected")
+    assert sentence.startswith("The function waits uses LOCK, which is a _thread.lock; expected")
     assert line == "In line 5: flow.add(waits)"

@@ -211,9 +211,9 @@ def test_a_node_with_a_button_shows_messages_as_they_were_given(flow):
 def test_a_run_that_was_stopped_takes_no_messages_and_says_so(flow):
     run = flow.run()
     run.stop()
-    with pytest.raises(MessageError, match=r"was stopped; .* flow\.run\(\)"):
+    with pytest.raises(MessageError, match=r"has stopped\. .* flow\.run\(\)"):
         run.send("start", 1)
-    with pytest.raises(CallError, match=r"was stopped; .* flow\.run\(\)"):
+    with pytest.raises(CallError, match=r"has stopped\. .* flow\.run\(\)"):
         run.call(1)
 
 
@@ -226,7 +226,7 @@ async def test_a_call_ends_with_the_run():
     call = asyncio.ensure_future(run.acall(1))
     await asyncio.sleep(0)
     await run.astop()
-    with pytest.raises(CallError, match="was stopped"):
+    with pytest.raises(CallError, match="has stopped"):
         await call
 
 

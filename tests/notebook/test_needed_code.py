@@ -143,5 +143,5 @@ def test_the_node_does_what_the_function_does() -> None:
 def test_what_cannot_go_along_is_refused_in_a_sentence(
     function: Callable[..., Any], sentence: str
 ) -> None:
-    with pytest.raises(FunctionCodeError, match=f"^the function {function.__name__} {sentence}"):
+    with pytest.raises(FunctionCodeError, match=f"^The function {function.__name__} {sentence}"):
         Flow().add(function)

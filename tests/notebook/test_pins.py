@@ -157,7 +157,7 @@ def test_a_table_in_the_list_format_is_a_table(flow):
 @pytest.mark.parametrize(
     ("fields", "text"),
     [
-        (old_table(rows=400), "only 1 of the 400 rows"),
+        (old_table(rows=400), "only 1 of the table's 400 rows"),
         ({"vgd": {"pin": {"format": 2, "zlib": "AAAA"}}}, "cannot be read"),
         ({"vgd": {"pin": {"format": 3}}}, "format 3"),
     ],

@@ -190,7 +190,7 @@ async def test_a_leader_whose_disk_is_full_or_whose_clock_is_wrong_makes_way(mak
         with database.transaction() as connection:
             connection.execute("INSERT INTO note VALUES ('too much', ?)", (bytes(10**6),))
 
-    with pytest.raises(UnwritableError, match="free up some disk space.*Nothing was changed"):
+    with pytest.raises(UnwritableError, match=r"free up some disk space.*Nothing was changed"):
         await asyncio.to_thread(overfill)
     database.close()
     assert term.is_unfit

@@ -134,7 +134,7 @@ def test_a_file_that_another_process_holds_is_not_called_broken(tmp_path, monkey
     monkeypatch.setattr("vgd_kernel.system.sqlite.WAIT_S", 0)
     other = sqlite3.connect(tmp_path / "db.sqlite")
     other.execute("BEGIN EXCLUSIVE")
-    with pytest.raises(PlatformError, match="is locked; another process .* Wait for that process"):
+    with pytest.raises(PlatformError, match=r"is locked; another process .* Wait for that process"):
         Database(tmp_path / "db.sqlite", MIGRATIONS)
     other.close()
 

@@ -62,7 +62,7 @@ def test_plain_functions_are_tools_with_the_schema_of_their_signature(server):
 
 def test_a_tool_of_another_library_is_refused_by_its_kind():
     with pytest.raises(
-        FlowError, match="A dict cannot be used as a tool.*Pass a tool node or a plain function"
+        FlowError, match=r"A dict cannot be used as a tool.*Pass a tool node or a plain function"
     ):
         Flow().add("agent", model="model", tools=[{"name": "weigh"}])
 

@@ -223,7 +223,7 @@ def test_a_mended_step_is_retried_and_the_others_are_not(durability):
         run.retry("t")
         assert len(results(run)) == 1
         assert calls(run) == {"first": 1, "good": 1, "slow": 1, "bad": 1, "last": 1}
-        with pytest.raises(FlowError, match="is done. Only failed threads"):
+        with pytest.raises(FlowError, match=r"is done. Only failed threads"):
             run.retry("t")
 
 

@@ -52,7 +52,7 @@ def test_a_message_narrows_the_filter_and_cannot_widen_it(indexed, chain):
 
 def test_a_question_before_any_index_says_what_to_do(folder, chain):
     with pytest.raises(
-        CallError, match="The vector store .* does not exist. Index documents first"
+        CallError, match=r"The vector store .* does not exist. Index documents first"
     ):
         chain("retrieve").call(QUESTION)
 

@@ -136,7 +136,7 @@ def test_any_langchain_embeddings_serve_and_a_collection_refuses_another_model(i
         "options": '{"size": 384}',
     }
     other = {"other": ("embedding model", fields)}
-    with pytest.raises(CallError, match="a vector from langchain_core.* from Xenova/all-MiniLM"):
+    with pytest.raises(CallError, match=r"a vector from langchain_core.* from Xenova/all-MiniLM"):
         chain(("vector store", {"embeddings": "other"}), **other).call("A text.")
     place = {"embeddings": "other", "collection": "second"}
     chain(("vector store", place), **other).call(["One.", "Two."])

@@ -48,7 +48,8 @@ def test_tabs_that_share_nothing_in_memory_run_apart(entries):
     ("entries", "reason"),
     [
         ([node("a", "link out", links=["in"]), node("b", "link in", "in")], 'a link connects them'),
-        ([node("a", "link out", "out"), node("b", "link in", links=["out"])], 'a link connects them'),
+        ([node("a", "link out", "out"), node("b", "link in", links=["out"])],
+         "a link connects them"),
         ([node("a", "link call", name="x", linkType="dynamic"), node("b", "link in")],
          'the link call node "x" may call any link in node'),
         ([node("a", "function", name="x", func="node.linkcall(t, msg)"), node("b", "link in")],

@@ -66,7 +66,7 @@ def test_a_join_that_would_take_all_memory_is_refused_before_it_is_made():
 def test_keys_of_different_types_are_converted_or_refused():
     frame, _ = JoinTables(how="inner").apply({"k": [1, 2]}, {"k": ["2", "3"], "x": ["y", "z"]})
     assert rows(frame) == [(2, "y")]
-    with pytest.raises(FieldError, match='different types.*such as "1".*such as "a"'):
+    with pytest.raises(FieldError, match=r'different types.*such as "1".*such as "a"'):
         JoinTables().apply({"k": [1]}, {"k": ["a"]})
     assert JoinTables(how="inner").apply({"k": [1]}, {"k": [2]})[1] == [
         'No rows in the first table have a match in "k".'

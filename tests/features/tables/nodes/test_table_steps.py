@@ -302,7 +302,7 @@ def test_dates_are_read_by_one_format_for_the_column(texts, order):
 
 
 def test_day_and_month_are_not_guessed():
-    with pytest.raises(FieldError, match='"01/02/2024" in column .* is ambiguous') as raised:
+    with pytest.raises(FieldError, match=r'"01/02/2024" in column .* is ambiguous') as raised:
         step("dates and texts", column="d", action="read").apply({"d": ["01/02/2024"]})
     assert raised.value.field == "order"
 
@@ -347,7 +347,7 @@ def test_a_text_among_numbers_is_named_by_the_row_that_it_was_read_in(type, fiel
 
 
 def test_a_column_of_words_is_no_column_of_numbers():
-    with pytest.raises(FieldError, match='"city" contains "Bonn" in row 1, .*instead of numbers'):
+    with pytest.raises(FieldError, match=r'"city" contains "Bonn" in row 1, .*instead of numbers'):
         result("group rows", SALES, summaries=[{"column": "city"}])
 
 

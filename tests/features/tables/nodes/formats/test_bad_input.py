@@ -90,7 +90,8 @@ def test_a_text_among_numbers_is_named_and_the_rest_goes_on() -> None:
     ("data", "advice", "choice", "value"),
     [
         ("x\n03/04/2024\n05/06/2024", "day or the month", {"date_order": "mdy"}, DAY),
-        ("x\n04/03/24\n13/04/24\n04/13/24", 'different day and month orders', {"date_order": "dmy"}, DAY),
+        ("x\n04/03/24\n13/04/24\n04/13/24", "different day and month orders",
+         {"date_order": "dmy"}, DAY),
         ("x;n\n1.234;1\n2.500;2", 'decimal separator', {"decimal": ","}, 1234),
         ('x,n\n"1,234",1\n7,2', 'decimal separator', {"decimal": "."}, 1234),
         ("x,n\n1E5,1\n12E3,2", '"1E5" could be a code', {"types": {"x": "number"}}, 1e5),
