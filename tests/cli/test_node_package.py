@@ -74,8 +74,8 @@ def test_each_fault_of_a_package_is_named_and_no_wheel_is_left(package: Path, ca
         'node type "delay": error: no page names',
         "examples/cut.flow.json: error: ",
         "examples/say_hello.flow.json: error: ",
-        'node type "delay": error: no flow in examples',
-        "tests: error: they fail",
+        'node type "delay": error: no example flow',
+        "tests: error: the tests failed",
     ]
     assert [
         text[: len(start)] for text, start in zip(findings, beginnings, strict=True)
