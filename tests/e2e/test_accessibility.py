@@ -139,9 +139,8 @@ def watching(page: Page, editor: Locator) -> Iterator[str]:
     yield "messages, unfolded, with a pinned one"
     press("node-step")
     use_tool(editor, "peek")
-    stand_still(page)  # the panel has asked for the node's messages
     press("press-start")
-    expect(editor.get_by_test_id("data-list").get_by_role("listitem")).to_have_count(1)
+    expect(editor.get_by_test_id("data-list").get_by_role("listitem").first).to_be_visible()
     yield "messages of a node"
     press("node-out")
     page.keyboard.press("F9")

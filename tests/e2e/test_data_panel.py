@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 import pytest
-from lab_driver import Lab, open_canvas, open_flow, output, picture, write_notebook
+from lab_driver import Lab, open_canvas, open_lab, output, picture, write_notebook
 from playwright.sync_api import Page, expect
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared]
@@ -57,7 +57,8 @@ def test_a_flow_in_a_tab_shows_both_sides_and_opens_a_console(lab: Lab, page: Pa
         node("spoil", "python", 480, [], code=SPOIL),
     ]
     (lab.root / "data.flow.json").write_text(json.dumps(entries))
-    editor = open_flow(page, lab, "data.flow.json")
+    open_lab(page, lab, "data.flow.json")
+    editor = page.get_by_test_id("flow-editor")
     editor.get_by_test_id("tool-run").click()
     editor.get_by_test_id("press-start").click()
     editor.get_by_test_id("node-spoil").click()

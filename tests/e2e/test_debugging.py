@@ -94,7 +94,7 @@ def test_a_condition_on_a_wire_holds_what_it_means_and_parts_run_alone(
 
     # 4. Up to a node, while all runs: what it sends is seen, and goes no further.
     from_menu(editor, "double", "run-to")
-    expect(editor.get_by_test_id("data-list").get_by_role("listitem")).to_have_count(1)
+    expect(editor.get_by_test_id("data-list").get_by_role("listitem")).to_have_count(4)
     expect(counts["double"]).to_have_text("4")
     expect(counts["out"]).to_have_text("3")
     editor.get_by_test_id("tool-stop").click()

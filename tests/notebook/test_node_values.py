@@ -102,6 +102,13 @@ def test_the_last_message_of_a_burst_is_retained_on_every_wire(flow, count):
     assert all(each.msg["payload"] == 2 * each.number for each in port.messages)
 
 
+def test_the_last_message_of_a_burst_is_retained_where_no_wire_leads_on(flow):
+    flow.add("split", name="split")
+    run = flow.run()
+    run.send("split", list(range(50_000)))
+    assert run.output("split", timeout_s=60) == 49_999
+
+
 def test_a_last_message_that_was_missed_is_an_error_not_an_earlier_value(flow):
     (loop,) = chain(
         flow, loop="msg['payload'] += 1\nreturn msg if msg['payload'] < 60000 else None"

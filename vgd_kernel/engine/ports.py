@@ -56,7 +56,7 @@ class PortObserver(Protocol):
     """Sees what a port sends, after it is counted and before any node handles it."""
 
     def sent(self, msgs: Sequence[Message]) -> None:
-        """Take messages; not called while the observer is paused."""
+        """Take messages; while the observer is paused, at most the last one of a burst."""
 
     def streaming(self, msgs: Sequence[Message], entries: list[Any] | None) -> None:
         """Take a batch of a long stream, also while paused; the last has its queue entries."""

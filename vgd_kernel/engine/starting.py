@@ -17,7 +17,7 @@ from vgd_kernel.engine.part_ids import PartIds
 from vgd_kernel.engine.ports import Inbox, Target
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.sampling import Samples
-from vgd_kernel.engine.scheduler import Scheduler
+from vgd_kernel.engine.scheduler import CHUNK, Scheduler
 from vgd_kernel.engine.streams import Stream
 from vgd_kernel.engine.targets import (
     asynchronous,
@@ -323,8 +323,12 @@ class Starter:
         """Send messages to port 0 of a node, each when its turn comes; see `streams`."""
         port = node.ports[0]
         if not port.is_plain:
+            before = port.sent
             for msg in msgs:
+                was_observed = port.is_observed
                 port.send(msg)
+            if port.observer is not None and port.sent - before > CHUNK and not was_observed:
+                port.observer.sent((msg,))  # the last of a burst
             return
         new_ids = self._world.new_ids()
         self._scheduler.begin(Stream(msgs, port, self.fire(node), new_ids, self._scheduler.go_on))

@@ -155,7 +155,8 @@ def _is_data(value: Any) -> bool:
     """Tell whether a value is an array, a container or a figure: worth copying at any size."""
     if isinstance(value, (bytearray, set, dict, list)):
         return True
-    return hasattr(value, "nbytes") or hasattr(value, "to_plotly_json")
+    is_data = hasattr(value, "nbytes") or hasattr(value, "to_plotly_json")
+    return is_data and not _has_destructor(value)
 
 
 def _has_state(value: Any) -> bool:
@@ -165,6 +166,7 @@ def _has_state(value: Any) -> bool:
 
 
 def _is_small(value: Any) -> bool:
+    """Tell whether an object is small and has no destructor, which a copy would run too."""
     seen: set[int] = set()
     ahead, size = [value], 0
     while ahead:
@@ -174,10 +176,14 @@ def _is_small(value: Any) -> bool:
         seen.add(id(part))
         is_array = type(part).__name__ in ("ndarray", "Tensor")
         size += part.nbytes if is_array else sys.getsizeof(part, 0)
-        if size > _MAX_OBJECT_BYTES or len(seen) > _MAX_OBJECT_PARTS:
+        if size > _MAX_OBJECT_BYTES or len(seen) > _MAX_OBJECT_PARTS or _has_destructor(part):
             return False
         ahead += gc.get_referents(part)
     return True
+
+
+def _has_destructor(value: Any) -> bool:
+    return hasattr(type(value), "__del__")
 
 
 __all__ = ("SAMPLE_BYTES", "SAMPLE_ITEMS", "Snapshot")
