@@ -242,7 +242,8 @@ async def test_a_database_in_the_old_place_is_not_replaced_by_an_empty_one(launc
     with closing(sqlite3.connect(root / "d.db")) as database:
         database.execute("CREATE TABLE t AS SELECT 7 AS n")
     flow = await launch("a", {"type": "sql", "file": "d.db", "query": "SELECT n FROM t"})
-    assert ["d.db is not in the flow's folder" in p.seen for p in flow.run.problems] == [True]
+    elsewhere = f"d.db is in {root} instead of the flow's folder"
+    assert [elsewhere in p.seen for p in flow.run.problems] == [True]
     assert await flow.ask() == [{"n": 7}]
     assert not (root / "a" / "d.db").exists()
 
@@ -295,7 +296,7 @@ async def test_a_run_follows_its_folder_and_never_falls_into_another_one(launch,
     flow = await launch("a", CODE[kind])
     (root / "a").rename(root / "moved")
     assert await flow.ask() == "a"
-    assert "has moved" in flow.logs[0]
+    assert "folder moved" in flow.logs[0]
 
 
 @per_thread

@@ -97,7 +97,7 @@ def test_what_cannot_be_kept_is_named_once_and_takes_the_old_value_away(contexts
     state.update({"a": object(), 5: "no text", "large": "x" * MOST_BYTES})
     assert dict(ledger.changes()) == {(STATES, "n", "a"): None}
     assert dict(ledger.changes()) == {}
-    assert caplog.text.count("in the state of n is not kept") == 3
+    assert caplog.text.count("in the state of n: ") == 3
 
 
 def test_everything_is_what_a_new_keeper_needs(contexts, ledger):

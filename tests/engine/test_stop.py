@@ -115,7 +115,7 @@ async def test_a_close_that_never_returns_is_interrupted(flow, node, monkeypatch
     async with flow([node("h", type="code")], code={"h": opens}) as bench:
         await bench.run.stop()
         assert closed == ["first"]
-        assert "did not end its close" in bench.of(LogRecord)[0].text
+        assert "did not finish its close" in bench.of(LogRecord)[0].text
 
 
 async def test_nothing_begins_after_stop(flow, node):
