@@ -143,7 +143,9 @@ def test_a_wire_needs_an_output_and_an_input(flow: Flow) -> None:
         UnknownNodeError, match=r'Output 3 does not exist on python "double", which has 1\.'
     ):
         flow["double"][3] >> flow["out"]
-    with pytest.raises(UnknownNodeError, match='Output 0 does not exist on debug "out", which has 0'):
+    with pytest.raises(
+        UnknownNodeError, match='Output 0 does not exist on debug "out", which has 0'
+    ):
         flow["out"] >> flow["start"]
     with pytest.raises(UnknownNodeError, match='The inject node "start" has no input'):
         flow["double"] >> flow["start"]

@@ -138,8 +138,8 @@ class FlowVariables(Snapshots):
         """Return why the flow cannot read a variable."""
         if name and name not in self._namespaces and self._is_sandboxed():
             return (
-                f'A sandboxed flow cannot read the variable "{name}"; expected one that was passed '
-                f'to it. Call flow.add({name}), or allow the type "{VARIABLE_TYPE}" in the sandbox.'
+                f'A sandboxed flow cannot read the variable "{name}" unless it is passed in. Call '
+                f'flow.add({name}), or allow the type "{VARIABLE_TYPE}" in the sandbox.'
             )
         return super().why_missing(name)
 

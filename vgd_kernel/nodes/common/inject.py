@@ -152,7 +152,7 @@ class Inject(Node):
     repeat: NumberText = text_field(
         "", title="Repeat every", description="In seconds. Leave empty to disable."
     )
-    crontab: Text = text_field("", title="Crontab", description="Such as 0 8 * * 1-5.")
+    crontab: Text = text_field("", title="Crontab", description="For example, 0 8 * * 1-5.")
     once: bool = Field(
         default=False, title="At start", description="Send once when the flow starts."
     )

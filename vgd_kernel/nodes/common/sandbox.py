@@ -67,7 +67,7 @@ class Sandbox(Node):
         default="flow",
         title="Applies to",
         json_schema_extra={
-            "x-vgd": {"labels": {"flow": "the whole flow", "nodes": "nodes that select it"}}
+            "x-vgd": {"labels": {"flow": "the entire flow", "nodes": "nodes that select it"}}
         },
     )
     network: str = text_field(title="Allowed hosts", description="example.org:443, *.example.org")

@@ -93,7 +93,7 @@ class Gate:
                 f"Invalid caller {caller!r:.80}; expected a name of 1 to 200 characters."
             )
         if not isinstance(days, (int, float)) or not math.isfinite(days):
-            raise FlowError(f"days is {days!r:.80}; expected a number.")
+            raise FlowError(f"Invalid days value {days!r:.80}; expected a number.")
         return jwt.encode({"sub": caller, "exp": int(self._ctx.time() + days * 86400)}, secret)
 
     def identify(self, headers: Mapping[str, str], peer: str, *, is_open: bool = False) -> Caller:

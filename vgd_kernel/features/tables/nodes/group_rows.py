@@ -54,7 +54,7 @@ class GroupRows(TableStep):
         ),
         labels=(Label("group by {by.0}, {by.1}"), Label("group by {by.0}")),
         form={
-            "by": hint(widget="columns", empty="the whole table"),
+            "by": hint(widget="columns", empty="entire table"),
             "summaries": hint(),
             "summaries.function": hint(labels=SUMMARY_LABELS, half=True),
             "summaries.column": hint(
