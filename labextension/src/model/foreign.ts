@@ -19,8 +19,7 @@ const FORMATS: readonly (readonly [string, readonly string[], string])[] = [
 export function foreignFormat(data: unknown): readonly [string, string] | null {
   if (!isObject(data)) return null;
   const inner = data['data'];
-  if (isObject(inner) && 'nodes' in inner && 'edges' in inner)
-    return ['a Langflow flow', REBUILD];
+  if (isObject(inner) && 'nodes' in inner && 'edges' in inner) return ['a Langflow flow', REBUILD];
   const found = FORMATS.find(([, keys]) => keys.every(key => key in data));
   return found ? [found[0], found[2]] : null;
 }

@@ -23,7 +23,12 @@ function submenus(): { id: string; label: string; icon: string; ids: string[] }[
       ...{ id: 'for-debug', label: 'Debug', icon: 'debug' },
       ids: ['record', 'run-tests', 'pause', 'step', 'continue', 'remove-breakpoints']
     },
-    { id: 'for-panels', label: 'Panels', icon: 'table', ids: ['peek', ...PANELS.map(({ id }) => id)] }
+    {
+      id: 'for-panels',
+      label: 'Panels',
+      icon: 'table',
+      ids: ['peek', ...PANELS.map(({ id }) => id)]
+    }
   ];
 }
 

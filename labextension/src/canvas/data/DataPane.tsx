@@ -251,8 +251,13 @@ function NewCellButton(props: { node: string; message: DataMessage }): JSX.Eleme
   if (!host.capabilities.parts || where !== 'kernel') return null;
   const add = async (button: Element): Promise<void> => {
     try {
-      const code = textOf(await host.ask('data.cell', { node: props.node, ref: props.message.ref }));
-      if (host.newCell) return await host.newCell(code);
+      const code = textOf(
+        await host.ask('data.cell', { node: props.node, ref: props.message.ref })
+      );
+      if (host.newCell) {
+        await host.newCell(code);
+        return;
+      }
       const detail: NewCellRequest = { code };
       const about = { detail, bubbles: true, composed: true, cancelable: true };
       if (button.dispatchEvent(new CustomEvent(NEW_CELL, about))) {

@@ -61,7 +61,7 @@ export function DataPanel({ graph }: { readonly graph: Graph }): JSX.Element | n
     };
   }, [appears, set]);
   useEffect(() => {
-    if (ui.dataPanel === 'open') box.current?.scrollIntoView?.({ block: 'nearest' });
+    if (ui.dataPanel === 'open') box.current?.scrollIntoView({ block: 'nearest' });
   }, [ui.dataPanel]);
 
   if (ui.dataPanel === 'hidden') return null;
@@ -210,7 +210,8 @@ function stop(event: { stopPropagation(): void }): void {
 }
 
 function viewsOf(data: NodeData): View[] {
-  const views: View[] = data.outputs.length > 0 || data.has_display ? ['in', 'out', 'both'] : ['in'];
+  const views: View[] =
+    data.outputs.length > 0 || data.has_display ? ['in', 'out', 'both'] : ['in'];
   return data.error_count > 0 ? [...views, 'errors'] : views;
 }
 

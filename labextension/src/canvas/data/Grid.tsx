@@ -48,7 +48,8 @@ function Body(props: GridProps & Shape): JSX.Element {
   const [position, setPosition] = useState(0);
   const [left, setLeft] = useState(0);
   const [examined, setExamined] = useState<number | null>(null);
-  const sort = query.sort && columns[query.sort.column]?.name === query.sort.name ? query.sort : null;
+  const sort =
+    query.sort && columns[query.sort.column]?.name === query.sort.name ? query.sort : null;
   const order = { sort: sort?.column ?? null, descending: sort?.descending ?? false };
   const view = useRef<readonly [Span, Span]>([
     [0, 0],
@@ -61,7 +62,10 @@ function Body(props: GridProps & Shape): JSX.Element {
   const lastStart = Math.max(0, total - fitting);
   const travel = Math.min(lastStart * ROW, TALLEST);
   const first = Math.min(lastStart, Math.round(position));
-  const shownRows = Array.from({ length: Math.min(fitting + 1, total - first) }, (_, at) => first + at);
+  const shownRows = Array.from(
+    { length: Math.min(fitting + 1, total - first) },
+    (_, at) => first + at
+  );
 
   let end = 24 + CHARACTER * String(props.rows).length;
   const labelWidth = end;

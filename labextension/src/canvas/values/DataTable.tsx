@@ -1,7 +1,13 @@
 /** A DataFrame: column names with their types, and its rows by the page. */
 
 import { useState, type JSX } from 'react';
-import { glance, itemsOfPage, questionFor, type Shown, type ValueSource } from '../../model/value.js';
+import {
+  glance,
+  itemsOfPage,
+  questionFor,
+  type Shown,
+  type ValueSource
+} from '../../model/value.js';
 import { useEditor } from '../context.js';
 import { reasonOf } from '../../model/reason.js';
 

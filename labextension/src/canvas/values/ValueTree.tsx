@@ -1,7 +1,14 @@
 /** A value of a message as a tree that folds; what is not here is asked for when it is unfolded. */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
-import { glance, isCut, questionFor, shownOf, type Shown, type ValueSource } from '../../model/value.js';
+import {
+  glance,
+  isCut,
+  questionFor,
+  shownOf,
+  type Shown,
+  type ValueSource
+} from '../../model/value.js';
 import { useEditor } from '../context.js';
 import { Icon } from '../icons.js';
 import { DataTable } from './DataTable.js';

@@ -22,8 +22,14 @@ export function useItems(
   wanted: number
 ): Items {
   const { host } = useEditor();
-  const [more, setMore] = useState<{ readonly ref: ValueSource['ref']; readonly items: readonly Item[] }>();
-  const [failed, setFailed] = useState<{ readonly ref: ValueSource['ref']; readonly reason: string }>();
+  const [more, setMore] = useState<{
+    readonly ref: ValueSource['ref'];
+    readonly items: readonly Item[];
+  }>();
+  const [failed, setFailed] = useState<{
+    readonly ref: ValueSource['ref'];
+    readonly reason: string;
+  }>();
   // another value may have come in the place of the one that `more` is of: it is shown until then
   const rest = more && more.ref === source?.ref ? more.items : [];
   const reason = failed && failed.ref === source?.ref ? failed.reason : '';

@@ -61,7 +61,11 @@ export async function writeSource(
 }
 
 /** Adds a code cell below the one around the canvas, and makes it the active one. */
-export function insertCell({ content, context }: NotebookPanel, canvas: Element, code: string): void {
+export function insertCell(
+  { content, context }: NotebookPanel,
+  canvas: Element,
+  code: string
+): void {
   const index = content.widgets.findIndex(({ node }) => node.contains(canvas)) + 1;
   const cell = { cell_type: 'code', source: code, metadata: { trusted: true } };
   context.model.sharedModel.insertCell(index, cell);
