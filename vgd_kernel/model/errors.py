@@ -266,7 +266,7 @@ class Problem:
     def finding(self) -> str:
         """What was seen, what was expected and what to do, without the place."""
         expected = f"{_EXPECTED}{self.expected}" if self.expected else ""
-        return f"{self.seen}{expected}. {self.action}"
+        return f"{self.seen.removesuffix('.')}{expected}. {self.action}"
 
     def to_json(self) -> dict[str, Any]:
         """Return the finding as a JSON object, with the one-line text under ``text``."""

@@ -194,7 +194,7 @@ export function parseProblems(data: unknown): ProblemNote[] {
       text: textOf(item['text']),
       ...(typeof item['seen'] === 'string'
         ? {
-            finding: `${[item['seen'], textOf(item['expected'])].filter(Boolean).join('; expected ')}. ${textOf(item['action'])}`,
+            finding: `${[item['seen'].replace(/\.$/, ''), textOf(item['expected'])].filter(Boolean).join('; expected ')}. ${textOf(item['action'])}`,
             code: textOf(item['code'])
           }
         : {})

@@ -274,7 +274,11 @@ def test_one_key_one_limit_and_one_log_for_all_protocols(offered):
 
     old = offer.token("bob", days=-1)
     for path in ("/mcp", "/a2a", "/tools/who"):
-        for headers, text in [({}, "no token"), (bearer("x"), "not one"), (bearer(old), "expired")]:
+        for headers, text in [
+            ({}, "No token"),
+            (bearer("x"), "not valid"),
+            (bearer(old), "expired"),
+        ]:
             reply = client.post(path, headers=headers)
             assert (reply.status_code, text in reply.json()["error"]) == (401, True)
     assert "securitySchemes" in client.get("/.well-known/agent-card.json").json()
@@ -287,8 +291,8 @@ def test_one_key_one_limit_and_one_log_for_all_protocols(offered):
     assert (replies[-1].status_code, "retry-after" in replies[-1].headers) == (429, True)
     assert client.post("/tools/who", headers=bearer(KEY)).status_code == 200
     lines = [event.text for event in flow.live.events() if isinstance(event, LogRecord)]
-    assert any(line.startswith("ada called who by http: ok") and TRACE in line for line in lines)
-    assert any(line.startswith("refused") for line in lines)
+    assert any(line.startswith("ada called who over http: ok") and TRACE in line for line in lines)
+    assert any(line.startswith("rejected") for line in lines)
 
 
 def test_without_a_key_other_sites_and_names_are_kept_out(offered):
@@ -362,7 +366,7 @@ def test_a_flow_that_stops_answers_those_who_wait(offered):
         next(lines)
         stopping = threading.Thread(target=flow.stop)
         stopping.start()
-        assert "the flow was stopped" in "".join(lines)
+        assert "The flow has stopped" in "".join(lines)
         stopping.join()
 
 
@@ -385,5 +389,5 @@ def test_a_tab_and_a_subflow_become_langchain_tools():
         flow.stop()
     unclear = Flow()
     unclear.add("change"), unclear.add("template")
-    with pytest.raises(FlowError, match=r"'change', 'template'; expected one.*input=NODE"):
+    with pytest.raises(FlowError, match=r"'change', 'template'\).*input=NODE"):
         unclear.offer()

@@ -48,7 +48,7 @@ def test_each_message_waits_for_its_own_answer():
     [
         (["yes", "no"], "perhaps", "expected one of 'yes', 'no'"),
         ([], object(), "not JSON serializable"),
-        ([], "x" * 100_001, "at most 100,000"),
+        ([], "x" * 100_001, "limit is 100,000"),
     ],
     ids=["no choice", "no JSON", "too long"],
 )

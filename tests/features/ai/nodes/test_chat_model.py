@@ -70,7 +70,7 @@ def test_the_key_comes_from_the_secrets(tmp_path, monkeypatch):
     [
         ({"provider": "openai"}, "No API key is set for openai"),
         ({"provider": "anthropic"}, "No API key is set for anthropic"),
-        ({"url": ""}, "no URL"),
+        ({"url": ""}, "No URL"),
         ({"url": "localhost:80a"}, "not a valid HTTP URL"),
         ({"provider": "ollama", "model": ""}, "No model is selected"),
         ({"credentials": {"key": "ses\name"}}, "contains invalid characters"),
@@ -101,7 +101,7 @@ def test_a_url_may_be_the_host_alone_or_the_whole_endpoint(server):
 def test_a_provider_that_is_down_is_named(closed_url):
     error = error_of(closed_url, retries=0)
     assert error["code"] == "unreachable"
-    assert f"cannot reach {closed_url}" in error["message"]
+    assert f"Cannot reach {closed_url}" in error["message"]
 
 
 @pytest.mark.parametrize(
@@ -109,7 +109,7 @@ def test_a_provider_that_is_down_is_named(closed_url):
     [
         (Refuse(404), "model", 'has no model "test"'),
         (Refuse(429, "insufficient_quota"), "quota", "out of credit"),
-        (Refuse(429, retry_after="3600"), "rate-limit", "asks to wait 3600 s"),
+        (Refuse(429, retry_after="3600"), "rate-limit", "asked to retry after 3600 s"),
         (Refuse(400, "gemma does not support tools"), "no-tools", "template ignores tools"),
         (Refuse(500, "image input is not supported"), "refused", "does not accept images"),
         (Refuse(422, "bad role"), "refused", "bad role"),
@@ -134,7 +134,7 @@ def test_failures_that_pass_are_retried_so_often(server):
     server.script(*busy[:2], "There", *busy)
     with (flow := ModelFlow(server.url, model={"retries": 2})).run():
         assert flow.ask("Hello")["payload"] == "There"
-        assert "Tried 3 times" in flow.ask("Hello")["error"]["message"]
+        assert "Failed after 3 attempts" in flow.ask("Hello")["error"]["message"]
     assert len(server.requests) == 6
 
 
@@ -228,7 +228,7 @@ async def test_the_form_offers_the_providers_models_or_says_why_not(closed_url):
         for url, text in [
             (server.url, "requires an API key"),
             (f"{server.url}/wrong", "returned no models"),
-            (closed_url, "cannot reach"),
+            (closed_url, "Cannot reach"),
         ]:
             with pytest.raises(FlowError, match=text):
                 await choices(url=url)

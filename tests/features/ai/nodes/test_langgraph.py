@@ -201,7 +201,7 @@ def test_a_thread_goes_on_from_any_checkpoint():
         run.answer(run.questions(count=1, timeout_s=60)[0], "yes")
         assert [msg["payload"] for msg in results(run)] == [1, 2]
         assert [row["is_current"] for row in run.history("t")[:6]] == [True] * 3 + [False] * 3
-        with pytest.raises(FlowError, match="nothing follows"):
+        with pytest.raises(FlowError, match="has no next step"):
             run.go_on("t", "no such")
 
 

@@ -123,7 +123,7 @@ def test_a_static_interrupt_is_a_question():
             {},
             "Could not load a graph from .*: ModuleNotFoundError",
         ),
-        ({"graph": "os:sep"}, {}, "gives a str; expected a StateGraph"),
+        ({"graph": "os:sep"}, {}, "provides a str; expected a StateGraph"),
         ({"code": "other = 1"}, {}, "code that assigns a variable named graph"),
         ({"code": ORDER}, "two", "expected an object with the graph's input, such as count"),
         ({"code": ORDER}, {}, "KeyError: 'count'"),
