@@ -6,7 +6,8 @@ from typing import Any
 import pytest
 
 from vgd_kernel.model.errors import NodeConfigError
-from vgd_kernel.testing import NodeOutcome
+from vgd_kernel.nodes.function.delay import Delay
+from vgd_kernel.testing import FakeContext, NodeOutcome
 
 Play = Callable[..., NodeOutcome]
 
@@ -88,3 +89,18 @@ def test_the_last_message_of_each_topic_waits_its_turn(
 def test_a_bad_time_is_refused(play: Play, config: dict[str, Any]) -> None:
     with pytest.raises(NodeConfigError):
         play("delay", config, {})
+
+
+def test_restored_messages_keep_their_order_when_the_process_pauses_meanwhile(monkeypatch):
+    ctx = FakeContext()
+    ctx.kept = [{"msg": {"payload": n}, "due": ctx.time() + 1 + n / 1000} for n in range(3)]
+    after, pauses_s = ctx.after, iter([0.1, 0, 0])
+
+    def after_a_pause(*arguments):
+        ctx.advance(next(pauses_s))
+        return after(*arguments)
+
+    monkeypatch.setattr(ctx, "after", after_a_pause)
+    Delay.parse({"timeout": "1"}).start(ctx)
+    ctx.advance(2)
+    assert [msg["payload"] for msg in ctx.sent[0]] == [0, 1, 2]

@@ -257,8 +257,9 @@ class Pause:
         self._waiting: dict[int, tuple[Message, Timer, float]] = {}
         self._next = 0
         kept = ctx.keep(Backlog(lambda: self._waiting.values(), self._to_piece))
+        now = ctx.time()  # read once, or a pause in this loop lets later messages overtake
         for piece in kept:
-            self._hold(piece["msg"], piece["due"] - ctx.time())
+            self._hold(piece["msg"], piece["due"] - now)
         if kept and shows:
             self._show()
 

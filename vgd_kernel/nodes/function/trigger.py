@@ -258,10 +258,11 @@ class Topics:
         self._running: dict[str, _Running] = {}
         self._second = ctx.outputs[1] if len(ctx.outputs) > 1 else ctx.send
         kept = ctx.keep(self._held)
+        now = ctx.time()  # read once, or a pause in this loop lets later topics overtake
         for piece in kept:
             topic = piece.pop("topic")
             running = self._running[topic] = _Running(timer=None, **{"value": UNDEFINED, **piece})
-            wait_s = running.due - ctx.time()
+            wait_s = running.due - now
             if running.ends == "repeat" and wait_s < 0:
                 wait_s %= running.every_s
             self._arm(topic, running, wait_s)
