@@ -54,7 +54,7 @@ def test_an_unreadable_file_is_skipped_and_its_passages_stay(indexed, folder, ch
     (folder / "pump.pdf").write_bytes(b"torn")
     (folder / "house.md").write_text("")
     summary = counts(chain(LOAD, "chunk", "vector store").call())
-    assert "Could not read docs/pump.pdf" in summary.pop("skipped")["docs/pump.pdf"]
+    assert "Could not read pump.pdf" in summary.pop("skipped")["docs/pump.pdf"]
     assert summary == {"unchanged": 1, "removed": 1, "chunks": 4}
 
 
@@ -104,8 +104,8 @@ def test_join_collects_a_folder_and_bytes_are_a_file(folder, chain):
 
 @pytest.mark.parametrize(
     ("node", "reason"),
-    [("load", 'a file, folder or URL'), ("chunk", "a text or"), ("embed", "a text or"),
-     ("vector store", "a text or"), ("retrieve", "a question")],
+    [("load", 'a file, folder or URL'), ("chunk", "a string or"), ("embed", "a string or"),
+     ("vector store", "a string or"), ("retrieve", "a question")],
 )  # fmt: skip
 def test_a_payload_of_the_wrong_kind_is_named(folder, chain, node, reason):
     with pytest.raises(CallError, match=f"17.*{reason}"):

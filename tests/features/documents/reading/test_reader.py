@@ -202,7 +202,7 @@ def test_a_url_is_read_by_its_media_type_within_limits(tmp_path, monkeypatch):
 
         try:
             assert fetch("guide") == [{"text": "It runs.", "metadata": {"heading": "Pump"}}]
-            with pytest.raises(FlowError, match="answered 404"):
+            with pytest.raises(FlowError, match="returned 404"):
                 fetch("gone")
             with pytest.raises(FlowError, match="larger than 1 MB"):
                 fetch("large.txt")

@@ -53,7 +53,7 @@ def test_a_folder_without_a_sound_model_is_named(tmp_path):
         LocalEmbedder(EmbeddingChoice(model=str(tmp_path)))
     shutil.copy(model_files(DEFAULT_EMBEDDINGS).folder / "tokenizer.json", tmp_path)
     (tmp_path / "model.onnx").write_text("torn")
-    with pytest.raises(FlowError, match="cannot be loaded"):
+    with pytest.raises(FlowError, match="Could not load the model"):
         LocalEmbedder(EmbeddingChoice(model=str(tmp_path)))
 
 

@@ -269,5 +269,5 @@ def test_a_damaged_database_is_named_and_a_copy_is_kept(tmp_path, start):
 
 def test_a_store_of_a_newer_format_is_left_alone(store, tmp_path):
     store.execute("UPDATE vgd_format SET version = 2")
-    with pytest.raises(FlowError, match="of format 2; expected 1"):
+    with pytest.raises(FlowError, match="format 2, but this version supports format 1"):
         VectorStore(tmp_path / "v.db")

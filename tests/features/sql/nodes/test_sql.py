@@ -183,7 +183,7 @@ def test_a_batch_ends_by_time_and_a_sequence_only_when_whole(stack):
     msgs = [{"payload": id, "parts": {"id": name, "count": 2}} for id, name in parts]
     send_all(desk.start(insert, transaction="sequence", wait_s=600), msgs)
     torn = call(desk.start(insert, transaction="sequence", wait_s=0.01), **msgs[1])
-    assert "only 1 messages of a sequence" in torn["error"]["message"]
+    assert "Only 1 messages of a sequence" in torn["error"]["message"]
     assert [row["id"] for row in desk.rows()] == [1, 2, 4]
 
 
@@ -301,7 +301,7 @@ def test_postgresql_keeps_its_syntax_and_comes_back(stack, url):
 @pytest.mark.parametrize(
     ("config", "text"),
     [
-        ({"file": "missing/a.db"}, "in a folder that exists"),
+        ({"file": "missing/a.db"}, "that its folder exists"),
         ({"file": __file__, "read_only": True}, "Check that it is an SQLite database"),
         ({"engine": "server"}, "Under Credentials, enter a URL"),
         (
