@@ -69,7 +69,7 @@ class HttpResponseNode(Node):
         tags=("server", "rest", "api", "answer"),
         best_for=("respond to webhook",),
         form={
-            "statusCode": hint(description="Empty: msg.statusCode, or 200."),
+            "statusCode": hint(description="Leave empty to use msg.statusCode, or 200."),
             "headers": hint(widget="pairs"),
         },
         labels=(Label("http ({statusCode})"), Label("http")),
