@@ -279,7 +279,7 @@ async def test_notify_refuses_what_it_cannot_check(running, web, tmp_path):
     for urls, services, refusal in (
         ([own, other], sandbox, "The sandbox refused to connect"),
         ([f"apprise://{web.host}/token"], sandbox, "--node notify"),
-        ([f"mailto://a:b@127.0.0.1:{closed_port()}?from=a@plant.example"], HUB, "hub's mail server"),
+        ([f"mailto://a:b@127.0.0.1:{closed_port()}?from=a@a.example"], HUB, "hub's mail server"),
         ([f"{SLACK}?Template={tmp_path}/a.json"], {}, "reads a file"),
         ([own, "nonesuch://token"], {}, "nonesuch://… is not a valid Apprise URL"),
         ([], {}, "has no URL"),
