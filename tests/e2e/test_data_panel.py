@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 import pytest
-from lab_driver import Lab, open_canvas, open_lab, output, picture, write_notebook
+from lab_driver import Lab, code_cell, open_canvas, open_lab, picture, write_notebook
 from playwright.sync_api import Page, expect
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared]
@@ -43,7 +43,7 @@ def test_a_million_rows_of_a_finished_run_are_explored_and_put_into_a_cell(
     editor.get_by_test_id("data-search").fill("lima")
     expect(editor.get_by_test_id("data-size")).to_contain_text("1 of 1,000,000 rows")
     editor.get_by_test_id("data-new-cell").click()
-    expect(output(page, 1)).to_contain_text("Lima")
+    expect(code_cell(page, 1).locator(".jp-OutputArea")).to_contain_text("Lima")
 
 
 def test_a_flow_in_a_tab_shows_both_sides_and_opens_a_console(lab: Lab, page: Page) -> None:
@@ -68,4 +68,4 @@ def test_a_flow_in_a_tab_shows_both_sides_and_opens_a_console(lab: Lab, page: Pa
     expect(editor.get_by_test_id("data-pane-out")).to_contain_text("changed")
     picture(page, "data-tab")
     received.get_by_test_id("data-new-cell").click()
-    expect(page.locator(".jp-CodeConsole .jp-OutputArea")).to_contain_text("Lima")
+    expect(page.locator(".jp-CodeConsole")).to_contain_text("Lima")

@@ -151,6 +151,16 @@ def test_a_flow_that_ran_before_it_was_shown_has_its_data_and_code_for_a_cell(fl
         assert names["out_input"] == value
 
 
+def test_the_chart_of_a_node_is_part_of_its_data(flow, browser):
+    chart = flow.add("plot", name="chart")
+    flow.run().send("chart", [{"x": 1, "y": 20}, {"x": 2, "y": 30}])
+    browser.find(lambda frame: any(e["kind"] == "display" for e in frame.get("events", ())))
+    flow.stop()
+    assert browser.ask("data.node", node=chart.id)["has_display"]
+    figure = browser.ask("data.display", node=chart.id)["application/vnd.plotly.v1+json"]
+    assert figure["data"][0]["y"] == [20, 30]
+
+
 def test_an_edit_is_told_to_be_not_in_the_run_until_it_is_started_again(flow, browser):
     def last():
         return [frame["edited"] for frame in browser.frames if frame["kind"] == "state"][-1]

@@ -136,6 +136,16 @@ describe('the data panel', () => {
     expect(screen.getByTestId('data-pane-in').textContent).toContain('payload: 22');
   });
 
+  it('shows what a node has displayed as its output', async () => {
+    await show({
+      'data.node': () => data({ inputs: [port(1, message(1))], has_display: true }),
+      'data.display': () => ({ 'image/png': 'AAAA' })
+    });
+    await waitFor(() => {
+      expect(screen.getByTestId('data-picture').querySelector('img')?.src).toContain('AAAA');
+    });
+  });
+
   it('says which messages are missing', () => {
     expect(gapText(port(2, message(1), message(2)))).toBe('');
     expect(gapText(port(9, message(8), message(9)))).toBe('The last 2 of 9 messages.');

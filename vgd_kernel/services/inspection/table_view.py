@@ -315,7 +315,7 @@ def _distribution(present: pd.Series[Any]) -> dict[str, Any]:
             "median": f"{np.median(floats):.10g}",
         }
         if len(floats) > 1:
-            result["std"] = f"{floats.std(ddof=1):.10g}"
+            result["std"] = f"{(floats - floats[0]).std(ddof=1):.10g}"
         try:
             result["histogram"] = np.histogram(floats[np.isfinite(floats)], BINS)[0].tolist()
         except (ValueError, IndexError):  # the range is too narrow or too wide for floats

@@ -24,12 +24,13 @@ const LOWEST = 120;
 
 /** The panel waits this long before it first appears, so that a double click stays on its node. */
 const APPEAR_MS = 400;
+const LAYOUT_MS = 100;
 
 const VIEWS = { in: 'Input', out: 'Output', both: 'Side by side', errors: 'Errors' } as const;
 type View = keyof typeof VIEWS;
 
 export function DataPanel({ graph }: { readonly graph: Graph }): JSX.Element | null {
-  const { store, palette, ui } = useEditor();
+  const { store, palette, ui, scope } = useEditor();
   const { byId, entries } = useSnapshot(store);
   const [first = ''] = graph.selected;
   const isNode = graph.selected.size === 1 && Array.isArray(byId.get(first)?.['wires']);
@@ -61,8 +62,20 @@ export function DataPanel({ graph }: { readonly graph: Graph }): JSX.Element | n
     };
   }, [appears, set]);
   useEffect(() => {
-    if (ui.dataPanel === 'open') box.current?.scrollIntoView({ block: 'nearest' });
-  }, [ui.dataPanel]);
+    if (ui.dataPanel !== 'open') return undefined;
+    box.current?.scrollIntoView({ block: 'nearest' });
+    // in a tab, the panel may have taken the place of the selected node
+    const timer = setTimeout(() => {
+      const { root, actions } = scope();
+      const selected = root?.querySelector<HTMLElement>('.react-flow__node.selected');
+      const top = box.current?.getBoundingClientRect().top ?? Infinity;
+      const id = selected?.dataset['id'];
+      if (id && selected.getBoundingClientRect().bottom > top) actions.reveal(id);
+    }, LAYOUT_MS);
+    return () => {
+      clearTimeout(timer);
+    };
+  }, [ui.dataPanel, scope]);
 
   if (ui.dataPanel === 'hidden') return null;
   const label = (each: Entry): string => nodeLabel(each, palette.get(each.type));
