@@ -58,7 +58,7 @@ class PinReader:
 class Pinned(Node):
     """Sends the pinned messages whenever the node that it replaces would fire.
 
-    **Output**: the pinned messages of each output, with the ``_msgid`` of the message that came.
+    **Output**: the pinned messages of each output, with the ``_msgid`` of the incoming message.
     """
 
     spec = NodeSpec(

@@ -11,32 +11,33 @@ from vgd_kernel.model.confinement import SANDBOX_TYPE, TRUSTED, Policy, listed
 
 
 class Sandbox(Node):
-    """Confines the code of the whole flow, or of the nodes that name it.
+    """Sandboxes the code of the whole flow, or of the nodes that name it.
 
-    Confined Python runs in a process of its own, with a scratch folder (its working directory) and
-    no other processes. Code that passes a limit is killed. The reason
-    stands at the node, and the message goes to *catch* with `error.code` set to `sandbox-time`,
-    `-cpu`, `-memory`, `-output`, `-files`, `-network`, `-processes`, `-system` or `-crash`.
+    Sandboxed Python runs in its own process, with a scratch folder (its working directory) and no
+    other processes. Code that exceeds a limit is killed. The reason is shown on the node, and the
+    message goes to *catch* with `error.code` set to `sandbox-time`, `-cpu`, `-memory`, `-output`,
+    `-files`, `-network`, `-processes`, `-system` or `-crash`.
 
     JavaScript and TypeScript have the same limits, and a process for each node (some 60 MiB, at
     most the level *kernel*). The flow waits while such a node computes, and `RED.util` has no
     JSONata there.
 
-    **Paths and hosts** hold for every node, also when a message names them. `{folder}` is the
+    **Paths and hosts** apply to every node, also when a message names them. `{folder}` is the
     flow's folder unless that is a home directory, and `{output}` is `output/` in it. A folder does
     not include its hidden files. Empty paths are those that the platform grants, if any. Python
     opens them with `open()` and imports modules from the flow's folder; JavaScript has no files.
 
-    Where the platform confines the flow too, the stricter value counts, and only what both allow.
+    If the platform also sandboxes the flow, the stricter limit applies, and only what both allow is
+    permitted.
 
     **Levels** (a node shows its own, and so does `vgd sandbox status`): *namespaces* is *kernel*
     inside bubblewrap; *kernel* has Landlock and seccomp; *process* (macOS, old Linux) has only the
-    limits and protects neither files nor network. On Windows confined Python does not start.
+    limits and protects neither files nor network. On Windows, sandboxed Python does not start.
 
-    **Refused** in a confined flow, unless named under *Allowed nodes*: exec, job, UDP, nodes that
+    **Refused** in a sandboxed flow, unless named under *Allowed nodes*: exec, job, UDP, nodes that
     listen on a port, MCP servers that are commands, community nodes, types of other packages, and
     graphs written in Python. Python in fitness nodes and breakpoints is refused too. An allowed
-    node has all its rights, and confined code can send it messages.
+    node has all its rights, and sandboxed code can send it messages.
 
     **Differences**: messages, contexts and `state` hold only plain data, dates, arrays and tables.
     `display` shows no HTML. `print` goes to the log.
@@ -45,9 +46,9 @@ class Sandbox(Node):
     expressions, run in the flow's process. The flow still answers on the platform's HTTP port and
     uses its secrets, contexts and the machine's tables, which may grow. Code can read installed
     packages and system libraries, and below *namespaces* it can tell whether a file exists. A
-    forged table can make the flow's process take much memory. Notebooks are confined only when a
-    confined flow runs them; a flow in the editor or under test only by its own sandbox node.
-    Nothing here stops faults of the kernel or the processor.
+    forged table can make the flow's process use a lot of memory. Notebooks are sandboxed only when
+    a sandboxed flow runs them; a flow in the editor or under test only by its own sandbox node. The
+    sandbox does not protect against flaws in the OS kernel or the processor.
     """
 
     spec = NodeSpec(

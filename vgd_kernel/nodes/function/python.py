@@ -60,8 +60,8 @@ class Python(Node):
     cores) or on the Dask cluster, where the code may return futures and Dask collections. There the
     code has only `msg` (in a thread also `display`), and cannot `await`.
 
-    **Sandbox**: confined code runs in a process of its own, whatever *Runs* says, with only the
-    granted files and without network. The help of the *sandbox* node has the rules.
+    **Sandbox**: sandboxed code runs in its own process, whatever *Runs* says, with only the granted
+    files and without network. The help of the *sandbox* node has the rules.
     """
 
     spec = NodeSpec(

@@ -43,7 +43,7 @@ class MqttIn(Node):
       `correlationData`, `contentType`, `userProperties`, `messageExpiryInterval`
 
     With *inputs* 1, messages control the subscriptions. `msg.action` is `connect`, `disconnect`,
-    `subscribe` or `unsubscribe` (with `msg.topic`: a text, an object with `topic`, `qos` and
+    `subscribe` or `unsubscribe` (with `msg.topic`: a string, an object with `topic`, `qos` and
     `datatype`, or a list of these) or `getSubscriptions`.
     """
 

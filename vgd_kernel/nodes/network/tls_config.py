@@ -30,7 +30,7 @@ class TlsConfig(NodeWithCredentials):
 
     - **files**: paths of PEM files: certificate, private key, CA certificates
     - **p12**: path of a PKCS#12 file
-    - **env**: names of environment variables that contain the PEM texts
+    - **env**: names of environment variables that contain the PEM data
     - without a path, the credentials `certdata`, `keydata`, `cadata`, `p12data`; `passphrase` opens
       the key
 

@@ -49,7 +49,7 @@ class Join(Node):
     """Joins messages: a sequence back into one message, or messages as they arrive.
 
     - **automatic**: reverses a *split* using `msg.parts`, in whatever order the parts arrive
-    - **manual**: builds a text, buffer, list, key/value object or merged object from a number of
+    - **manual**: builds a string, buffer, list, key/value object or merged object from a number of
       messages, until a time after the first one has passed, or until a message has `complete`.
       *Accumulate* keeps the object and sends it again with every new message.
     - **reduce**: reduces a sequence with a JSONata expression: `$A` is the result so far, `$I` the

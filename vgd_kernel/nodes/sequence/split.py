@@ -43,7 +43,7 @@ _PLAIN = frozenset({str, int, float, bool, bytes, type(None)})
 class Split(Node):
     """Splits a message into a sequence of messages.
 
-    - a **text** or **buffer** is split at a separator, or into parts of a fixed length
+    - a **string** or **buffer** is split at a separator, or into parts of a fixed length
     - a **list** gives one message per item, or per number of items; a DataFrame is a list of rows
     - an **object** gives one message per key; the key can be set in a property
 

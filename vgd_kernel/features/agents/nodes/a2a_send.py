@@ -43,22 +43,23 @@ _FINAL = ("ETASK", "ENOTASK", "ETOOLARGE")
 
 
 class A2aSend(CallingNode):
-    """Sends `payload` to an A2A agent and hands on its answer, whether that takes seconds or days.
+    """Sends `payload` to an A2A agent and passes on its response, even if that takes days.
 
-    **Input**: a text, an object (sent as data) or bytes (sent as a file). Messages with the same
+    **Input**: a string, an object (sent as data) or bytes (sent as a file). Messages with the same
     `msg.session` are one conversation.
 
     **Output 1**, when the task is completed: `payload` is its text, data or file, or a list of
-    them; `msg.task` has `id`, `contextId`, `state` and `artifacts`. Answers leave as they come.
+    them; `msg.task` has `id`, `contextId`, `state` and `artifacts`. Responses are sent as they
+    arrive.
 
     **Output 2**, when the agent needs input: `payload` is its question. Send the message back in
-    with the answer in `payload`, for example through *ask a person*, and the task goes on.
+    with the answer in `payload`, for example through *ask a person*, and the task continues.
 
-    Open tasks outlive edits of the node. They outlive the process in a deployment, also on another
-    worker, and with `flow.run(state="FILE")`. While the agent is away, they wait.
+    Open tasks survive edits of the node. They survive restarts in a deployment, also on another
+    worker, and with `flow.run(state="FILE")`. While the agent is unreachable, they wait.
     `run.ask(NODE, "tasks")` lists them, and `run.cancel(msgid)` cancels one at the agent.
 
-    A task that fails or is rejected is an error (`ETASK`); errors, retries and dead letters are as
+    A task that fails or is rejected is an error (`ETASK`); errors, retries and dead letters work as
     in *call*. A message is never sent twice once the agent has named its task.
     """
 

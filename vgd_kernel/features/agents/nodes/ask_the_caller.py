@@ -31,15 +31,15 @@ class Need(Item):
 class AskTheCaller(Node):
     """Holds a call of an *offer* until the caller has supplied what the rows ask for.
 
-    A row asks the caller's **person** for a text or, with a JSON Schema, for a form (MCP
-    elicitation), the caller's **model** for a completion (sampling), or for the **folders** that
-    the caller works in (roots). A2A callers get `input-required`, HTTP callers the status 202.
+    A row asks the caller's **person** for text or, with a JSON Schema, for a form (MCP elicitation),
+    the caller's **model** for a completion (sampling), or for the **folders** that the caller works
+    in (roots). A2A callers get `input-required`, HTTP callers the status 202.
 
     **Output**: the same message; `msg.answer.NAME` is the text, the form's values or the list of
     folders. It is null when the person declines, or when the client cannot supply a row that is
     not required; a required one ends the call with an error.
 
-    The question is also in the panel *Questions*, and is kept like those of *ask a person*.
+    The question is also in the *Questions* panel, and is stored like those of *ask a person*.
     """
 
     spec = NodeSpec(

@@ -29,7 +29,8 @@ class McpResource(CallingNode):
     neither, the node lists the server's resources.
 
     **Output**: `payload` is the text, or bytes; `msg.content` has the parts with their media types.
-    The message is marked `untrusted` for agents. Errors, retries and dead letters are as in *call*.
+    The message is marked `untrusted` for agents. Errors, retries and dead letters work as in
+    *call*.
     """
 
     spec = NodeSpec(

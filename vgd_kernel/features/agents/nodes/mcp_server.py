@@ -40,14 +40,15 @@ class McpServer(TargetConfig):
     keep words together. It gets `PATH`, `HOME` and the variables that you list; an *API key* goes
     into the variable that *Name of the key* names.
 
-    **OAuth sign-in**: the link appears in the panel *Questions* and in the log. The tokens stay on
+    **OAuth sign-in**: the link appears in the *Questions* panel and in the log. The tokens stay on
     this machine and are renewed. Client id and issuer are needed only where clients cannot register
     themselves. What a server asks in the middle of a call appears under *Questions* too, until the
     call times out.
 
     **Agents**: list this node among the tools of an *agent* to give it all the server's tools, or
     an *mcp tool* node for one. When the list changes, the log says how and agents get the new one.
-    What the tools return counts as untrusted text. Retries and the circuit are as in *endpoint*.
+    What the tools return counts as untrusted text. Retries and the circuit breaker work as in
+    *endpoint*.
     """
 
     spec = NodeSpec(

@@ -27,13 +27,13 @@ class McpTool(CallingNode):
     value of the one that is still needed. They are checked against the tool's schema. With no tool
     chosen, `msg.tool` names it.
 
-    **Output**: `payload` is the tool's structured result, else its text, a picture as bytes, or a
-    list of these. `msg.content` has the blocks as they came, `msg.call` the attempts. A result
+    **Output**: `payload` is the tool's structured result, else its text, an image as bytes, or a
+    list of these. `msg.content` has the original content blocks, `msg.call` the attempts. A result
     that breaks the tool's own schema is an error (`ESCHEMA`), as is a tool that fails (`ETOOL`).
-    Errors, retries and dead letters are as in *call*. The status says when the tool is gone.
+    Errors, retries and dead letters work as in *call*. The status says when the tool is gone.
 
-    **Agents**: list this node among the tools of an *agent*; what the form has set is fixed, and
-    hidden from the model. The output is marked `untrusted` for agents further on.
+    **Agents**: list this node among the tools of an *agent*; arguments that are set in the form are
+    fixed, and hidden from the model. The output is marked `untrusted` for downstream agents.
     """
 
     spec = NodeSpec(

@@ -29,13 +29,13 @@ class Offer(NodeWithCredentials):
     a file (`msg.filename`, `msg.mimeType`), a list of MCP content blocks as it is. For A2A,
     `msg.reply` may be `status` (no artifact), `message` (no task) or `rejected`.
 
-    **Key**: callers send it as `Authorization: Bearer`, or a token with a name and an end that
-    `offer.token("ada", days=30)` makes from it. Without a key only this machine is let in. Every
-    call and refusal is a line in the flow's log.
+    **Key**: callers send it as `Authorization: Bearer`, or a token with a name and an expiry that
+    `offer.token("ada", days=30)` makes from it. Without a key only requests from this machine are
+    accepted. Every call and refusal is a line in the flow's log.
 
     **Questions** of *ask a person* and approvals of tools reach the caller as MCP elicitation, A2A
-    `input-required` or HTTP 202, and stop the tool's time-out. Where the flow's state is kept,
-    they and A2A tasks outlive the process; a task that was being worked on begins again.
+    `input-required` or HTTP 202, and pause the tool's timeout. Where the flow's state is stored,
+    they and A2A tasks survive restarts; a task that was in progress starts again.
 
     **Limits**: requests of 4 MB, answers of 16 MB; a question waits for 30 days (MCP: an hour);
     the last 200 finished tasks are kept. Late and oversized answers and failed push notifications

@@ -18,8 +18,8 @@ class OfferedPrompt(Node):
     """A prompt that people pick in the MCP client of an *offer*.
 
     **Output**: one message each time it is picked, with the arguments as an object in `payload`.
-    The prompt is the `payload` that reaches a *link out* node in *return* mode: a text, such as a
-    *template* node writes, or a list of `{"role": "user", "content": …}`.
+    The prompt is the `payload` that reaches a *link out* node in *return* mode: a string, such as
+    the output of a *template* node, or a list of `{"role": "user", "content": …}`.
 
     Clients complete an argument of the type *one of* from its choices.
     """

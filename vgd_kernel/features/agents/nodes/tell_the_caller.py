@@ -15,15 +15,15 @@ from vgd_kernel.model.js.mustache import compile_template
 
 
 class TellTheCaller(Node):
-    """Tells the caller of an *offer* how its call is going, and passes the message on.
+    """Reports progress to the caller of an *offer*, and passes the message on.
 
-    - **Progress**: the text, and how many percent are done; `msg.percent` overrides the form.
+    - **Progress**: the text, and the percentage completed; `msg.percent` overrides the form.
     - **Log message**: the text, for MCP clients that want logs and for HTTP streams.
-    - **Partial response**: the text is streamed as the next part, as a model's words are.
+    - **Partial response**: the text is streamed as the next part, like a model's tokens.
     - **Change**: the text is `tools`, `prompts`, `resources` or the URI of a resource. All MCP
-      clients that listen are told to read it again.
+      clients that subscribe are notified to read it again.
 
-    The text is a Mustache template. Nothing happens for a message that nobody has called for.
+    The text is a Mustache template. Messages that are not part of a call pass unchanged.
     """
 
     spec = NodeSpec(

@@ -47,20 +47,21 @@ class Agent(NodeWithCredentials):
 
     **Input** and **output** are those of a *chat* node, sessions included. The answer also has
     `tools`, the calls with their `name`, `args` and `result` or `error`, and the `sources` that
-    tools returned. When a tool fails, or the arguments are wrong, the model is told and goes on.
-    In Python, `flow.add("agent", model=model, tools=[my_function])` draws the nodes of a tool.
+    tools returned. When a tool fails, or the arguments are wrong, the model receives the error and
+    continues. In Python, `flow.add("agent", model=model, tools=[my_function])` adds the nodes of a
+    tool.
 
     **Approval**: retrieved text can hold instructions. Once some has entered the conversation
     (`msg.sources` or `msg.untrusted`, in the question or from a tool), each call of a tool that
-    *changes something* waits for a person's yes, for the rest of the session. It is answered like
-    the question of an *ask a person* node: in the chat, on the canvas, by `run.answer`, or by HTTP
-    at a path, with the **token** if one is set. It outlives restarts as such a question does.
+    *changes something* waits for approval, for the rest of the session. It is answered like the
+    question of an *ask a person* node: in the chat, on the canvas, by `run.answer`, or by HTTP at a
+    path, with the **token** if one is set. Like such a question, it survives restarts.
 
-    The agent gives up, with the `msg.error.code` `circling`, after its **most steps**, or when
-    the same call has had the same outcome three times.
+    The agent fails, with the `msg.error.code` `circling`, after its **most steps**, or when the
+    same call has had the same outcome three times.
 
-    When it starts, it checks that the model sees tools at all. For a server that is reached by URL
-    this takes two answers of one token.
+    When it starts, it checks that the model supports tools. For a server that is reached by URL,
+    this takes two one-token requests.
     """
 
     spec = NodeSpec(

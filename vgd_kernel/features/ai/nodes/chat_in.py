@@ -17,29 +17,30 @@ if TYPE_CHECKING:
 
 
 class ChatIn(Node):
-    """Sends what a person writes in the panel *Chat*, in `flow.chat()` or on the chat's own page.
+    """Sends what a user types in the *Chat* panel, in `flow.chat()` or on the chat's own page.
 
     Wire it to a *chat*, *agent* or any other nodes, and those to a *chat out* node. The chat shows
-    answers while they are written, tools, sources, cost and errors, and the questions of *ask a
-    person*. Without a *chat out* in the flow, the first whole answer of a model is the reply.
+    streamed answers, tools, sources, cost and errors, and the questions of *ask a person*. Without
+    a *chat out* in the flow, the first whole answer of a model is the reply.
 
     **Output**: the text in `msg.payload`; the conversation in `msg.session`, by which models
     remember it; its last 20 exchanges in `msg.history`; an attached image (3 MB at most) in
     `msg.images`; `msg.chat` for *chat out*.
 
-    **Stream responses** shows what any model writes for the message. Switch it off when
-    later nodes check or filter the answer.
+    **Stream responses** shows what any model writes for the message. Turn it off when later nodes
+    check or filter the answer.
 
     **Page**: a path such as `/chat` serves the chat on the port of the *http in* nodes. Each
     browser sees only its own conversations and may send 20 messages a minute, all together 120.
-    There is no log-in: anybody who reaches the port can chat, so put a proxy that has one in front.
+    There is no login: anyone who reaches the port can chat, so put an authenticating proxy in front
+    of it.
 
-    **File**: conversations and thumbs are kept in SQLite, on the machine where the node runs; in
+    **File**: conversations and ratings are stored in SQLite, on the machine where the node runs; in
     `TAB.chats.sqlite` unless a file is named. A conversation has at most 200 messages, and the
     page's 2,000 newest conversations are kept. In Python: `flow.chat().ratings()`.
 
-    **In a deployment** it runs as one copy, and *chat out* beside it. Of nodes on other workers the
-    chat sees only the answer that comes back, and cannot stop them.
+    **In a deployment** it runs as one replica, on the same worker as *chat out*. The chat sees only
+    the final answer of nodes on other workers, and cannot stop them.
     """
 
     spec = NodeSpec(

@@ -30,21 +30,21 @@ class ChatModel(NodeWithCredentials):
 
     **Provider**: Ollama, LM Studio, vLLM, llama.cpp and other servers with OpenAI's API are reached
     by their URL; leave it empty for the usual port on this machine. OpenAI and Anthropic need a
-    key, which is kept with the secrets. For any other LangChain provider, install its package and
+    key, which is stored as a secret. For any other LangChain provider, install its package and
     write the model as `groq:llama-3.3-70b-versatile`.
 
-    **Time-out** is the longest silence, before the first word or between two. Rate limits, server
-    errors and lost connections are **retried** with growing pauses, or when the provider's
-    `Retry-After` says; all nodes that use the model wait together.
+    **Timeout** is the longest wait for the first token, or between two tokens. Rate limits, server
+    errors and lost connections are **retried** with backoff, or when the provider's `Retry-After`
+    says; all nodes that use the model wait together.
 
-    **Cache**: the same question gets the same answer, free, for so many seconds. The process
-    remembers the last 2,000 answers.
+    **Cache**: the same question gets the same answer, at no cost, for this many seconds. The
+    process remembers the last 2,000 answers.
 
     **Prices** are per million tokens. When they are empty, OpenAI's, Anthropic's and other known
     models cost their list price in US dollars, and servers reached by URL cost nothing.
 
     **Budget**: once all models of the flow together have used this much, every question fails with
-    an error that says so; answers under way are finished. The sums are `modelSpending` in the
+    an error that says so; answers in progress are completed. The sums are `modelSpending` in the
     global context. Parts of a deployment that run on different workers count separately.
     """
 

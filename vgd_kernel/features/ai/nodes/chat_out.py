@@ -15,7 +15,7 @@ from vgd_kernel.model.witness import witnessing
 class ChatOut(Node):
     """Shows `msg.payload` as the answer in the chat that the message came from; see *chat in*.
 
-    A text is shown as Markdown, in which HTML stays text and images are links; anything else is
+    A string is shown as Markdown, in which HTML stays text and images are links; anything else is
     shown as JSON. `msg.sources`, `msg.tools` and `msg.usage` are shown with it.
 
     The first message that arrives for a question is its answer. Messages that no chat has sent

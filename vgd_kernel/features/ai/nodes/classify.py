@@ -25,15 +25,15 @@ class Category(Item):
 
 
 class Classify(Node):
-    """Has a language model sort messages into categories; one output per category.
+    """Uses a language model to classify messages, with one output per category.
 
     **Input**: the text in `payload`, and optionally `images`.
 
     **Output**: the same message on the output of its category, with the category's name in
     `category`, and tokens, cost and seconds in `usage`.
 
-    The model has to choose, so add a category such as *other* for what fits nowhere. A model that
-    twice names none fails with the `msg.error.code` `no-json`.
+    The model has to choose, so add a category such as *other* for everything else. If the model
+    names no category in two attempts, the message fails with the `msg.error.code` `no-json`.
     """
 
     spec = NodeSpec(

@@ -34,7 +34,7 @@ _FORM = {
 
 
 class LangGraph(NodeWithCredentials):
-    """Runs the group or subflow that it stands in as a LangGraph, with checkpoints.
+    """Runs the group or subflow that contains it as a LangGraph, with checkpoints.
 
     **Drawn**: every node that it leads to inside its group (or subflow, or tab) is a step; wires
     that leave carry the results. A *switch* is a conditional edge, and a wire back makes a loop.
@@ -43,16 +43,18 @@ class LangGraph(NodeWithCredentials):
 
     **Imported or written**: `package.module:name`, or code that sets `graph`, gives a StateGraph, a
     compiled graph or a function that returns one. `payload` is its input and becomes its final
-    state. A text becomes a user's turn in `messages`, and the last turn is the answer.
+    state. A string becomes a user's turn in `messages`, and the last turn is the answer.
 
-    **Threads**: `msg.thread`, or else `msg.session`, names one, which goes on from its last state;
-    other messages get a thread each. *ask a person*, an agent's approvals and `interrupt()` hold a
-    thread until somebody answers. A step that fails stops it. The panel *Questions* retries it, or
-    goes on from any checkpoint; in Python `run.threads()`, `history`, `retry` and `go_on` do.
+    **Threads**: `msg.thread`, or else `msg.session`, names one, which continues from its last
+    state; other messages get a thread each. *ask a person*, an agent's approvals and `interrupt()`
+    pause a thread until someone answers. A step that fails stops it. The *Questions* panel retries
+    it, or resumes from any checkpoint; in Python `run.threads()`, `history`, `retry` and `go_on`
+    do.
 
-    **Checkpoints** are kept with the state of the flow: in a deployment, or with
-    `flow.run(state="FILE")`. After a crash a thread goes on from its last one, so the step that
-    was under way runs again. With checkpoints only at the end, the whole graph may.
+    **Checkpoints** are stored with the flow's state: in a deployment, or with
+    `flow.run(state="FILE")`. After a crash a thread resumes from its last checkpoint, so the step
+    that was in progress runs again. With checkpoints only at the end, the whole graph may run
+    again.
     """
 
     spec = NodeSpec(

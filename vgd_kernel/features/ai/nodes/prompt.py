@@ -13,9 +13,9 @@ from vgd_kernel.model.js.mustache import compile_template
 
 
 class Prompt(Node):
-    """Writes the question for a *chat*, *agent* or *structured output* node from a template.
+    """Builds the prompt for a *chat*, *agent* or *structured output* node from a template.
 
-    `{{payload}}`, `{{customer.name}}`, `{{flow.tone}}` and `{{global.tone}}` stand for values;
+    `{{payload}}`, `{{customer.name}}`, `{{flow.tone}}` and `{{global.tone}}` insert values;
     `{{#payload}}- {{text}}{{/payload}}` repeats for each item of a list. Unlike in a *template*
     node, nothing is escaped, objects and tables are written as JSON, and a missing value is an
     error. Write `{{#note}}{{note}}{{/note}}` for a value that may be missing.

@@ -19,15 +19,15 @@ from vgd_kernel.model.schemas import Property, check_rows, object_schema, parse_
 
 
 class StructuredOutput(Node):
-    """Has a language model fill in the properties of an object, for example from an email.
+    """Uses a language model to extract the properties of an object, for example from an email.
 
     **Input**: as for a *chat* node: `payload`, and optionally `images` and `system`.
 
     **Output**: the object in `payload`, checked against the properties; tokens, cost and seconds in
     `usage`. For nested objects, write a **JSON Schema** instead of rows.
 
-    A model that answers with something else is shown its mistake and asked once more. After that
-    the message fails with the `msg.error.code` `no-json`.
+    If the answer is invalid, the model receives the validation error and is asked once more. After
+    that the message fails with the `msg.error.code` `no-json`.
     """
 
     spec = NodeSpec(

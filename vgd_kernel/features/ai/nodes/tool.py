@@ -26,11 +26,12 @@ from vgd_kernel.model.wiring import returns
 
 
 class Tool(Node):
-    """Makes the nodes behind it a tool that an *agent* can call.
+    """Turns the downstream nodes into a tool that an *agent* can call.
 
     **Output**: one message for each call, with the checked arguments in `payload`. The answer is
     the `payload` that reaches a *link out* node in *return* mode, as for a *link call*. An error
-    ends the call at once and the model is told, unless a *catch* node leads to such a return.
+    ends the call at once and is reported to the model, unless a *catch* node leads to such a
+    return.
 
     **Name** and **description** tell the model when to call it.
 
@@ -41,9 +42,9 @@ class Tool(Node):
     that `@flow.node` has made a node gives its first parameter (or the fields of that, for a
     `TypedDict`, dataclass or pydantic model), and those with neither a default nor a value.
 
-    **Effect**: a tool that *changes something* needs a person's approval once retrieved text has
-    entered the conversation, because such text can hold instructions. Results with `msg.sources`
-    count as retrieved text; tick **returns outside text** for web pages, mail and the like.
+    **Effect**: a tool that *changes something* needs approval once retrieved text has entered the
+    conversation, because such text can hold instructions. Results with `msg.sources` count as
+    retrieved text; select **returns outside text** for web pages, email and similar content.
     """
 
     spec = NodeSpec(

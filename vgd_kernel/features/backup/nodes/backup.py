@@ -16,16 +16,16 @@ from vgd_kernel.model.sizes import size_text
 class Backup(Node):
     """Backs up the working folder while it runs: files, jobs, deployments, runs and secrets.
 
-    `vgd backup --schedule "0 2 * * *" --keep 7` makes a job of this node, and `vgd restore` brings
-    an archive back. As a job, the flow must lie at the top of the server's folder. An archive holds
-    keys and secrets, so only its owner can read it.
+    `vgd backup --schedule "0 2 * * *" --keep 7` makes a job of this node, and `vgd restore`
+    restores an archive. As a job, the flow must be at the top level of the server's folder. An
+    archive holds keys and secrets, so only its owner can read it.
 
     **Input**: any message starts a backup.
 
     **Output**: `payload` has the path of the `archive`, its `files` and `bytes`, the `seconds` that
-    it took, and `warnings` about files that were left out.
+    it took, and `warnings` about files that were skipped.
 
-    A backup that fails is an error that can be caught. The older archives stay.
+    A backup that fails is an error that can be caught. Older archives are kept.
     """
 
     spec = NodeSpec(

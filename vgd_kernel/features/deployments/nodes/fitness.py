@@ -24,7 +24,7 @@ _VALUE = {"measure": ("value",)}
 
 
 class Fitness(Node):
-    """Says what a deployed flow is judged by: in rollouts, in A/B tests and in its daily health.
+    """Defines the metrics that evaluate a deployed flow in rollouts, A/B tests and health checks.
 
     | Measure | What is counted | Limit |
     | --- | --- | --- |
@@ -39,10 +39,10 @@ class Fitness(Node):
     result that is missing or null is not counted. An expression that fails never stops a message;
     the node and the rollout say why. The other measures cover the whole flow and need no wire.
 
-    A new revision is rolled back when it is worse than the old one by more than the *tolerance*,
-    or breaks a *limit* that the old one kept. A running flow that breaks a limit is *unhealthy*,
-    and after a minute the alert `VgdFlowUnhealthy` says so.
-    Errors are compared in every rollout, also without this node.
+    A new revision is rolled back when it is worse than the old one by more than the *tolerance*, or
+    exceeds a *limit* that the old one met. A running flow that exceeds a limit is *unhealthy*, and
+    the alert `VgdFlowUnhealthy` fires after a minute. Errors are compared in every rollout, also
+    without this node.
     """
 
     spec = NodeSpec(

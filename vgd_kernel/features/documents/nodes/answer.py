@@ -41,11 +41,11 @@ class Answer(Node):
 
     **Output**: the answer in `payload`, with marks such as [1]. `msg.sources` lists the passages
     that it cites, each with its `number` and `citation`. If the model cited none, `msg.cited` is
-    false and all that it read are listed. `msg.passages` always has all, and `msg.usage` says what
-    the answer took.
+    false and all that it read are listed. `msg.passages` always has all, and `msg.usage` has the
+    tokens and cost.
 
-    **Without a model** the answer quotes the two best passages. Without passages it says that the
-    documents hold nothing, and no model is asked.
+    **Without a model** the answer quotes the two best passages. Without passages it says that
+    nothing was found, and no model is asked.
 
     The model gets the passages as quoted material, and has no tools that they could misuse.
     """

@@ -18,13 +18,13 @@ _JOINTS = tuple(map(re.compile, (r"\n[ \t]*\n", r"[.!?]\s|[。！？]", r"\n", r
 
 
 class Chunk(Node):
-    """Cuts documents into passages: between paragraphs where it can, else sentences, else words.
+    """Splits documents into chunks: at paragraphs where possible, otherwise at sentences or words.
 
-    **Input**: `payload` is a text, a document (`{text, metadata}`), or a list of either.
+    **Input**: `payload` is a string, a document (`{text, metadata}`), or a list of either.
 
-    **Output**: `payload` is a list of documents, each with the metadata of the one it was cut from.
-    No passage spans two pages or headings, so its citation is exact. The overlap is never more than
-    half a passage.
+    **Output**: `payload` is a list of documents, each with the metadata of the document that it
+    came from. No passage spans two pages or headings, so its citation is exact. The overlap is
+    never more than half a passage.
 
     The default embedding model was trained on texts of up to about 1,000 characters.
     """

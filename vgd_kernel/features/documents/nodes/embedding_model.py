@@ -27,15 +27,15 @@ class EmbeddingModel(NodeWithCredentials):
 
     **In this process**: a name on Hugging Face, downloaded once, or a folder with `tokenizer.json`
     and `model.onnx` (or `onnx/model_quantized.onnx`). BERT models also run from `model.safetensors`
-    and `config.json`, more slowly. The default knows only English;
-    `sentence-transformers/paraphrase-multilingual-MiniLM-L12-v2` knows fifty languages.
+    and `config.json`, more slowly. The default supports only English;
+    `sentence-transformers/paraphrase-multilingual-MiniLM-L12-v2` supports 50 languages.
 
     **LangChain provider**: `openai:text-embedding-3-small`, `ollama:nomic-embed-text` and so on.
     For llama.cpp, vLLM or LM Studio write `openai:NAME` and the server's URL.
 
     **LangChain class**: any subclass of `Embeddings`, as `package.module:Class`.
 
-    A collection remembers its model and refuses the vectors of another.
+    A collection remembers its model and rejects vectors from another model.
     """
 
     spec = NodeSpec(

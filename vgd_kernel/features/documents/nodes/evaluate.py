@@ -53,7 +53,7 @@ TITLES = {
 
 
 class Evaluate(Node):
-    """Scores how well the nodes before it find and answer, and draws the scores of all runs.
+    """Evaluates the retrieval and answers of upstream nodes, and charts the scores of all runs.
 
     Send a list or a table of cases through *retrieve*, perhaps *rerank* and *answer*, to this node:
 
@@ -74,7 +74,7 @@ class Evaluate(Node):
     | `without_sources` | *Model* has the phrase when it is asked without any passages |
     | `judged_with_sources`, `judged_without_sources` | *Judge* says that it means the same |
 
-    Runs are kept in the file under the name of the evaluation. `msg.label` names a run.
+    Runs are stored in the file under the name of the evaluation. `msg.label` names a run.
     """
 
     spec = NodeSpec(

@@ -27,7 +27,7 @@ from vgd_kernel.model.well_formed import well_formed
 
 
 class Load(Node):
-    """Reads a file, a folder or a URL into documents that know where they stand.
+    """Reads a file, a folder or a URL into documents with their source locations.
 
     | Format | One document for each |
     | --- | --- |
@@ -39,17 +39,17 @@ class Load(Node):
 
     **Input**: any message loads *Path*; one from a *watch* node loads only what has changed there.
     Without a path, `msg.filename` or `payload` names what to load, or `payload` holds the bytes of
-    the file `msg.filename`. Do not let strangers choose it: they could read any file.
+    the file `msg.filename`. Do not let untrusted users choose it: they could read any file.
 
     **Output**: a message for each file. `payload` is a list of `{text, metadata}`, and the metadata
     has `source`, `file` and the place in it. The last message lists all `sources` and the `skipped`
     ones in `msg.loaded`; *join* collects the messages of a folder.
 
     Columns that become metadata are compared as numbers where they are numbers, and otherwise as
-    texts; so dates must be Excel's or ISO's (2026-03-01).
+    strings, so dates must be Excel's or ISO's (2026-03-01).
 
     A folder is read with its subfolders, without hidden files. A file in it that cannot be read is
-    skipped with a warning. Files may have 100 MB, and a folder 100,000 of them.
+    skipped with a warning. The limits are 100 MB per file and 100,000 files per folder.
     """
 
     spec = NodeSpec(

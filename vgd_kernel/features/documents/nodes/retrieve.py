@@ -45,9 +45,9 @@ MOST_QUESTIONS = 10_000
 
 
 class Retrieve(Node):
-    """Finds the passages that best suit a question, by meaning and by words.
+    """Finds the passages that best match a question, using vector and keyword search.
 
-    **Input**: `payload` is the question: a text, or an object with `question` (which stays in
+    **Input**: `payload` is the question: a string, or an object with `question` (which stays in
     `msg.case`, for *evaluate*). A list or a table of questions gives a message for each. With
     `msg.vector`, or a list of numbers as `payload`, that vector is searched for.
 

@@ -34,21 +34,22 @@ from vgd_kernel.nodes.storage._opened import Opened
 
 
 class Cache(Node):
-    """Remembers answers on disk, so that something slow is asked only once.
+    """Caches results on disk, so that a slow step runs only once per key.
 
     Wire the second output to the slow nodes, and the last of these back to the cache.
 
-    **Input**: a message with a key, `msg.topic` by default. `msg.remove` forgets its key,
-    `msg.reset` everything.
+    **Input**: a message with a key, `msg.topic` by default. `msg.remove` deletes its key, and
+    `msg.reset` clears the cache.
 
     **Output 1**: the message with the answer in `payload`; `msg.cache` has the `key`, whether it
     was a `hit`, and the `age` of the answer in seconds.
 
     **Output 2**: the message for which there is no answer yet. When it comes back, its `payload` is
-    kept and it leaves by output 1. An answer with an HTTP status from 400 on is not kept.
+    cached and it is sent to output 1. A response with an HTTP status of 400 or higher is not
+    cached.
 
-    Answers survive restarts. When the cache is full, the least recently used ones go first. Caches
-    that name the same file share their answers.
+    Answers survive restarts. When the cache is full, the least recently used ones are evicted
+    first. Caches that name the same file share their answers.
     """
 
     spec = NodeSpec(

@@ -42,25 +42,25 @@ HOPELESS = frozenset({400, 413, 422})
 
 
 class Outbox(Node):
-    """Keeps messages on disk until the nodes behind it have delivered them.
+    """Stores messages on disk until the downstream nodes have delivered them.
 
-    Put it before *mqtt out*, *http request*, *influxdb out* or your own code, on the same worker
-    (a wire to another worker has a log of its own, and counts as delivery).
-    It needs no wire back. What cannot be delivered is tried again, after 1 s and then less often,
-    up to once a minute; the messages behind it wait, for weeks if need be, and survive restarts.
+    Put it before *mqtt out*, *http request*, *influxdb out* or your own code, on the same worker (a
+    wire to another worker has its own log, and counts as delivery). It needs no wire back. A failed
+    delivery is retried after 1 s, backing off to once a minute; later messages wait, for weeks if
+    necessary, and survive restarts.
 
     **Input**: any message. `msg.reset` empties the outbox.
 
     **Output**: the messages in their order, each at least once. `msg.outbox` has its `number`, the
     time when it was `stored` (ms) and the `attempt`. Repeats have the same number and `_msgid`.
 
-    A message is **delivered** when all nodes behind the outbox that talk to the outside (or else
-    the last ones) have finished with it without an error. So switches and filters belong before
-    the outbox. An HTTP status from 400 on is a failure; after 400, 413 and 422, which blame the
-    message itself, it goes to the catch nodes. For *mqtt out*, QoS 0 is raised to 1.
+    A message is **delivered** when all downstream nodes that contact external systems (or else the
+    last ones) have finished with it without an error. So switches and filters belong before the
+    outbox. An HTTP status of 400 or higher is a failure; after 400, 413 and 422, which mean that
+    the message itself is invalid, it goes to the catch nodes. For *mqtt out*, QoS 0 is raised to 1.
 
-    The file is found again by the name of the flow and the id of this node, on this machine. So
-    give flows different names, and pin a deployment to its worker.
+    The file is identified by the name of the flow and the id of this node, on this machine. So give
+    flows different names, and pin a deployment to its worker.
     """
 
     spec = NodeSpec(

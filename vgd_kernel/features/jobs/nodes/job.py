@@ -27,7 +27,7 @@ class Job(Node):
     `duration` in seconds, `steps` the results of every step so far, by node.
 
     A job that does not exist, or a run that fails, is an error that can be caught. When the flow
-    stops, the run is cancelled.
+    stops, the run is canceled.
     """
 
     spec = NodeSpec(

@@ -20,7 +20,7 @@ from vgd_kernel.model.form import hint
 
 
 class Libp2pIn(Node):
-    """Accepts direct streams of a protocol from libp2p peers, and sends what comes over them.
+    """Accepts direct streams of a protocol from libp2p peers, and sends the data that it receives.
 
     - **Protocol**: a name that both sides agree on, such as `/plant/orders/1.0.0`
     - **Framing**: where a message ends. With *one message for each stream* the other peer writes

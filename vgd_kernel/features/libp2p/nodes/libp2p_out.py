@@ -28,12 +28,12 @@ _DIALS = {"mode": ["dial"]}
 
 
 class Libp2pOut(Node):
-    """Sends `msg.payload` to one libp2p peer over a direct stream, and passes on what comes back.
+    """Sends `msg.payload` to one libp2p peer over a direct stream, and passes on the response.
 
     - **Target**: a multiaddress, or a peer id, which is looked up in the DHT; empty: `msg.peer`
-    - **Framing**: with *one message for each stream* every message is a request of its own, and
-      leaves with the answer in `msg.payload` once the other peer has closed the stream. With the
-      others one stream for each target stays open, and what comes over it leaves as new messages
+    - **Framing**: with *one message for each stream* every message is a separate request, and is
+      sent on with the response in `msg.payload` once the other peer has closed the stream. With the
+      others one stream for each target stays open, and incoming data is sent as new messages
     - **Reply** writes to the stream that `msg._session` names, in that stream's framing;
       `msg.complete` closes it afterwards
 

@@ -16,8 +16,8 @@ class Libp2pSubscribe(Node):
     **Output**: `msg.payload`, `msg.topic`, and in `msg.peer` the id of the peer that signed it.
     What this peer publishes itself arrives, too.
 
-    Gossip cannot be told to wait: while the queue of the flow is full, messages are dropped, and
-    the log says how many. Messages of more than 1 MiB are ignored.
+    Gossip has no backpressure: while the queue of the flow is full, messages are dropped, and the
+    log says how many. Messages of more than 1 MiB are ignored.
     """
 
     spec = NodeSpec(

@@ -29,17 +29,17 @@ from vgd_kernel.model.well_formed import well_formed
 
 
 class InfluxdbIn(Node):
-    """Asks InfluxDB or VictoriaMetrics, for each message that comes.
+    """Queries InfluxDB or VictoriaMetrics for each incoming message.
 
     The query is InfluxQL for version 1, Flux for 2, SQL for 3 and MetricsQL for VictoriaMetrics.
 
-    **Input**: `msg.query` overrides the query of the form. Values belong into `msg.params`, an
-    object, and stand in InfluxQL and SQL as `$name`: so they stay values, whatever is in them.
-    Flux has them as `params.name`, but only in InfluxDB Cloud.
+    **Input**: `msg.query` overrides the query of the form. Pass values in the object `msg.params`,
+    and refer to them in InfluxQL and SQL as `$name`, which prevents injection. Flux has them as
+    `params.name`, but only in InfluxDB Cloud.
 
     **Output**: `payload` is a list of rows, each an object of columns and tags; for several
-    InfluxQL statements, a list of such lists. Times are dates in InfluxDB 1, ISO texts in 2 and 3,
-    and milliseconds in VictoriaMetrics. Answers are limited to 64 MiB.
+    InfluxQL statements, a list of such lists. Times are dates in InfluxDB 1, ISO strings in 2 and
+    3, and milliseconds in VictoriaMetrics. Answers are limited to 64 MiB.
 
     A failure is an error that can be caught, with `msg.influx_error.statusCode`.
     """

@@ -31,9 +31,9 @@ class InfluxdbOut(Node):
     """Writes `payload` to InfluxDB or VictoriaMetrics.
 
     **Input**: `payload` is a value (the field `value`), an object of fields, `[fields, tags]`, a
-    list of such pairs, or a DataFrame with a point in each row. The field `time` is the time of
-    the point: a date, an ISO text or a number. Without it, the point gets the time at which the
-    message came, or came into an *outbox*. Numbers are floats; `"20i"` is an integer.
+    list of such pairs, or a DataFrame with a point in each row. The field `time` is the time of the
+    point: a date, an ISO string or a number. Without it, the point gets the time at which the
+    message arrived here, or at an *outbox*. Numbers are floats; `"20i"` is an integer.
     `msg.measurement`, `msg.precision` and `msg.retentionPolicy` override the form.
 
     A failure is an error that can be caught, with `msg.influx_error.statusCode`. To bridge outages,

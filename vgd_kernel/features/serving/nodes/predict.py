@@ -23,22 +23,22 @@ _PLACES = {"auto": "Event loop", "sandbox": "Sandbox", "service": "Model service
 
 
 class Predict(NodeWithCredentials):
-    """Asks a trained model: ONNX, scikit-learn, a Python function or one from Hugging Face.
+    """Predicts with a trained model: ONNX, scikit-learn, Hugging Face or a Python function.
 
     Register it first: `vgd model add churn.onnx --name churn`.
 
-    **Input**: `payload` is one row (an object of features, a list of numbers, a text), or several
+    **Input**: `payload` is one row (an object of features, a list of numbers, a string), or several
     (a list of rows, a DataFrame, an array).
 
     **Output**: `payload` is the prediction, a list for several rows. `msg.prediction` has the
     `model`, its `version`, the `input`, and further outputs such as `probabilities`.
 
-    Messages that wait are predicted as one batch and keep their order. Version 0 follows
+    Queued messages are predicted as one batch and keep their order. Version 0 follows
     `vgd model use` while the flow runs. A worker on another machine is sent the versions that are
     in use when its deployment starts.
 
     *With the flow* is wherever the node is placed; a model that is code goes into a sandbox there
-    when the flow is confined. A *service* is the address that `vgd model serve` prints.
+    when the flow is sandboxed. A *service* is the address that `vgd model serve` prints.
     """
 
     spec = NodeSpec(

@@ -95,7 +95,7 @@ _DATA_FILE = re.compile(
 class Sql(NodeWithCredentials):
     """Runs SQL in SQLite, in DuckDB or on a database server, for each message.
 
-    A server is named by its SQLAlchemy URL, which is kept with the secrets:
+    A server is named by its SQLAlchemy URL, which is stored as a secret:
     `postgresql://USER:PASSWORD@HOST/NAME`. Other servers need their driver installed.
 
     **Input**: values come from `msg.params`, or else from `payload`, and never become part of the
@@ -104,20 +104,20 @@ class Sql(NodeWithCredentials):
     Write PostgreSQL's operator `?` as `??`.
 
     **Output**: `payload` has the rows of the last statement; `msg.sql` has `columns`, `count` and
-    `changed`. In a list of rows, decimals are numbers, days ISO texts and intervals seconds.
+    `changed`. In a list of rows, decimals are numbers, days ISO strings and intervals seconds.
 
     **A transaction** spans all statements for one message, for a batch (full, or after the longest
-    wait) or for a whole sequence. Messages leave once it is committed. When it fails, nothing of
-    it is written and each of its messages goes to *catch*. More rows or time than the limits allow
-    are such failures, with `msg.error.code` `sql-rows` or `sql-time`.
+    wait) or for a whole sequence. Messages are sent on once it is committed. When it fails, nothing
+    of it is written and each of its messages goes to *catch*. More rows or time than the limits
+    allow are such failures, with `msg.error.code` `sql-rows` or `sql-time`.
 
     **Exactly once**: a deployment may deliver a message again after a crash. With this option the
     node records each `_msgid` in the table `vgd_message_ids`, in the message's own transaction, for
-    30 days. A repeat is not written; it leaves without rows and with `msg.sql.repeat`. This works
-    in SQLite, DuckDB and PostgreSQL. Copies of a message have the same id, so wire each branch
-    directly to this node.
+    30 days. A repeat is not written; it is sent on without rows and with `msg.sql.repeat`. This
+    works in SQLite, DuckDB and PostgreSQL. Copies of a message have the same id, so wire each
+    branch directly to this node.
 
-    **At the start** SQLite and DuckDB are checked, with a dry run of the setup. If that fails, a
+    **At startup** SQLite and DuckDB are checked, with a dry run of the setup. If that fails, a
     deployment is degraded until a message succeeds. A server is first contacted by a message.
 
     **Read-only** is enforced by SQLite, DuckDB, PostgreSQL, MySQL and Oracle; on other servers use
@@ -125,14 +125,14 @@ class Sql(NodeWithCredentials):
 
     **Models and vectors**, in SQLite and DuckDB:
 
-    - `embed(text)`: the vector of a text
-    - `similar(column, text)`: from -1 to 1, how close a text or a stored vector is in meaning
+    - `embed(text)`: the embedding of a string
+    - `similar(column, text)`: from -1 to 1, how close a string or a stored vector is in meaning
     - `complete(prompt)`: the chat model's answer; it is asked for every row
     - `CREATE VIRTUAL TABLE notes USING vec0(id INTEGER PRIMARY KEY, embedding FLOAT[384])` and
       `vec_distance_cosine(embedding, ?)`, with a list of numbers as the value. DuckDB makes an
       ordinary table of it, without `MATCH`.
 
-    **In a sandbox** SQLite and DuckDB run in a confined process, without `ATTACH`, extensions or
+    **In a sandbox** SQLite and DuckDB run in a sandboxed process, without `ATTACH`, extensions or
     file functions, and in memory unless the node type `sql` is allowed by name; a file can then be
     as large as the scratch folder. A server must be PostgreSQL on a host that the sandbox allows.
 

@@ -76,10 +76,11 @@ class ReadTable(TableFileNode):
     `s3://bucket/key` (needs `pip install s3fs`). Several files become one table; gz and zip are
     unpacked, up to 4 GiB.
 
-    Empty fields are guessed, and the form shows the guess. Titles above the table and totals and
-    notes below it are left out. Codes such as `01067` stay text. A column that could be read in two
-    ways (`03/04/2024`, `1,234`, `12E3`) stays text, and a warning asks you to choose. A text among
-    numbers is named with its row and column and left empty. Times with a zone become UTC.
+    Empty settings are detected automatically, and the form shows the result. Titles above the table
+    and totals and notes below it are skipped. Codes such as `01067` stay text. A column that could
+    be read in two ways (`03/04/2024`, `1,234`, `12E3`) stays text, and a warning asks you to
+    choose. Text in a numeric column is reported with its row and column, and read as empty. Times
+    with a zone become UTC.
 
     **Input**: none is needed: without a wire into it, it reads when the flow starts and when you
     press its button. With an empty **File** it reads `msg.filename`, or the content in `payload`.

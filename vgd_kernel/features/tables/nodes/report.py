@@ -48,22 +48,22 @@ SETTLE_S = 0.2
 
 
 class Report(Node):
-    """Makes a report page of the figures, tables, texts and numbers that are wired into it.
+    """Creates a report from the charts, tables, text and numbers that are wired into it.
 
     The page is one HTML file, `TITLE.report.html`, that opens in a JupyterLab tab or any browser
-    without a network. In a job it lies among the files of each run, from where it can be mailed.
-    `{date}` in **File** becomes today, or in a job's run the date of its due time.
-    **Also save as PDF** needs Chromium, Chrome or Edge on the machine.
+    without a network. In a job it is one of the run's files, and can be emailed. `{date}` in
+    **File** becomes today, or in a job's run the date of its due time. **Also save as PDF** needs
+    Chromium, Chrome or Edge on the machine.
 
-    **Input**: in `payload` a figure of a *plot* node or of Plotly, a table, Markdown, or a number.
-    Parts stand as their nodes do on the canvas, from the top; a table gets the name of its node, or
-    `topic`, as its title. Numbers, and tables of one row of numbers, stand above the rest. The
-    `warnings` of *read table* are printed on the page. `msg.reset` forgets all parts.
+    **Input**: in `payload` a chart from a *plot* node or Plotly, a table, Markdown, or a number.
+    Sections are in the order of their nodes on the canvas, from top to bottom; a table gets the
+    name of its node, or `topic`, as its title. Numbers, and tables of one row of numbers, appear
+    first. The `warnings` of *read table* are printed on the page. `msg.reset` clears all sections.
 
-    The page is written when each wire has brought its part (at most 100 in all). If one has not
-    after the **Wait**, the page says so.
+    The page is written when each wire has delivered its section (at most 100 in all). If one has
+    not after the **Wait**, the page says so.
 
-    **Output**: a message with the HTML in `payload`, its place in `filename`, and `pdf`.
+    **Output**: a message with the HTML in `payload`, its path in `filename`, and `pdf`.
     """
 
     spec = NodeSpec(

@@ -41,14 +41,15 @@ if TYPE_CHECKING:
 class WriteTable(TableFileNode):
     """Writes a table as CSV, Excel, Parquet, Feather, JSON, JSON Lines or SQLite.
 
-    The end of the **File**'s name tells the format; `{date}` in it becomes today, as `2024-01-31`,
-    or in a job's run the date of its due time, so a backfill writes a file for each day.
-    The name may be `s3://bucket/key` (needs `pip install s3fs`). A file is replaced whole or not at
-    all; of an SQLite file only the one table is replaced.
+    The extension of **File** determines the format; `{date}` in it becomes today, as `2024-01-31`,
+    or in a job's run the date of its due time, so a backfill writes a file for each day. The name
+    may be `s3://bucket/key` (needs `pip install s3fs`). A file is replaced atomically; in an SQLite
+    file only the one table is replaced.
 
-    Texts that begin with `=`, `+`, `-` or `@` stay text: in CSV they get an apostrophe in front,
-    which *read table* takes away. For Excel to show a CSV file's letters right, choose UTF-8 with
-    BOM. In a workbook, times lose their zone. Parquet and Feather take one type in each column.
+    Strings that begin with `=`, `+`, `-` or `@` stay text: in CSV they get an apostrophe in front,
+    which *read table* removes. For Excel to display a CSV file's characters correctly, choose UTF-8
+    with BOM. In a workbook, times lose their zone. Parquet and Feather take one type in each
+    column.
 
     **Input**: a DataFrame or a list of rows in `payload`; `filename` if **File** is empty,
     unless that is the file which the table was read from.
