@@ -31,7 +31,7 @@ class Need(Item):
 class AskTheCaller(Node):
     """Holds a call of an *offer* until the caller has supplied what the rows ask for.
 
-    A row asks the caller's **person** for text or, with a JSON Schema, for a form (MCP elicitation),
+    A row asks the caller's **person** for text or, with a JSON Schema, a form (MCP elicitation),
     the caller's **model** for a completion (sampling), or for the **folders** that the caller works
     in (roots). A2A callers get `input-required`, HTTP callers the status 202.
 
