@@ -3061,6 +3061,7 @@ components:
         kind: {const: log}
         level: {enum: [debug, info, warn, error]}
         node: {type: string}
+        name: {type: string, description: What to call the node. Absent if that is its id.}
         text: {type: string}
         msgid: {type: string}
         cause: {type: string, description: Id of the message that the node was handling.}

@@ -80,6 +80,31 @@ def test_a_run_in_which_a_node_failed_says_so_by_its_exit_code(
     assert main(run) == 0
 
 
+def test_the_log_names_nodes_and_summarizes_repeated_warnings(
+    flow: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    code = "for _ in range(3):\n    node.warn('n/a')\nreturn msg"
+    first, second = "1f" * 8, "2e" * 8
+    nodes = [
+        {
+            "id": first,
+            "type": "python",
+            "z": "t",
+            "name": "clean",
+            "code": code,
+            "wires": [[second]],
+        },
+        {"id": second, "type": "python", "z": "t", "code": "node.warn('late')", "wires": [[]]},
+    ]
+    flow.write_text(json.dumps([*FLOW, *nodes]), "utf-8")
+    assert main(["run", str(flow), "--inject", "clean=1", "--until-idle"]) == 0
+    assert capsys.readouterr().err.splitlines() == [
+        'vgd: warn: node "clean" n/a',
+        'vgd: warn: node "python" late',
+        'vgd: warn: node "clean" n/a (3 times in all)',
+    ]
+
+
 def test_a_syntax_error_in_javascript_is_bad_config_too(
     flow: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -65,10 +65,9 @@ def test_the_canvas_is_readable_and_complete_at_any_width(lab: Lab, page: Page) 
     editor = page.get_by_test_id("flow-editor")
     expect(editor.get_by_test_id("node-start")).to_be_visible()
 
-    # 1. What has no room begins at the upper left, as large as names need; all is shown on demand.
-    wait_until(lambda: scale_of(editor) == 0.75 and is_in_sight(editor, "start"), "the view")
-    editor.get_by_test_id("tool-fit").click()
-    wait_until(lambda: scale_of(editor) < 0.7, "all to be shown")
+    # 1. A wide flow opens fitted to the view.
+    wait_until(lambda: is_in_sight(editor, "start") and is_in_sight(editor, "end"), "the view")
+    assert scale_of(editor) < 0.7
     editor.get_by_test_id("node-step").click()
     page.emulate_media(reduced_motion="no-preference")  # here the view glides
     page.keyboard.press("z")

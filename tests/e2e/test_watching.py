@@ -54,7 +54,7 @@ def test_values_are_explored_and_contexts_changed_while_the_flow_runs(lab: Lab, 
     message.locator(".vgd-branch", has_text="rows").click()
     message.get_by_text("more…").click()
     expect(message.get_by_text("{n: 99}")).to_be_attached()
-    expect(editor.get_by_test_id("figures-double")).to_contain_text("p99")
+    expect(editor.get_by_text("p50")).to_have_count(0)  # one message has no percentiles
     picture(page, "watch-debug")
 
     # 2. A payload of one's own, by the menu of the button.

@@ -24,6 +24,7 @@ from vgd_kernel.model.errors import FlowSyntaxError, MessageError
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.graph import refuse
+from vgd_kernel.model.node_names import display_name
 from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.serialise import Numbers, to_jsonable, to_line
 from vgd_kernel.model.well_formed import well_formed
@@ -108,6 +109,9 @@ def parse_injection(text: str, document: FlowDocument) -> tuple[str, dict[str, A
     return id, value if isinstance(value, dict) else {"payload": value}
 
 
+_REMEMBERED_WARNINGS = 100
+
+
 class Printer:
     """Prints the events of a run: debug messages to standard output, logs to standard error.
 
@@ -121,6 +125,7 @@ class Printer:
         self.failed = False
         self._as_json = as_json
         self._numbers = numbers
+        self._repeats: dict[str, int] = {}
 
     def __call__(self, event: Event) -> None:
         """Print one event."""
@@ -128,8 +133,27 @@ class Printer:
             self._debug(event)
         elif isinstance(event, LogRecord) and event.level in ("warn", "error"):
             self.failed = self.failed or (event.level == "error" and bool(event.msgid))
-            where = f' node "{event.node}"' if event.node else ""
-            say(f"vgd: {event.level}:{where} {redact(event.text)}", error=True)
+            where = f' node "{event.name or event.node}"' if event.node else ""
+            line = f"vgd: {event.level}:{where} {redact(event.text)}"
+            if event.level == "error" or not self._is_repeated(line):
+                say(line, error=True)
+
+    def _is_repeated(self, warning: str) -> bool:
+        """Count a warning, and return whether it was printed before."""
+        if warning in self._repeats:
+            self._repeats[warning] += 1
+            return True
+        if len(self._repeats) >= _REMEMBERED_WARNINGS:
+            self.summarize_warnings()
+        self._repeats[warning] = 0
+        return False
+
+    def summarize_warnings(self) -> None:
+        """Print one line for each warning that was repeated, with its count."""
+        for warning, repeats in self._repeats.items():
+            if repeats:
+                say(f"{warning} ({repeats + 1:,} times in all)", error=True)
+        self._repeats.clear()
 
     def fail(self, text: str) -> None:
         """Print why the command does not do all that it was asked for."""
@@ -141,21 +165,23 @@ class Printer:
         for fault in faults:
             if fault.kind != "left-out":
                 self.fail(str(fault))
-        if names := [f'"{each.name or each.node}"' for each in faults if each.kind == "left-out"]:
+        left_out = [each for each in faults if each.kind == "left-out"]
+        if names := [f'"{display_name(each.node, each.name, each.type)}"' for each in left_out]:
             self.fail(f"The flow ran without these nodes, which were left out: {', '.join(names)}.")
 
     def _debug(self, event: DebugMessage) -> None:
+        name = display_name(event.node, event.name, "debug")
         try:
             msg = to_jsonable(event.msg, strict=True, numbers=self._numbers)
         except MessageError as error:
             self.failed = True
-            say(f'vgd: error: node "{event.node}" {error}', error=True)
+            say(f'vgd: error: node "{name}" {error}', error=True)
             msg = to_jsonable(event.msg, numbers=self._numbers)
         if self._as_json:
             line = json.dumps({"node": event.node, "msg": msg}, ensure_ascii=False)
             print(well_formed(line), flush=True)
         else:
-            line = f"[{event.name or event.node}] {event.property}: {to_line(event.value)}"
+            line = f"[{name}] {event.property}: {to_line(event.value)}"
             say(well_formed(line))
 
 
@@ -189,6 +215,7 @@ async def _run(
         printer.conclude(flow_run.start_failures())
     finally:
         await flow_run.stop()
+        printer.summarize_warnings()
         end_for_certain(arguments, int(printer.failed))
 
 

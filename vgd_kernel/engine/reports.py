@@ -26,6 +26,7 @@ from vgd_kernel.model.events import (
     StatusShape,
 )
 from vgd_kernel.model.message import Message
+from vgd_kernel.model.node_names import display_name
 
 logger = logging.getLogger(__name__)
 
@@ -109,16 +110,18 @@ class Reports:
         self, node: RunningNode | None, level: LogLevel, text: str, msg: Message | None = None
     ) -> None:
         """Tell a line of the log."""
-        id = node.id if node is not None else ""
+        id, name = (node.id, node.display_name) if node is not None else ("", "")
         msgid = str(msg.get("_msgid", "")) if msg is not None else ""
         origin = Origin.of(msg or (self.handled() if node is not None else None))
-        self.tell(LogRecord(level, id, text, msgid, self._clock.time(), origin))
+        self.tell(LogRecord(level, id, text, msgid, self._clock.time(), origin, name))
         if level == "error" and not self._observers:
             logger.error("%s: %s (msg %s)", node or "run", text, msgid)
 
     def problem(self, problem: Problem) -> None:
         """Tell the log why a node was left out."""
-        self.tell(LogRecord("error", problem.node, problem.finding, "", self._clock.time()))
+        name = display_name(problem.node, problem.name, problem.type)
+        time_s = self._clock.time()
+        self.tell(LogRecord("error", problem.node, problem.finding, "", time_s, name=name))
         if not self._observers:
             logger.error("%s", problem)
 

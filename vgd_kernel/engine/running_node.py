@@ -13,6 +13,7 @@ from vgd_kernel.engine.ports import Inbox, Port, Target
 from vgd_kernel.engine.sampling import Samples
 from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.model.message import SENDER, Message
+from vgd_kernel.model.node_names import display_name, name_and_type
 
 Tap = Callable[[Message], None]
 
@@ -73,6 +74,11 @@ class RunningNode:
     def name(self) -> str:
         """Name of the node, may be empty."""
         return self.plan.name
+
+    @property
+    def display_name(self) -> str:
+        """What logs and errors call the node."""
+        return display_name(self.id, self.name, self.type)
 
     @property
     def group(self) -> str:
@@ -153,7 +159,7 @@ class RunningNode:
 
     def __str__(self) -> str:
         """Return the node as error texts name it."""
-        return f'node "{self.name or self.id}" ({self.type})'
+        return f"node {name_and_type(self.display_name, self.type)}"
 
 
 # Wires that tell who sent a message, for nodes whose wires mean different things: a join.

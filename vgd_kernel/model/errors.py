@@ -29,6 +29,8 @@ from dataclasses import asdict, dataclass
 from functools import cached_property
 from typing import Any, ClassVar, Literal
 
+from vgd_kernel.model.node_names import display_name, name_and_type
+
 Severity = Literal["error", "warning"]
 ProblemCode = Literal[
     "config",
@@ -245,12 +247,11 @@ class Problem:
 
     def __str__(self) -> str:
         """Return the finding as one line."""
-        where = f'node "{self.node}" ({self.type})' if self.node else "flow"
+        name = display_name(self.node, self.name, self.type)
+        where = f"node {name_and_type(name, self.type)}" if self.node else "flow"
         if self.field:
             where += f', field "{self.field}"'
-        named = f'"{self.name}"' if self.name and self.name != self.node else ""
-        known = ", ".join(part for part in (named, self.tab and f'tab "{self.tab}"') if part)
-        return f"{where}: {self.finding}" + (f" [{known}]" if known else "")
+        return f"{where}: {self.finding}" + (f' [tab "{self.tab}"]' if self.tab else "")
 
     @property
     def finding(self) -> str:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any, Literal, Self
 
 from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.node_names import display_name, name_and_type
 
 FaultKind = Literal["left-out", "not-started", "interrupted", "starting"]
 """The node was left out of the run; could not start; worked and has stopped; is still starting."""
@@ -66,7 +67,8 @@ class Fault:
         cause = self.cause.strip().rstrip(".")
         if not self.node:
             return f"{cause}."
-        return f'Node "{self.name or self.node}" ({self.type}) {_VERBS[self.kind]}: {cause}.'
+        node = name_and_type(display_name(self.node, self.name, self.type), self.type)
+        return f"Node {node} {_VERBS[self.kind]}: {cause}."
 
 
 def shown(status: Mapping[str, Any]) -> dict[str, Any]:

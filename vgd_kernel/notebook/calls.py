@@ -103,7 +103,7 @@ class Calls:
                 f"no answer from node {target['id']!r} within {timeout_s:g} s; expected a message "
                 "that reaches the output, or a link out node in return mode. Check the wires, or "
                 "give a longer timeout_s."
-                + (f' Meanwhile node "{told.node}" reported: {told.text}' if told else "")
+                + (f' Meanwhile node "{told.name}" reported: {told.text}' if told else "")
                 + (f" {cause}" if cause else "")
             ) from None
         finally:
@@ -216,7 +216,7 @@ class Calls:
             if answer is None:
                 self._unclaimed = event
             elif not answer.done():
-                answer.set_exception(CallError(f'node "{event.node}": {event.text}'))
+                answer.set_exception(CallError(f'node "{event.name or event.node}": {event.text}'))
 
 
 class AnswerPieces:

@@ -19,6 +19,7 @@ from vgd_kernel.engine import Deployed, DeployKind, NodeCounters, Run, RunOption
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.lineage import Ancestor
 from vgd_kernel.engine.live import FRAMES_PER_SECOND
+from vgd_kernel.engine.metrics import NodeMetrics
 from vgd_kernel.engine.newest import Newest
 from vgd_kernel.feature import extended
 from vgd_kernel.model import FlowDocument, Message, Registry, clone
@@ -46,6 +47,8 @@ if TYPE_CHECKING:
     from vgd_kernel.assembled import ExtendedRun
 else:
     ExtendedRun = extended(BaseRun, "notebook.run_methods")
+
+_TIMED_FOR_MEDIAN = 20
 
 MOST_ROWS = 12
 """Nodes that the table of a run names: those with most messages."""
@@ -560,7 +563,7 @@ class LiveRun(ExtendedRun):
         found = engine_loop().call(self._run.metrics)
         busy = sorted(found.items(), key=lambda item: item[1].received, reverse=True)
         rows = (
-            (label_of(self.document, id), node.received, node.errors, f"{node.p50_us:,.0f} µs")
+            (label_of(self.document, id), node.received, node.errors, _median(node))
             for id, node in busy[:MOST_ROWS]
             if node.received
         )
@@ -572,7 +575,19 @@ class LiveRun(ExtendedRun):
         about = about or summarize(faults)
         columns = ("node", "received", "errors", "p50")
         name = self._run.options.name or "flow"
-        return card(name, state=state, about=about, columns=columns, rows=rows)
+        return card(
+            name,
+            state=state,
+            has_error=bool(about) and state == "running",
+            about=about,
+            columns=columns,
+            rows=rows,
+        )
+
+
+def _median(node: NodeMetrics) -> str:
+    """Return the median latency, or nothing while too few messages were timed."""
+    return f"{node.p50_us:,.0f} µs" if node.timed >= _TIMED_FOR_MEDIAN else ""
 
 
 def _runnable(document: FlowDocument, registry: Registry, *, pins: bool) -> FlowDocument:

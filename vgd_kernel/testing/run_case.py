@@ -157,7 +157,7 @@ class _Playing:
 
     def _observe(self, event: Event) -> None:
         if isinstance(event, LogRecord) and event.level == "error":
-            where = f'node "{event.node}": ' if event.node else ""
+            where = f'node "{event.name or event.node}": ' if event.node else ""
             self.errors.append(f"{where}{event.text}")
 
     async def _advance(self, run: Run, seconds: float) -> None:

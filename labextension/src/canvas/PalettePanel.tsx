@@ -38,7 +38,7 @@ export function PalettePanel(): JSX.Element {
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key === 'Enter' && found?.[0]) {
       event.stopPropagation();
-      actions.add(found[0].type);
+      actions.append(found[0].type);
     } else if (event.key === 'ArrowDown') {
       event.preventDefault();
       const panel = event.currentTarget.closest('.vgd-palette');

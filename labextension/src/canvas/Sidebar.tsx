@@ -17,14 +17,15 @@ export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
   const { ui, store, palette } = useEditor();
   const { byId } = useSnapshot(store);
   const usual = useSidebarWidth('sidebar-width', 370);
-  const forTables = useSidebarWidth('table-form-width', 500);
+  const forTables = useSidebarWidth('preview-form-width', 860);
   useStoredDrafts();
   if (!ui.panel) return null;
   const editing = ui.editing ? byId.get(ui.editing) : undefined;
   const panel = PANELS.find(({ id }) => id === ui.panel);
   const Body = panel && BODIES[panel.id];
   const type = palette.get(editing?.type ?? '');
-  const [width, setWidth] = !panel && type?.previews ? forTables : usual;
+  const isWide = !panel && type?.previews === true;
+  const [width, setWidth] = isWide ? forTables : usual;
   const kind =
     type?.label ?? (editing?.type.startsWith('subflow:') ? 'subflow node' : editing?.type);
   const title = panel?.label ?? (kind ? `Edit ${kind}` : 'Edit');
@@ -33,6 +34,7 @@ export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
       className="vgd-sidebar"
       aria-label={title}
       data-testid="sidebar"
+      data-wide={isWide}
       style={{ '--vgd-sidebar-width': `${width}px` } as CSSProperties}
     >
       <SidebarEdge width={width} onWidth={setWidth} />
@@ -116,7 +118,7 @@ function otherPanels(): MenuSection[] {
 // The left edge of the side panel: dragged, or moved by the arrow keys, it changes the width.
 
 const LEAST = 260;
-const MOST = 900;
+const MOST = 1400;
 const STEP = 20;
 
 /** A width that is remembered under a key. */

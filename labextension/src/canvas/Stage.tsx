@@ -161,7 +161,7 @@ export function Stage({
         colorMode={dark ? 'dark' : 'light'}
         snapToGrid={ui.snap}
         snapGrid={GRID}
-        minZoom={0.2}
+        minZoom={0.1}
         maxZoom={2}
         deleteKeyCode={null}
         selectionMode={SelectionMode.Partial}

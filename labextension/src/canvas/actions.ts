@@ -42,7 +42,7 @@ import { noteUsed } from './palette/preferences.js';
 import { releaseNode } from './keptFocus.js';
 import { isList } from './panels/index.js';
 import { reasonOf } from '../model/reason.js';
-import { View } from './view.js';
+import { View, type Neighbors } from './view.js';
 import type { EditorState } from './state.js';
 
 /** Copies stand a little below and right of what was copied. */
@@ -152,6 +152,15 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       graph.select([id]);
       noteUsed(typeName);
       return id;
+    },
+
+    /** Adds a node from the chooser or the palette, in a row with its neighbors and in sight. */
+    append: (typeName: string, place: Joined & Neighbors = {}): void => {
+      const { palette, ui } = now();
+      const type = palette.get(typeName);
+      const inRow = type && !place.into ? view.inRow(type, place) : undefined;
+      const id = actions.add(typeName, inRow ?? place.at, place);
+      if (id && inRow) view.include(ui.tab, inRow);
     },
 
     wire: (ends: WireEnds): void => {

@@ -50,6 +50,8 @@ export interface LogEvent {
   readonly node: string;
   readonly text: string;
   readonly time: number;
+  /** How often the same warning came; absent: once. */
+  readonly count?: number;
 }
 
 export interface DisplayEvent {
@@ -67,6 +69,8 @@ export interface NodeMetrics {
   readonly rate: number;
   readonly p50Us: number;
   readonly p99Us: number;
+  /** How many messages the percentiles are based on. */
+  readonly timed: number;
   /** Part (0 to 1) of the time that all nodes took. */
   readonly share: number;
   /** Messages sent per second by each output, of late. */
@@ -218,6 +222,7 @@ function parseMetrics(data: unknown): Record<string, NodeMetrics> {
       rate: count(item['rate']),
       p50Us: count(item['p50_us']),
       p99Us: count(item['p99_us']),
+      timed: count(item['timed']),
       share: count(item['cpu_share']),
       sendRates: list(item['ports']).map(port => (isObject(port) ? count(port['rate']) : 0))
     };

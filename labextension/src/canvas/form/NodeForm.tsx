@@ -45,6 +45,7 @@ export function NodeForm(props: NodeFormProps): ReactNode {
   const form = useRef<HTMLFormElement>(null);
   useEffect(() => {
     if (!hidden) {
+      form.current?.closest('.vgd-cell-box')?.scrollIntoView({ block: 'nearest' }); // it has grown
       form.current
         ?.querySelector<HTMLElement>('.vgd-panel-body input, .vgd-panel-body select, textarea')
         ?.focus();

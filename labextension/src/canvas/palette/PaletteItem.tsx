@@ -24,7 +24,7 @@ export function PaletteItem({ type, place, first }: PaletteItemProps): JSX.Eleme
   const { favourites } = usePreferences();
   const starred = favourites.includes(type.type);
   const add = (): void => {
-    actions.add(type.type);
+    actions.append(type.type);
   };
   const onKeyDown = (event: KeyboardEvent<HTMLElement>): void => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];

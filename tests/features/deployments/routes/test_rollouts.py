@@ -107,7 +107,7 @@ async def test_a_stage_runs_with_its_own_values_and_secrets(call, vgd, place, mo
     changed = [{**entry, "name": "renamed"} if entry["id"] == "out" else entry for entry in STAGED]
     await call("PUT", NAME, name="plant", body={"flow": changed})
     code, text = await vgd("promote", "plant")
-    assert (code, "~ debug renamed (out)" in text, "give --yes" in text) == (2, True, True)
+    assert (code, "~ debug renamed" in text, "give --yes" in text) == (2, True, True)
     stale = {"to": "production", "revision": 1}
     await call("POST", NAME + "/promotion", name="plant", body=stale, expect=409)
     assert (await vgd("promote", "plant", "--yes", "--wait", 60))[0] == 0

@@ -66,7 +66,8 @@ class Audit:
         if self._totals != self._shown:
             self._shown = dict(self._totals)
             counts = ", ".join(f"{name}: {n:,}" for name, n in self._totals.items() if n)
-            self._ctx.status("green", "dot", f"{self._address} · {counts}")
+            text = f"{self._address} · {counts}"
+            self._ctx.status("yellow" if self._totals["failed"] else "green", "dot", text)
 
 
 __all__ = ("Audit",)

@@ -11,6 +11,7 @@ from vgd_kernel.cli.number_format import add_number_format, number_format
 from vgd_kernel.cli.remote import server
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.node_names import display_name
 from vgd_kernel.model.serialise import from_jsonable, to_line
 
 NAME = "logs"
@@ -56,7 +57,9 @@ def run(arguments: argparse.Namespace) -> int:
 
 def _format(line: dict[str, Any]) -> str:
     moment = datetime.fromtimestamp(line["time"]).astimezone().strftime("%H:%M:%S")
-    node = f" [{line['node']}]" if line["node"] else ""
+    label = "debug" if line["kind"] == "debug" else ""
+    name = display_name(line["node"], line.get("name", ""), label)
+    node = f" [{name}]" if name else ""
     if line["kind"] == "debug":
         return f"{moment}{node} {to_line(from_jsonable(line['value']))}"
     return f"{moment} {line['level']}{node} {line['text']}"

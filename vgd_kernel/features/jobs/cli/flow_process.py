@@ -116,13 +116,15 @@ class _Watcher:
                     self._recorded_bytes += add_result(self._folder, name, to_jsonable(value))
                 else:
                     self._last_values[name] = to_jsonable(value)
-            case LogRecord(level="error", node=node, text=text):
-                self.failures.setdefault(node, f'node "{self.names.get(node, node)}": {text}')
+            case LogRecord(level="error", node=node, text=text, name=name):
+                name = self.names.get(node) or name or node
+                self.failures.setdefault(node, f'node "{name}": {text}')
             case StatusChanged(node=node, text=text) if text:
                 self.text = f"{self.names.get(node, node)}: {text}"
 
     def record_last_values(self) -> None:
-        """Record the debug values that were held back."""
+        """Record the debug values and the warnings that were held back."""
+        self._print.summarize_warnings()
         for name, value in self._last_values.items():
             add_result(self._folder, name, value)
 

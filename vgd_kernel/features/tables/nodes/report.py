@@ -15,6 +15,7 @@ from pydantic import Field
 from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX, REPORT_MIME, Publishing
 from vgd_kernel.features.tables.nodes._file_date import with_date
 from vgd_kernel.features.tables.nodes._table import TABLE_COLOR, counted
+from vgd_kernel.features.tables.nodes._warnings import summarize
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import (
     Context,
@@ -120,7 +121,7 @@ class Report(Node):
                 notes += part_of(self, arrival.msg, arrival.node, arrival.name).warnings
             except ExpressionError as error:
                 notes.append(f"{arrival.name or 'A part'}: {error}")
-        return Preview(notes=list(dict.fromkeys(notes)))
+        return Preview(notes=summarize(notes))
 
     def reach(self) -> Reach:
         """Return its page, if the form names one."""
@@ -172,7 +173,7 @@ def html_of(node: Report, parts: Sequence[Part], warnings: Sequence[str], time_s
         [tile for part in parts for tile in part.tiles],
         title=node.heading,
         text=node.text,
-        warnings=list(dict.fromkeys((*warnings, *(w for part in parts for w in part.warnings)))),
+        warnings=summarize((*warnings, *(w for part in parts for w in part.warnings))),
         moment=datetime.datetime.fromtimestamp(time_s, datetime.UTC).astimezone(),
         columns=node.columns,
         decimal=node.decimal,

@@ -248,3 +248,15 @@ def test_a_year_of_two_digits_that_may_be_of_the_last_century_is_named() -> None
     (warning,) = read("name,born\nAnn,31.12.55\nBob,13.01.99\n").warnings
     assert "55 is read as 2055. If 1955 is meant" in warning
     assert read("name,paid\nAnn,31.12.24\nBob,13.01.99\n").warnings == []
+
+
+def test_repeated_misfits_take_one_line() -> None:
+    rows = [f"{'n/a' if n % 5 == 0 else n},{'?' if n == 1 else n}" for n in range(40)]
+    assert read("\n".join(["price,count", *rows])).warnings == [
+        '9 cells do not fit their column and are left empty: "n/a" in number column "price" '
+        '(rows 2, 7, 12, 17, 22 and 3 more); "?" in number column "count" (row 3).'
+    ]
+    short = "a,b,c\n" + "x,2,3\nx,2,3\nx,2,3\nx,2\n" * 3 + "x,2,3\n" * 9
+    assert read(short).warnings == [
+        "rows 5, 9, 13 have fewer than 3 cells; their last cells are left empty."
+    ]

@@ -123,7 +123,7 @@ describe('the placement of the whole flow', () => {
 describe('a deployment', () => {
   it('that waits shows neither green nor the rates of before', async () => {
     await show();
-    const metrics = { rate: 4, p50Us: 1, p99Us: 1, share: 0, sendRates: [4] };
+    const metrics = { rate: 4, p50Us: 1, p99Us: 1, timed: 100, share: 0, sendRates: [4] };
     const nothing = { nodes: {}, events: [], dropped: 0, replay: false };
     act(() => {
       live.take({ ...IDLE, running: true, where: 'deployment', message: 'Running' });

@@ -26,7 +26,14 @@ from vgd_kernel.features.tables.nodes._formats.numbers import (
     read_numbers,
     whole_numbers,
 )
-from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading, Rule, quoted
+from vgd_kernel.features.tables.nodes._formats.terms import (
+    Options,
+    Reading,
+    Rule,
+    listed,
+    quoted,
+    row_numbers,
+)
 
 NOTHING = frozenset({"na", "nan", "nat", "null", "none", "\\n", "<na>", "-", "–", "—", "."})
 """What programs and statisticians write for no value. Among texts it is a text: NA is Namibia."""
@@ -52,6 +59,7 @@ _FAR_YEAR = 2040
 """From here on, a year of two digits is as likely one of birth, a century earlier."""
 
 _NAMED_CELLS = 5
+_NAMED_COLUMNS = 5
 _EXCEL_DAY_0 = pd.Timestamp("1899-12-30")
 _DATE_NAME = re.compile(r"(?i)(^|[\W_])(date|day|fecha)$|datum$")
 _ADVICE = {
@@ -106,7 +114,8 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
                 f"column {quoted(column.name)} is read as numbers, which may be Excel's count of "
                 "days. Set its type to date, or to number."
             )
-        _report(column.name, typed[column.name], cells.rows, options, reading)
+        _report(column.name, typed[column.name], reading)
+    _report_misfits(typed, cells.rows, options, reading)
     for key, values in (
         ("decimal", {each.rule.decimal for each in typed.values()}),
         ("dateOrder", {each.rule.order for each in typed.values()}),
@@ -116,16 +125,36 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
     return typed
 
 
-def _report(
-    name: str, typed: Typed, rows: Sequence[int], options: Options, reading: Reading
+def _report_misfits(
+    typed: dict[str, Typed], rows: Sequence[int], options: Options, reading: Reading
 ) -> None:
-    reading.rules[name] = typed.rule
-    expected = {"boolean": "true or false"}.get(typed.rule.kind, f"a {typed.rule.kind}")
-    for at, text in typed.misfits:
+    """Warn in one line of all cells that do not fit the type of their column."""
+    columns = [(name, each) for name, each in typed.items() if each.misfit_count]
+    total = sum(each.misfit_count for _, each in columns)
+    if total == 1 or (total and options.is_strict):
+        name, first = columns[0]
+        at, text = first.misfits[0]
+        expected = {"boolean": "true or false"}.get(first.rule.kind, f"a {first.rule.kind}")
         seen = f"row {rows[at]}, column {quoted(name)}: {quoted(text)} is not {expected}"
         reading.misfit(options, seen, "the cell is left empty")
-    if more := typed.misfit_count - len(typed.misfits):
-        reading.warnings.append(f"column {quoted(name)}: {more:,} more cells are not {expected}.")
+    elif total:
+        parts = [_misfits_text(name, each, rows) for name, each in columns[:_NAMED_COLUMNS]]
+        if others := [name for name, _ in columns[_NAMED_COLUMNS:]]:
+            parts.append(f"others in {listed(others)}")
+        reading.warnings.append(
+            f"{total:,} cells do not fit their column and are left empty: {'; '.join(parts)}."
+        )
+
+
+def _misfits_text(name: str, typed: Typed, rows: Sequence[int]) -> str:
+    """Return ``"n/a" in number column "price" (rows 3, 8 and 12 more)``."""
+    texts = listed(list(dict.fromkeys(text for _, text in typed.misfits)))
+    places = row_numbers([rows[at] for at, _ in typed.misfits], typed.misfit_count)
+    return f"{texts} in {typed.rule.kind} column {quoted(name)} ({places})"
+
+
+def _report(name: str, typed: Typed, reading: Reading) -> None:
+    reading.rules[name] = typed.rule
     if typed.remark:
         reading.warnings.append(f"column {quoted(name)} stays text: {typed.remark}.")
     if typed.rule.is_percent:

@@ -13,7 +13,12 @@ from vgd_kernel.features.tables.nodes._formats.layout import (
     filled,
     find_footer,
 )
-from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading, TableError
+from vgd_kernel.features.tables.nodes._formats.terms import (
+    Options,
+    Reading,
+    TableError,
+    row_numbers,
+)
 
 _NAMED_ROWS = 5
 
@@ -50,12 +55,16 @@ def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Rea
             "header row; a cell that holds the separator needs quotation marks.",
             field="separator",
         )
-    for wrong, outcome in ((long, "it is left out"), (short, "the last ones are left empty")):
-        for number in wrong[:_NAMED_ROWS]:
-            seen = f"row {number} has {len(rows[number - 1])} cells, not {width}"
+    for wrong, amount, outcome, outcomes in (
+        (long, "more", "it is left out", "they are left out"),
+        (short, "fewer", "the last ones are left empty", "their last cells are left empty"),
+    ):
+        if len(wrong) == 1 or (wrong and options.is_strict):
+            seen = f"row {wrong[0]} has {len(rows[wrong[0] - 1])} cells, not {width}"
             reading.misfit(options, seen, outcome)
-        if wrong[_NAMED_ROWS:]:
-            reading.warnings.append(f"{len(wrong) - _NAMED_ROWS:,} more rows are like that.")
+        elif wrong:
+            places = row_numbers(wrong[:_NAMED_ROWS], len(wrong))
+            reading.warnings.append(f"{places} have {amount} than {width} cells; {outcomes}.")
     if long:
         reading.irregularity = "some of its rows have too many cells"
     names = column_names(header, reading)

@@ -19,6 +19,7 @@ from vgd_kernel.features.tables.nodes._formats.terms import (
     quoted,
 )
 from vgd_kernel.features.tables.nodes._table import kind_of, no_column
+from vgd_kernel.features.tables.nodes._warnings import pattern_of, summarize
 
 _MOST_REMARKS = 30
 
@@ -117,18 +118,34 @@ def joined(parts: list[Part], options: Options) -> Reading:
                 raise TableError(text, field="fileColumn")
             frame = frame.assign(**{options.file_column: source.name})
         frames.append(frame)
-        whole.notes += [f"{source.name}: {note}" if parts[1:] else note for note in part.notes]
-        whole.warnings += [f"{source.name}, {warning}" for warning in part.warnings]
         whole.files.append(source.name)
         whole.is_cut |= part.is_cut
     whole.frame = _one_below_the_other(frames) if frames[1:] else frames[0]
     for at, name in enumerate(options.types):
         if name not in whole.frame.columns:
             raise no_column(name, whole.frame.columns, field=f"types.{at}.column")
+    notes = [(source.name, part.notes) for source, part in parts]
+    whole.notes = _by_file(notes, ": ") if parts[1:] else summarize(notes[0][1])
+    whole.warnings = _by_file([(source.name, part.warnings) for source, part in parts], ", ")
     for remarks in (whole.notes, whole.warnings):
         if remarks[_MOST_REMARKS + 1 :]:
             remarks[_MOST_REMARKS:] = [f"And {len(remarks) - _MOST_REMARKS:,} more."]
     return whole
+
+
+def _by_file(remarks: list[tuple[str, list[str]]], separator: str) -> list[str]:
+    """Return each remark after its file's name; one that several files share takes one line."""
+    groups: dict[str, list[tuple[str, str]]] = {}
+    for file, texts in remarks:
+        for text in summarize(texts):
+            groups.setdefault(pattern_of(text), []).append((file, text))
+    lines = []
+    for (file, text), *others in groups.values():
+        lines.append(f"{file}{separator}{text}")
+        if more_files := [name for name in dict(others) if name != file]:
+            lines[-1] += f" Likewise in {listed(more_files)}."
+        lines += [f"{file}{separator}{other}" for name, other in others if name == file]
+    return lines
 
 
 def _folded(name: Any) -> str:

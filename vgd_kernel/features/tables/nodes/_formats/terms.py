@@ -152,6 +152,12 @@ def quoted(value: object) -> str:
     return f'"{text[:_QUOTED_CHARACTERS]}{"…" if text[_QUOTED_CHARACTERS:] else ""}"'
 
 
+def row_numbers(first: list[int], total: int) -> str:
+    """Return ``rows 3, 8 and 12 more`` for the first of some rows."""
+    more = f" and {total - len(first):,} more" if total > len(first) else ""
+    return f"{'row' if total == 1 else 'rows'} {', '.join(map(str, first))}{more}"
+
+
 def listed(names: list[str], most: int = 8) -> str:
     """Return the first names for a message."""
     more = f" and {len(names) - most:,} more" if names[most:] else ""
@@ -168,4 +174,5 @@ __all__ = (
     "TableError",
     "listed",
     "quoted",
+    "row_numbers",
 )

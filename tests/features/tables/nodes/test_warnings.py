@@ -1,0 +1,24 @@
+"""Warnings that repeat take one line."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from vgd_kernel.features.tables.nodes._warnings import summarize
+from vgd_kernel.features.tables.nodes.read_table import ReadTable
+from vgd_kernel.testing import run_node
+
+
+def test_only_warnings_about_the_same_thing_are_summarized() -> None:
+    rows = [f'Row {row} has "n/a".' for row in (3, 8, 8, 1200)]
+    years = [f'Column "{year}" is empty.' for year in (2022, 2023, 2024)]
+    assert summarize([*rows, *years]) == ['Row 3 has "n/a". (2 more like this.)', *years]
+
+
+async def test_files_with_the_same_flaw_share_a_line(tmp_path: Path) -> None:
+    for month, gaps in enumerate((2, 3, 8), 1):
+        (tmp_path / f"{month}.csv").write_text("n,price\n" + "1,n/a\n" * gaps + "1,2\n" * 20)
+    outcome = await run_node(ReadTable(filename=str(tmp_path / "*.csv")), [{}])
+    (warning,) = outcome.outputs[0][0]["warnings"]
+    assert warning.startswith("1.csv, 2 cells")
+    assert warning.endswith('Likewise in "2.csv", "3.csv".')
