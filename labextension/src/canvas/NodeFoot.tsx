@@ -21,7 +21,8 @@ export function NodeFoot({ id }: { id: string }): JSX.Element {
   const reported = useLive(live, store => store.node(id).status, `node:${id}`);
   const failure = useLive(live, store => store.failures().get(id), `node:${id}`);
   // a node that fails keeps the status of its last success
-  const isOutdated = failure !== undefined && reported?.fill === 'green';
+  const isOutdated =
+    failure !== undefined && (reported ? reported.fill === 'green' : failure !== '');
   const status = isOutdated ? { fill: 'red', shape: 'ring', text: failure || 'failed' } : reported;
   const display = useLive(live, store => store.display(id), `node:${id}`);
   return (

@@ -61,7 +61,7 @@ class Conflict:
             ours, theirs = (self.names.in_field(self.field, it) for it in (self.ours, self.theirs))
             return f"{name}.{self.field}: ours {ours!r}, theirs {theirs!r}"
         who = "we" if self.ours is MISSING else "they"
-        return f"{name}: {who} removed what the other side changed; it stays"
+        return f"{name}: {who} removed an entry that the other side changed; the entry was kept"
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,6 +1,7 @@
 /** Rate and latency of a node, in a line below it. */
 
 import type { JSX } from 'react';
+import type { NodeLive } from '../../model/frames.js';
 import { useEditor, useLive } from '../context.js';
 import { useFootRoom } from '../stage/footRoom.js';
 import { durationText, rateText } from './figures.js';
@@ -11,10 +12,15 @@ const ENOUGH = { p50: 20, p99: 100 };
 /** The narrowest line that is still of use. */
 const LEAST_WIDTH = 45;
 
+/** One message has no rate. */
+const isSingleMessage = ({ received, sent }: NodeLive): boolean =>
+  Math.max(received, ...sent) === 1;
+
 export function NodeFigures({ id, line }: { id: string; line: number }): JSX.Element | null {
   const { live } = useEditor();
   const metrics = useLive(live, store => store.metrics(id), `node:${id}`);
-  if (!metrics) return null;
+  const isSingle = useLive(live, store => isSingleMessage(store.node(id)), `node:${id}`);
+  if (!metrics || isSingle) return null;
   const { p50Us, p99Us, timed, sendRates } = metrics;
   const rate = metrics.rate || Math.max(0, ...sendRates); // a source gets nothing, it sends
   const latencies = [

@@ -20,5 +20,5 @@ async def test_files_with_the_same_flaw_share_a_line(tmp_path: Path) -> None:
         (tmp_path / f"{month}.csv").write_text("n,price\n" + "1,n/a\n" * gaps + "1,2\n" * 20)
     outcome = await run_node(ReadTable(filename=str(tmp_path / "*.csv")), [{}])
     (warning,) = outcome.outputs[0][0]["warnings"]
-    assert warning.startswith("1.csv, 2 cells")
+    assert warning.startswith("1.csv: 2 cells")
     assert warning.endswith('Likewise in "2.csv", "3.csv".')

@@ -39,7 +39,7 @@ def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Rea
         if not (row and row[0] != "" and not str(row[0]).isspace()) and not filled(row):
             reading.has_empty_rows = True
         elif row in repeated:
-            reading.notes.append(f"Row {number} repeats the header and is left out.")
+            reading.notes.append(f"Row {number} repeats the header and was skipped.")
             reading.irregularity = "its header is repeated"
         elif len(row) > width and filled(row[width:]):
             long.append(number)
@@ -51,19 +51,19 @@ def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Rea
     if len(long) > max(1, len(data) / 4) or (long and not data):
         raise TableError(
             f"row {long[0]} has {len(rows[long[0] - 1])} cells, and {len(long) - 1:,} more rows "
-            f"have too many; expected a table of {width} columns. Check the separator and the "
-            "header row; a cell that holds the separator needs quotation marks.",
+            f"also have too many; expected {width} columns. Check the separator and the header "
+            "row. Cells that contain the separator must be quoted.",
             field="separator",
         )
     for wrong, amount, outcome, outcomes in (
-        (long, "more", "it is left out", "they are left out"),
-        (short, "fewer", "the last ones are left empty", "their last cells are left empty"),
+        (long, "more", "the row was skipped", "they were skipped"),
+        (short, "fewer", "the remaining cells were left empty", "the rest were left empty"),
     ):
         if len(wrong) == 1 or (wrong and options.is_strict):
-            seen = f"row {wrong[0]} has {len(rows[wrong[0] - 1])} cells, not {width}"
+            seen = f"Row {wrong[0]} has {len(rows[wrong[0] - 1])} cells instead of {width}"
             reading.misfit(options, seen, outcome)
         elif wrong:
-            places = row_numbers(wrong[:_NAMED_ROWS], len(wrong))
+            places = row_numbers(wrong[:_NAMED_ROWS], len(wrong)).capitalize()
             reading.warnings.append(f"{places} have {amount} than {width} cells; {outcomes}.")
     if long:
         reading.irregularity = "some of its rows have too many cells"
