@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from lab_driver import Lab, picture, stand_still
+from lab_driver import Lab, picture, stand_still, use_tool
 from playwright.sync_api import Page, expect
 from test_editing import Editor, node
 from waiting import wait_until
@@ -29,16 +29,11 @@ def large_flow() -> list[dict[str, object]]:
 def test_a_large_tab_is_seen_moved_and_edited_everywhere(lab: Lab, page: Page) -> None:
     editor = Editor(page, lab, "large.flow.json", large_flow())
     expect(editor.node("z")).to_be_in_viewport()  # it opens fitted
-    editor.node("n21").click()
-    page.keyboard.press("z")
-    for _ in range(4):  # to a scale of about 0.72
-        stand_still(page)
-        editor.area.get_by_test_id("tool-zoom-out").click()
-    expect(editor.node("z")).to_have_count(0)
-    editor.command("Find a node")
+    use_tool(editor.area, "search")
     editor.area.get_by_test_id("chooser-search").fill('"id":"n84"')
     page.keyboard.press("Enter")
     stand_still(page)
+    expect(editor.node("z")).to_have_count(0)
 
     # 1. What comes into view while the hand still moves is there, and can be dragged.
     x, y = editor.place(editor.area.get_by_test_id("stage"))

@@ -128,6 +128,12 @@ def test_a_csv_becomes_a_scheduled_report_without_code(lab: Lab, page: Page) -> 
     expect(flow.size).to_have_text("4 → 3 rows, 4 columns")
     expect(preview).to_have_attribute("aria-busy", "false")
     findings = violations(page, "filter", ".vgd-sidebar")
+    size = page.viewport_size
+    assert size is not None
+    page.set_viewport_size({"width": 1280, "height": 720})
+    for part in (flow.field("rules.0.value"), preview.get_by_role("row").last.locator("td").first):
+        expect(part).to_be_in_viewport(ratio=0.99)
+    page.set_viewport_size(size)
     flow.done()
 
     # 3. A new column by choices, then a sum for each shop.
