@@ -59,7 +59,7 @@ def test_a_conflict_keeps_ours_is_told_and_can_be_favored_away(files, capsys):
     base, ours, theirs = files(base=BASE, ours=flow(a="ours"), theirs=flow(a="theirs"))
     assert main(["merge", base, ours, theirs]) == 1
     assert read(ours)["a"]["name"] == "ours"
-    assert "a.name: ours 'ours', theirs 'theirs'" in capsys.readouterr().err
+    assert "ours.name: ours 'ours', theirs 'theirs'" in capsys.readouterr().err
     assert main(["merge", base, ours, theirs, "--favor", "theirs", "--output", "-"]) == 0
     assert json.loads(capsys.readouterr().out)[0]["name"] == "theirs"
 

@@ -22,7 +22,25 @@ export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
   const form = ui.panel === 'form' ? ui.editing : null;
   const [tallForm, setTallForm] = useState<string | null>(null);
   useLayoutEffect(() => {
-    setTallForm(form !== null && box.current && hidesMainFields(box.current) ? form : null);
+    const sidebar = box.current;
+    setTallForm(null);
+    if (form === null || !sidebar) return undefined;
+    const measure = (): void => {
+      if (hidesMainFields(sidebar)) setTallForm(form);
+    };
+    measure();
+    // code editors load late; once the user works in the form, its layout stays
+    const sizes = new ResizeObserver(measure);
+    for (const field of sidebar.querySelectorAll('.vgd-field')) sizes.observe(field);
+    const ended = new AbortController();
+    const end = (): void => {
+      sizes.disconnect();
+      ended.abort();
+    };
+    for (const name of ['pointerdown', 'keydown', 'input']) {
+      sidebar.addEventListener(name, end, { capture: true, signal: ended.signal });
+    }
+    return end;
   }, [form]);
   useStoredDrafts();
   if (!ui.panel) return null;
@@ -31,7 +49,8 @@ export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
   const Body = panel && BODIES[panel.id];
   const type = palette.get(editing?.type ?? '');
   const isTall = form !== null && form === tallForm;
-  const isWide = isTall || (!panel && type?.previews === true);
+  const previews = !panel && type?.previews === true;
+  const isWide = isTall || previews;
   const [width, setWidth] = isWide ? wide : usual;
   const kind =
     type?.label ?? (editing?.type.startsWith('subflow:') ? 'subflow node' : editing?.type);
@@ -43,6 +62,7 @@ export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
       aria-label={title}
       data-testid="sidebar"
       data-wide={isWide}
+      data-previews={previews}
       data-tall={isTall}
       style={{ '--vgd-sidebar-width': `${width}px` } as CSSProperties}
     >

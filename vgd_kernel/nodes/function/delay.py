@@ -86,7 +86,8 @@ class Delay(Node):
         shares="nothing",
         outputs=OutputsFrom("outputs"),
         keeps=True,
-        tags=("wait", "pause", "rate", "limit", "throttle", "queue"),
+        tags=("wait", "pause", "rate", "limit", "throttle", "queue", "sleep", "rate limit"),
+        best_for=("wait",),
         form={
             "pauseType": hint(
                 labels={
@@ -257,8 +258,9 @@ class Pause:
         self._waiting: dict[int, tuple[Message, Timer, float]] = {}
         self._next = 0
         kept = ctx.keep(Backlog(lambda: self._waiting.values(), self._to_piece))
+        now = ctx.time()  # read once, or a pause in this loop lets later messages overtake
         for piece in kept:
-            self._hold(piece["msg"], piece["due"] - ctx.time())
+            self._hold(piece["msg"], piece["due"] - now)
         if kept and shows:
             self._show()
 

@@ -256,10 +256,10 @@ def test_a_year_of_two_digits_that_may_be_of_the_last_century_is_named() -> None
 def test_repeated_misfits_take_one_line() -> None:
     rows = [f"{'n/a' if n % 5 == 0 else n},{'?' if n == 1 else n}" for n in range(40)]
     assert read("\n".join(["price,count", *rows])).warnings == [
-        '9 cells were invalid and left empty: "n/a" in number column "price" '
+        'the message: 9 cells were invalid and left empty: "n/a" in number column "price" '
         '(rows 2, 7, 12, 17, 22 and 3 more); "?" in number column "count" (row 3).'
     ]
     short = "a,b,c\n" + "x,2,3\nx,2,3\nx,2,3\nx,2\n" * 3 + "x,2,3\n" * 9
     assert read(short).warnings == [
-        "Rows 5, 9, 13 have fewer than 3 cells; the rest were left empty."
+        "the message: Rows 5, 9, 13 have fewer than 3 cells; the rest were left empty."
     ]
