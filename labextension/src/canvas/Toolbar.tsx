@@ -8,7 +8,6 @@ import { useEditor, useLive } from './context.js';
 import { MenuButton } from './menu/MenuButton.js';
 import { Peers } from './presence/Peers.js';
 import { useRovingFocus } from './rovingFocus.js';
-import { RunState } from './RunState.js';
 
 export interface ToolbarButton {
   /** The id of its command. */
@@ -40,7 +39,6 @@ export function Toolbar(): JSX.Element {
       <CommandButton id="redo" />
       {ui.tool === 'hand' ? null : <CommandButton id={`tool-${ui.tool}`} />}
       <span className="vgd-spring" />
-      <RunState />
       <Peers />
       <CommandButton id="debug" news={news} />
       <MenuButton name="more" label="More" text="More" sections={moreMenu} />

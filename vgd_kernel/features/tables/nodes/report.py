@@ -14,7 +14,8 @@ from pydantic import Field
 
 from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX, REPORT_MIME, Publishing
 from vgd_kernel.features.tables.nodes._file_date import with_date
-from vgd_kernel.features.tables.nodes._table import TABLE_COLOR, counted
+from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, counted
+from vgd_kernel.features.tables.nodes._warnings import summarize
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import (
     Context,
@@ -69,7 +70,7 @@ class Report(Node):
     spec = NodeSpec(
         type="report",
         category="data",
-        color=TABLE_COLOR,
+        color=OUTPUT_COLOR,
         icon="document",
         reaches="files",
         reaches_if="path",
@@ -89,7 +90,8 @@ class Report(Node):
             "path": hint(),
             "wait": hint(section="Messages"),
         },
-        tags=("page", "html", "pdf", "dashboard", "mail", "export", "print", "document"),
+        tags=("page", "html", "pdf", "dashboard", "mail", "export", "print", "document", "output"),
+        best_for=("pdf",),
     )
     matches_ids: ClassVar[bool] = True
     knows_senders: ClassVar[bool] = True
@@ -124,7 +126,7 @@ class Report(Node):
                 notes += part_of(self, arrival.msg, arrival.node, arrival.name).warnings
             except ExpressionError as error:
                 notes.append(f"{arrival.name or 'A part'}: {error}")
-        return Preview(notes=list(dict.fromkeys(notes)))
+        return Preview(notes=summarize(notes))
 
     def reach(self) -> Reach:
         """Return its page, if the form names one."""
@@ -176,7 +178,7 @@ def html_of(node: Report, parts: Sequence[Part], warnings: Sequence[str], time_s
         [tile for part in parts for tile in part.tiles],
         title=node.heading,
         text=node.text,
-        warnings=list(dict.fromkeys((*warnings, *(w for part in parts for w in part.warnings)))),
+        warnings=summarize((*warnings, *(w for part in parts for w in part.warnings))),
         moment=datetime.datetime.fromtimestamp(time_s, datetime.UTC).astimezone(),
         columns=node.columns,
         decimal=node.decimal,
