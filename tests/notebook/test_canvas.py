@@ -158,7 +158,7 @@ def test_the_chart_of_a_node_is_part_of_its_data(flow, browser):
     flow.stop()
     assert browser.ask("data.node", node=chart.id)["has_display"]
     figure = browser.ask("data.display", node=chart.id)["application/vnd.plotly.v1+json"]
-    assert figure["data"][0]["y"] == [20, 30]
+    assert figure["data"][0]["y"] == [1, 2]  # no axis is chosen, so the first column is drawn
 
 
 def test_an_edit_is_told_to_be_not_in_the_run_until_it_is_started_again(flow, browser):

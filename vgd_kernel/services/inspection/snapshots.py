@@ -67,7 +67,8 @@ class Snapshot:
             if self.size_bytes <= max_bytes or not items:
                 break
             items //= 10
-        payload, part = msg.get("payload"), "the beginning of its values"
+        payload: Any = msg.get("payload")
+        part = "the beginning of its values"
         if isinstance(payload, list) or hasattr(payload, "iloc"):
             unit = "items" if isinstance(payload, list) else "rows"
             if len(payload) > items:
