@@ -59,6 +59,11 @@ def test_every_field_that_sounds_like_a_path_is_listed():
     assert fields == PATH_FIELDS.keys() | OTHER_FIELDS, "pass new paths through `file_locator`"
 
 
+def test_every_path_field_has_a_browse_button():
+    classes = builtin_packages().classes
+    assert [(type, name) for type, name in PATH_FIELDS if name not in classes[type].spec.browse] == []
+
+
 class Recording(RunFolder):
     def __init__(self, path):
         super().__init__(path)

@@ -35,7 +35,7 @@ from pydantic.config import JsonDict
 from vgd_kernel.model.config_problems import config_problems
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import NodeConfigError
-from vgd_kernel.model.form import Form
+from vgd_kernel.model.form import Browse, Form
 from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.labels import Label
 from vgd_kernel.model.message import Message
@@ -163,6 +163,7 @@ class NodeSpec:
             ``settings``, for a config node of which each process can have a copy; ``sockets``, with
             all TCP and UDP nodes; or ``anything``.
         roles: What placement, subflows, pins and calls must know about the type; see `Role`.
+        browse: The fields that hold paths, and the dropped files that the type opens.
     """
 
     type: str
@@ -198,6 +199,7 @@ class NodeSpec:
     shares: Literal["nothing", "settings", "sockets", "anything"] = "anything"
     roles: tuple[Role, ...] = ()
     guarded: bool = False
+    browse: Mapping[str, Browse] = field(default_factory=dict)
 
     def count_outputs(self, raw: Mapping[str, Any]) -> int:
         """Return the number of output ports of an entry of this type."""

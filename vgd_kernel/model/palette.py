@@ -80,7 +80,10 @@ def _form(cls: type[Node]) -> dict[str, Any]:
         defaults = cls().model_dump(mode="json", by_alias=True)
         if cls not in _schemas:
             _schemas[cls] = cls.model_json_schema(by_alias=True)
-        return {"defaults": defaults, "schema": apply_form(_schemas[cls], cls.spec.form)}
+        return {
+            "defaults": defaults,
+            "schema": apply_form(_schemas[cls], cls.spec.form, cls.spec.browse),
+        }
     except (PydanticUserError, ValueError, LookupError, TypeError) as error:
         return {"defaults": {}, "schema": {"x-vgd": {"broken": str(error).partition("\n")[0]}}}
 

@@ -26,6 +26,7 @@ from vgd_kernel.model.parts import Part, part_of
 from vgd_kernel.model.pins import pins_of, without_pin
 from vgd_kernel.model.python_script import python_script, run_script
 from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.reuse import Results
 from vgd_kernel.model.revisions.difference import differences
 from vgd_kernel.model.snippet import from_snippet, to_snippet
 from vgd_kernel.model.times import Duration, to_seconds
@@ -630,6 +631,8 @@ class BaseFlow(FlowDocument):
     def run(self, *, strict: bool = False, state: State = None, pins: bool = True) -> LiveRun:
         """Run the flow in this process, beside the notebook; a run of before is stopped.
 
+        Every node runs: only *Run* on the canvas reuses earlier results.
+
         Args:
             strict: Start nothing when a node is of an unknown type or a wire ends nowhere;
                 otherwise these are left out and the rest runs.
@@ -687,6 +690,7 @@ class BaseFlow(FlowDocument):
         state: State = None,
         part: tuple[Part, str] | None = None,
         pins: bool = True,
+        reuses: bool = False,
     ) -> LiveRun:
         from vgd_kernel.app import check_flow
         from vgd_kernel.notebook.live_run import LiveRun
@@ -699,6 +703,9 @@ class BaseFlow(FlowDocument):
             if problem.code == "secret" and problem.severity == "error":  # else a server says no
                 warnings.warn(str(problem), stacklevel=3)
         self.stop()
+        services: dict[type, Any] = {Variables: self._variables}
+        if self._desk is not None:
+            services[Results] = self._desk.freshness.results(reuses=reuses, is_part=bool(part))
         self._run = LiveRun.start(
             document,
             self.registry,
@@ -709,7 +716,7 @@ class BaseFlow(FlowDocument):
             part=part,
             file=self.anchor_file(),
             pins=pins,
-            services={Variables: self._variables},
+            services=services,
         )
         if self._desk is not None:
             self._desk.started(self._run)

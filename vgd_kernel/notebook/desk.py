@@ -23,8 +23,11 @@ from vgd_kernel.model.preview import preview
 from vgd_kernel.model.variables import Variables
 from vgd_kernel.notebook.drawn.flow_edits import edit_questions
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere
+from vgd_kernel.notebook.files import FlowFiles
+from vgd_kernel.notebook.freshness import Freshness
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.pinning import pinned_bytes, why_pins_are_ignored
+from vgd_kernel.notebook.variables import after_each_cell, notebook_tables
 from vgd_kernel.services.inspection import Ask, Questions, choice_questions, editor_questions
 from vgd_kernel.services.inspection.barrier import try_node
 from vgd_kernel.services.pins import write_pin
@@ -78,6 +81,7 @@ class Desk:
         post: Sends a frame to the browser.
         secrets: Where the secrets of the flow's nodes are stored.
         questions: What the browser may ask; answered on the engine's thread.
+        freshness: Which nodes are stale, and the results that the next run may reuse.
         hosting: The deployment of the flow, if a feature provides one.
     """
 
@@ -86,6 +90,8 @@ class Desk:
         self.flow = flow
         self.post = post
         self._edited = False
+        self._tables: list[dict[str, Any]] = []
+        self.freshness = Freshness(flow, post)
         self.hosting: RemoteRun | None = None
         self.secrets = secret_store(flow.registry)
         self.questions = Questions(
@@ -93,7 +99,9 @@ class Desk:
                 "tests.run": self._run_tests,
                 "pin.run": self._run_and_pin,
                 "editor.reach": self._reach,
+                "variables.snapshots": self._snapshots,
             },
+            FlowFiles(self.services).questions(),
             editor_questions(flow.registry, self.secrets),
             choice_questions(flow.registry, self.secrets.give, self.services),
             _revision_questions(flow),
@@ -105,6 +113,10 @@ class Desk:
         self._forget = flow.observe(self._changed)
         if flow.live is not None:
             self.started(flow.live)
+        elif flow._run is not None:
+            self.freshness.started(flow._run.document, is_part=flow._run.part is not None)
+        self._post_tables()
+        after_each_cell(self._post_tables)
 
     def close(self) -> None:
         """Let go of the flow."""
@@ -116,12 +128,24 @@ class Desk:
         """Show a notification on the canvas."""
         self.post({"kind": "notice", "level": level, "message": message})
 
+    def _post_tables(self) -> None:
+        if (tables := notebook_tables()) != self._tables:
+            self._tables = tables
+            self.post({"kind": "tables", "tables": tables})
+
+    async def _snapshots(self, nodes: Sequence[str]) -> dict[str, str]:
+        """Return the snapshots of some variable nodes, by id."""
+        take = self.flow._variables.with_snapshots
+        document = await asyncio.to_thread(take, required=True, only=nodes)
+        return {id: document.entry(id).get("snapshot", "") for id in nodes if id in document}
+
     def _shown_remote(self) -> RemoteRun | None:
         return self.hosting if self.hosting is not None and self.hosting.is_shown else None
 
     def started(self, run: LiveRun) -> None:
         """Show a run on the canvas."""
         self._edited = False
+        self.freshness.started(run.document, is_part=run.part is not None)
         message = why_pins_are_ignored(run.document)
         if run.part is not None:
             part, node = run.part
@@ -146,10 +170,11 @@ class Desk:
 
         Args:
             command: ``command`` is run, stop, press, send, run-part or deploy; with ``node`` and
-                ``msg`` for press, send and run-part, which also has ``part``.
+                ``msg`` for press, send and run-part, which also has ``part``. A run reuses the
+                results of unchanged nodes, unless ``full`` is true.
         """
         actions: dict[str, Callable[[], object]] = {
-            "run": self.flow.run,
+            "run": lambda: self.flow._start(self.flow, reuses=not command.get("full")),
             "stop": self.flow.stop,
             "press": lambda: self._send(command),
             "send": lambda: self._send(command),
@@ -251,6 +276,7 @@ class Desk:
         return results
 
     def _changed(self, change: Change) -> None:
+        self.freshness.edited()
         moved = {*change.before, *change.after} <= {"x", "y", "w", "h"}
         if self.flow.live is not None and not self._edited and not moved:
             self._edited = True

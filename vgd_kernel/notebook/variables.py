@@ -6,11 +6,12 @@ import dis
 import inspect
 import sys
 import warnings
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Container, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import count
 from types import FrameType, ModuleType
 from typing import TYPE_CHECKING, Any
+from weakref import WeakMethod
 
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model.confinement import TRUSTED, Policy
@@ -143,13 +144,14 @@ class FlowVariables(Snapshots):
             )
         return super().why_missing(name)
 
-    def with_snapshots(self, *, required: bool) -> FlowDocument:
+    def with_snapshots(self, *, required: bool, only: Container[str] | None = None) -> FlowDocument:
         """Return the flow with a snapshot of the current value of each variable that it reads.
 
         A node whose variable does not exist here keeps the snapshot that it has.
 
         Args:
             required: Refuse if a node that runs gets no snapshot, instead of warning.
+            only: The ids of the nodes that get one; all when absent.
 
         Raises:
             FlowError: A required snapshot cannot be taken.
@@ -157,7 +159,7 @@ class FlowVariables(Snapshots):
         entries = self._flow.by_id()
         used_bytes = pinned_bytes(self._flow, other_than="")
         for id, entry in entries.items():
-            if not has_type(entry, VARIABLE_TYPE):
+            if not has_type(entry, VARIABLE_TYPE) or (only is not None and id not in only):
                 continue
             name, snapshot = str(entry.get("variable") or ""), str(entry.get("snapshot") or "")
             try:
@@ -184,6 +186,21 @@ def notebook_tables() -> list[dict[str, Any]]:
         for name, value in sorted(_data_variables(), key=lambda item: item[0].casefold())
         if _is_table(value)
     ]
+
+
+def after_each_cell(method: Callable[[], None]) -> None:
+    """Call a method after each cell of the notebook, for as long as its object is in use."""
+    events, reference = getattr(_shell(), "events", None), WeakMethod(method)
+    if events is None:
+        return
+
+    def call(result: object) -> None:
+        if (alive := reference()) is None:
+            events.unregister("post_run_cell", call)
+        else:
+            alive()
+
+    events.register("post_run_cell", call)
 
 
 def _is_table(value: Any) -> bool:
@@ -241,4 +258,4 @@ def _names_in_call(frame: FrameType, value: Any) -> Iterator[str]:
                     yield name
 
 
-__all__ = ("FlowVariables", "notebook_tables")
+__all__ = ("FlowVariables", "after_each_cell", "notebook_tables")

@@ -5,6 +5,7 @@ import { categories, type NodeType } from '../model/palette.js';
 import { ranked } from '../model/ranking.js';
 import { useEditor } from './context.js';
 import { Icon } from './icons.js';
+import { NotebookTables } from './palette/NotebookTables.js';
 import { PaletteItem } from './palette/PaletteItem.js';
 import { usePreferences } from './palette/preferences.js';
 import { rememberedIds, rememberIds } from './remembered.js';
@@ -62,6 +63,7 @@ export function PalettePanel(): JSX.Element {
         />
       </label>
       <div className="vgd-palette-list">
+        <NotebookTables search={search} />
         {found
           ? found.map((type, index) => (
               <PaletteItem key={type.type} type={type} place="" first={index === 0} />

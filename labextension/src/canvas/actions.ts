@@ -22,6 +22,7 @@ import {
   textOf,
   type Entry,
   type Json,
+  type JsonObject,
   type WireEnds
 } from '../model/entry.js';
 import type { FlowWriter } from '../model/flow.js';
@@ -37,6 +38,7 @@ import { checkWire } from '../model/wiring.js';
 import { arrangedPlaces } from './arranging.js';
 import { copySecrets } from './copiedSecrets.js';
 import { sizing, wireId, type CanvasNode, type Wire } from './drawn.js';
+import { untouchedNodes } from './form/untouched.js';
 import { wantsStillness } from './gliding.js';
 import { noteUsed } from './palette/preferences.js';
 import { releaseNode } from './keptFocus.js';
@@ -58,6 +60,8 @@ interface Joined {
   readonly from?: { readonly node: string; readonly port: number } | null;
   /** The node that it speaks to. */
   readonly before?: string;
+  /** Values in place of its defaults. */
+  readonly fields?: JsonObject | undefined;
 }
 
 /** In place of an entry that is not there. */
@@ -122,7 +126,11 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
     change,
     view,
 
-    add: (typeName: string, at?: Point, { into, from, before }: Joined = {}): string | null => {
+    add: (
+      typeName: string,
+      at?: Point,
+      { into, from, before, fields }: Joined = {}
+    ): string | null => {
       const { palette, graph } = now();
       const type = palette.get(typeName);
       if (!type) return null;
@@ -137,7 +145,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       change(writer => {
         const tab = tabFor(writer);
         view.stay(tab);
-        const entry = newEntry(type, tab, place);
+        const entry: Entry = { ...newEntry(type, tab, place), ...fields };
         id = entry.id;
         writer.add(entry);
         const speaks = (entry['wires'] as readonly Json[]).length > 0;
@@ -151,6 +159,10 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       });
       graph.select([id]);
       noteUsed(typeName);
+      if (id && type.type !== 'junction') {
+        if (!fields) untouchedNodes(now().store).add(id);
+        actions.open(id);
+      }
       return id;
     },
 

@@ -54,7 +54,8 @@ export interface Host {
   readonly keepKeys: boolean;
   /** Why nothing can be changed here; absent where it can. */
   readonly readOnly?: string;
-  run(): void;
+  /** Unchanged table nodes reuse their results, unless the run is `full`. */
+  run(options?: { readonly full: boolean }): void;
   stop(): void;
   press(node: string): void;
   /** Hands a message to a node of the running flow. */

@@ -9,6 +9,7 @@ import type { Extras } from '../canvas/extras.js';
 import type { Capabilities, Host, Part, Placing } from '../canvas/host.js';
 import type { Json, JsonObject } from '../model/entry.js';
 import { parseFrame } from '../model/frames.js';
+import { NO_FRESHNESS } from '../model/live.js';
 import type { Presence } from '../model/presence.js';
 import type { History } from '../model/revisions/history.js';
 import type { EditWatch } from './editWatch.js';
@@ -34,7 +35,7 @@ export interface DocumentOptions extends Omit<DeployerOptions, 'isHidden' | 'isE
 }
 
 /** Questions that need the flow as it is, but no run. */
-const ABOUT_FLOW = /^(tests|pin)\./;
+const ABOUT_FLOW = /^(tests|pin|variables)\./;
 
 /** Questions that the server answers. */
 const OF_SERVER = 'editor.';
@@ -81,6 +82,9 @@ export class DocumentHost implements Host {
         this.onLost();
       }
     });
+    options.edits.onEdit(() => {
+      this.kernel.edited();
+    });
   }
 
   get title(): string {
@@ -103,8 +107,8 @@ export class DocumentHost implements Host {
     }
   }
 
-  run(): void {
-    this.carryOut({ command: 'run' });
+  run(options?: { readonly full: boolean }): void {
+    this.carryOut({ command: 'run', ...options });
   }
 
   runPart(node: string, part: Part, msg: JsonObject): void {
@@ -136,7 +140,8 @@ export class DocumentHost implements Host {
     if (question.startsWith(OF_SERVER) || question === 'hosting.reach' || serverQuestion(question))
       return this.deployment.ask(question, args);
     if (ABOUT_FLOW.test(question)) return this.kernel.ask(question, args, true);
-    if (isKernelQuestion(question)) return this.kernel.ask(question, args, false);
+    if (question.startsWith('files.') || isKernelQuestion(question))
+      return this.kernel.ask(question, args, false);
     if (this.isDeployed()) return this.deployment.ask(question, args);
     return this.kernel.ask(question, args, false);
   }
@@ -215,6 +220,7 @@ export class DocumentHost implements Host {
 
   private onLost(): void {
     const { live } = this.options;
+    live.take(NO_FRESHNESS);
     if (!this.running) return;
     this.running = false;
     live.take({ ...live.state(), running: false, message: '' });

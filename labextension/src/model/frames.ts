@@ -134,7 +134,20 @@ export interface KeptFrame {
   readonly needsRun: boolean;
 }
 
-export type Frame = LiveFrame | StateFrame | NoticeFrame | KeptFrame;
+/** The ids of the nodes that an edit has outdated, and of those whose results were reused. */
+export interface FreshnessFrame {
+  readonly kind: 'freshness';
+  readonly stale: ReadonlySet<string>;
+  readonly reused: ReadonlySet<string>;
+}
+
+/** The variables of the kernel that hold tables. */
+export interface TablesFrame {
+  readonly kind: 'tables';
+  readonly tables: readonly { name: string; rows: number; columns: number }[];
+}
+
+export type Frame = LiveFrame | StateFrame | NoticeFrame | KeptFrame | FreshnessFrame | TablesFrame;
 
 /** Reads a frame; null for what is none (a newer kernel may say more than this view knows). */
 export function parseFrame(data: unknown): Frame | null {
@@ -169,6 +182,23 @@ export function parseFrame(data: unknown): Frame | null {
         kind: 'notice',
         level: data['level'] === 'error' ? 'error' : 'info',
         message: textOf(data['message'])
+      };
+    case 'freshness':
+      return {
+        kind: 'freshness',
+        stale: new Set(list(data['stale']).map(id => textOf(id))),
+        reused: new Set(list(data['reused']).map(id => textOf(id)))
+      };
+    case 'tables':
+      return {
+        kind: 'tables',
+        tables: list(data['tables'])
+          .filter(isObject)
+          .map(({ name, rows, columns }) => ({
+            name: textOf(name),
+            rows: count(rows),
+            columns: count(columns)
+          }))
       };
     case 'kept':
       return {

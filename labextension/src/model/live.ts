@@ -14,13 +14,15 @@ import { sameJson } from './entry.js';
 import type {
   DisplayEvent,
   Frame,
+  FreshnessFrame,
   KeptFrame,
   LiveFrame,
   NodeLive,
   NodeMetrics,
   ProblemNote,
   RunEvent,
-  StateFrame
+  StateFrame,
+  TablesFrame
 } from './frames.js';
 import { joinPiece } from './pieces.js';
 import type { ValueSource } from './value.js';
@@ -76,6 +78,8 @@ export type Topic =
   | 'recording'
   | 'moment'
   | 'kept'
+  | 'freshness'
+  | 'tables'
   | `node:${string}`;
 
 export interface Place {
@@ -113,6 +117,8 @@ export interface LiveStore {
   state(): StateFrame;
   /** The edits that are stored in a notebook; null where no code builds the flow. */
   kept(): KeptFrame | null;
+  freshness(): FreshnessFrame;
+  tables(): TablesFrame['tables'];
   notice(): Notice | null;
   /** What stands over the canvas as long as it is so (the kernel is gone); empty: nothing. */
   banner(): string;
@@ -128,6 +134,12 @@ export const IDLE: StateFrame = {
   where: 'kernel',
   problems: [],
   message: ''
+};
+
+export const NO_FRESHNESS: FreshnessFrame = {
+  kind: 'freshness',
+  stale: new Set(),
+  reused: new Set()
 };
 
 const NO_PROBLEMS: readonly ProblemNote[] = [];
@@ -149,6 +161,8 @@ export class Live implements LiveStore {
   private shownMoment: Moment | null = null;
   private current: StateFrame = IDLE;
   private edits: KeptFrame | null = null;
+  private marks = NO_FRESHNESS;
+  private variables: TablesFrame['tables'] = [];
   private note: Notice | null = null;
   private bannerText = '';
   private nextNumber = 0;
@@ -171,6 +185,14 @@ export class Live implements LiveStore {
       case 'kept':
         this.edits = frame;
         this.wake('kept');
+        break;
+      case 'freshness':
+        this.marks = frame;
+        this.wake('freshness');
+        break;
+      case 'tables':
+        this.variables = frame.tables;
+        this.wake('tables');
         break;
       case 'notice':
         this.note = { level: frame.level, message: frame.message };
@@ -208,6 +230,8 @@ export class Live implements LiveStore {
   moment = (): Moment | null => this.shownMoment;
   state = (): StateFrame => this.current;
   kept = (): KeptFrame | null => this.edits;
+  freshness = (): FreshnessFrame => this.marks;
+  tables = (): TablesFrame['tables'] => this.variables;
   notice = (): Notice | null => this.note;
   banner = (): string => this.bannerText;
 
@@ -297,6 +321,9 @@ export class Live implements LiveStore {
     }
     if (!frame.running || frame.where === 'kernel') this.setPlaces(new Map());
     const before = this.problems;
+    if (frame.where !== this.current.where || frame.running !== this.current.running) {
+      this.wake('freshness');
+    }
     this.current = frame;
     this.problems = new Map();
     for (const item of frame.problems) {

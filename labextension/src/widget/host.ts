@@ -54,8 +54,8 @@ export function hostOf(
     title: textTrait(model, 'title'),
     keepKeys: true,
     capabilities,
-    run: () => {
-      command('run');
+    run: options => {
+      command('run', { ...options });
     },
     stop: () => {
       command('stop');

@@ -8,6 +8,7 @@ from pydantic import Field
 
 from vgd_kernel.model import Context, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.confinement import SANDBOX_TYPE, TRUSTED, Policy, listed
+from vgd_kernel.model.form import Browse
 
 
 class Sandbox(Node):
@@ -61,6 +62,7 @@ class Sandbox(Node):
         outputs=0,
         config=True,
         tags=("confine", "isolate", "untrusted", "limits", "security", "policy"),
+        browse={"read": Browse("any", many=True), "write": Browse("any", many=True)},
     )
 
     scope: Literal["flow", "nodes"] = Field(

@@ -14,7 +14,7 @@ from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.folders import Input, folder_of, inputs_named
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.js.system_errors import described
 from vgd_kernel.model.js.values import to_text
@@ -66,6 +66,7 @@ class TlsConfig(NodeWithCredentials):
             "servername": hint(),
             "alpnprotocol": hint(),
         },
+        browse={"ca": Browse(), "cert": Browse(), "key": Browse(), "p12": Browse()},
     )
     credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {
         "certdata": "text",

@@ -29,7 +29,7 @@ from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.folders import Input, inputs_named
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.holding import Release
 from vgd_kernel.model.js.values import to_json_text, to_text, type_name
 from vgd_kernel.model.platform_context import platform
@@ -99,6 +99,7 @@ class File(Node):
             Label("{filename}", {"filenameType": ["str"]}),
             Label("env.{filename}", {"filenameType": ["env"]}),
         ),
+        browse={"filename": Browse("new")},
     )
     defers_done: ClassVar[bool] = True
 

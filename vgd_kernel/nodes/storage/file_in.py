@@ -27,7 +27,7 @@ from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.folders import Input, inputs_named
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.nodes.storage import _files
 from vgd_kernel.nodes.storage._files import ENCODING_HINT
 
@@ -76,6 +76,7 @@ class FileIn(Node):
             Label("{filename}", {"filenameType": ["str"]}),
             Label("env.{filename}", {"filenameType": ["env"]}),
         ),
+        browse={"filename": Browse()},
     )
     defers_done: ClassVar[bool] = True
 

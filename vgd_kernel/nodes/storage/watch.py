@@ -15,6 +15,7 @@ from pydantic import Field
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.folders import Input, folder_of, inputs_named
+from vgd_kernel.model.form import Browse
 from vgd_kernel.model.guard import guard_of
 
 LOOK_EVERY_S = 0.2
@@ -52,6 +53,7 @@ class Watch(Node):
         inputs=0,
         tags=("file", "folder", "change", "notify"),
         labels=(Label("{files}"),),
+        browse={"files": Browse("any", many=True)},
     )
 
     files: Text = text_field("", title="Files", description="Paths, separated by commas.")

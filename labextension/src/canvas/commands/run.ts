@@ -1,7 +1,13 @@
 /** Commands that run and stop the flow. */
 
 import { afterForms } from '../form/openForms.js';
-import type { EditorCommand } from './command.js';
+import type { EditorCommand, Scope } from './command.js';
+
+export function runAll(scope: Scope): void {
+  afterForms(scope, () => {
+    scope.host.run({ full: true });
+  });
+}
 
 export const RUN: readonly EditorCommand[] = [
   {
@@ -20,6 +26,15 @@ export const RUN: readonly EditorCommand[] = [
         scope.host.run();
       });
     }
+  },
+  {
+    id: 'run-all',
+    label: 'Run all, without reusing results',
+    group: 'Run',
+    icon: 'refresh',
+    keys: ['Mod+Shift+Enter'],
+    offered: ({ host }) => host.capabilities.run,
+    run: runAll
   },
   {
     id: 'stop',

@@ -10,6 +10,7 @@ import { editsLeft, useKeptEdits } from './drafts.js';
 import { FormContext, type Draft, type FormScope } from './form.js';
 import { useOpenForm } from './openForms.js';
 import { partsOf } from './parts/index.js';
+import { untouchedNodes } from './untouched.js';
 import { reasonOf } from '../../model/reason.js';
 import { renderSlot, SLOTS } from '../slots.js';
 
@@ -137,6 +138,9 @@ export function NodeForm(props: NodeFormProps): ReactNode {
       ref={form}
       className="vgd-form"
       data-testid="node-form"
+      data-untouched={
+        fresh ? Object.keys(changes).length === 0 : untouchedNodes(store).has(entry.id)
+      }
       onSubmit={event => {
         event.preventDefault();
         void done();
@@ -190,6 +194,7 @@ export function NodeForm(props: NodeFormProps): ReactNode {
                 values={values}
                 findings={shown.check(values)}
                 onChange={change => {
+                  untouchedNodes(store).delete(entry.id);
                   setChanges(old => ({ ...old, ...change }));
                 }}
               />

@@ -24,7 +24,7 @@ from vgd_kernel.model.code_paths import command_paths
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.folders import NO_FOLDER, current, folder_of
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.labels import Label
 
@@ -77,6 +77,7 @@ class McpServer(TargetConfig):
             "prefix": hint(section="Agents"),
             "trust_hints": hint(section="Agents"),
         },
+        browse={"folder": Browse("folder")},
     )
 
     url: str = text_field(title="URL", description="Of a server that runs; or give a command.")

@@ -8,7 +8,7 @@ from pydantic import Field
 
 from vgd_kernel.model import Context, Label, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.network import HttpServer
 
@@ -62,6 +62,7 @@ class ChatIn(Node):
             "timeout_s": hint(section="Limits and storage", half=True),
             "file": hint(section="Limits and storage"),
         },
+        browse={"file": Browse("new")},
     )
 
     greeting: str = text_field("How can I help?", title="Greeting")

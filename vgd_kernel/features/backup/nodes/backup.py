@@ -10,6 +10,7 @@ from vgd_kernel.features.backup.model import BackupOrder, Backups
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.folders import folder_of
+from vgd_kernel.model.form import Browse
 from vgd_kernel.model.sizes import size_text
 
 
@@ -35,6 +36,7 @@ class Backup(Node):
         reaches="files, processes",
         icon="file",
         tags=("archive", "restore", "nightly", "snapshot"),
+        browse={"to": Browse("folder"), "passphrase_file": Browse()},
     )
 
     to: str = text_field(

@@ -21,6 +21,7 @@ from vgd_kernel.features.documents.nodes._specs import COLOR, STORE_MODULES, fil
 from vgd_kernel.features.tables.nodes.plot import MIME
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, config_field, text_field
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.form import Browse
 from vgd_kernel.model.guard import Reach
 
 MOST_OPEN = 64
@@ -89,6 +90,7 @@ class Evaluate(Node):
         modules=STORE_MODULES,
         extra="vectors",
         tags=("rag", "recall", "judge", "quality", "report", "metrics"),
+        browse={"file": Browse()},
     )
 
     evaluation: str = text_field(

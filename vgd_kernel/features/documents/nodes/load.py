@@ -20,7 +20,7 @@ from vgd_kernel.features.documents.nodes._specs import COLOR
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, clone, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.folders import Input, absolute_file, inputs_named
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import Reach, guard_of, hosts_named
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.well_formed import well_formed
@@ -70,6 +70,7 @@ class Load(Node):
             "columns": hint(section="Formats"),
             "metadata": hint(widget="pairs"),
         },
+        browse={"path": Browse("any")},
     )
 
     path: str = text_field(title="Path", description="A file, a folder or a URL.")

@@ -37,7 +37,7 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.node import FindService
 
@@ -83,6 +83,7 @@ class Retrieve(Node):
             "count": hint(half=True),
             "max_distance": hint(half=True),
         },
+        browse={"file": Browse()},
     )
 
     file: str = file_field()

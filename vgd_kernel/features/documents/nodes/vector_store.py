@@ -23,6 +23,7 @@ from vgd_kernel.features.documents.nodes._specs import (
 )
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.folders import Input, inputs_named
+from vgd_kernel.model.form import Browse
 from vgd_kernel.model.node import FindService
 
 COUNTS = ("added", "updated", "unchanged", "removed", "embedded")
@@ -63,6 +64,7 @@ class VectorStore(Node):
         extra="vectors",
         tags=("rag", "index", "sqlite-vec", "database", "ingest", "upsert"),
         form=VECTOR_STORE,
+        browse={"file": Browse("new")},
     )
 
     file: str = file_field()

@@ -24,7 +24,7 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.fields import Text
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.js.values import to_json_text, truthy
 from vgd_kernel.model.platform_context import platform
@@ -68,6 +68,7 @@ class Cache(Node):
             "count": hint(half=True),
             "size_mib": hint(half=True),
         },
+        browse={"file": Browse("new")},
     )
 
     key: Text = typed_field("topic", title="Key", type_field="key_type", types=("msg", "jsonata"))

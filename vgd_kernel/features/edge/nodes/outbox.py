@@ -15,7 +15,7 @@ from vgd_kernel.features.edge.model import EdgeFiles, Queue, Stored
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Timer, text_field
 from vgd_kernel.model.errors import PlatformError, QueueFullError
 from vgd_kernel.model.fields import Text
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.holding import Release
 from vgd_kernel.model.js.values import truthy
@@ -83,6 +83,7 @@ class Outbox(Node):
             "attempts": hint(section="Delivery"),
             "timeout_s": hint(section="Delivery"),
         },
+        browse={"file": Browse("new")},
     )
     matches_ids: ClassVar[bool] = True
     defers_done: ClassVar[bool] = True

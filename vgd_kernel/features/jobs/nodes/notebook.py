@@ -15,7 +15,7 @@ from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec,
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.folders import Input, folder_of, inputs_named
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import Reach, guard_of
 from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, NotebookRunner
 
@@ -66,6 +66,11 @@ class Notebook(Node):
             "output": hint(),
         },
         labels=(Label("{notebook}"),),
+        browse={
+            "notebook": Browse(opens=(".ipynb",)),
+            "output": Browse("new"),
+            "inputs": Browse(many=True, beside="notebook"),
+        },
     )
 
     notebook: Text = text_field("", title="Notebook", description="Path of the .ipynb file.")

@@ -54,7 +54,7 @@ from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError, MessageError, VgdError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.folders import Input, absolute_file, folder_of, inputs_named
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import Reach, guard_of
 from vgd_kernel.model.holding import derived_id
 from vgd_kernel.model.message import SENDER
@@ -197,6 +197,7 @@ class Sql(NodeWithCredentials):
             ),
             "model": hint(description="For complete().", when=_EMBEDDED, section="Models"),
         },
+        browse={"file": Browse("new")},
     )
     credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"url": "password"}
     knows_senders: ClassVar[bool] = True

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
+from functools import partial
 from typing import Any, ClassVar
 
 from pydantic import Field
@@ -22,6 +23,7 @@ from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, p
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import PathText, Text, field
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.reuse import reuse_of
 from vgd_kernel.model.table_values import own_rows
 
 MIME = "application/vnd.plotly.v1+json"
@@ -181,6 +183,7 @@ class Plot(Node):
             value = self._table(paths.get(msg, path))
             if plain_rows(value) is not None and not chart.summary:
                 return show(msg, *figure_of(value, chart))
-            return show(msg, *await asyncio.to_thread(figure_of, value, self._chart(value)))
+            draw = partial(figure_of, value, self._chart(value))
+            return show(msg, *await asyncio.to_thread(reuse_of(ctx, self), draw, inputs=value))
 
         return of_stream if self.window else ctx.parallel(of_table, at_once=1)

@@ -35,12 +35,13 @@ from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, text_fi
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Item, NumberText, Text, has_environment
 from vgd_kernel.model.folders import Input, inputs_named
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.libraries import load_beside
 from vgd_kernel.model.message import READ_FROM
 from vgd_kernel.model.node import FiresOn
 from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.reuse import Reuse, reuse_of
 
 _DECIMALS = {"": "Automatic", ".": "point: 1,234.5", ",": "comma: 1.234,5"}
 _ORDERS = {"": "Automatic", "dmy": "day first", "mdy": "month first", "ymd": "year first"}
@@ -54,6 +55,12 @@ _TYPES = {
 _ON_MISFIT = {"warn": "Warn and go on", "fail": "Stop with an error"}
 _WITH_LAYOUT = {"format": ["", "csv", "excel"]}
 _WITH_SHEETS = {"format": ["", "excel", "sqlite", "json"]}
+
+_OPENED = (
+    ".csv", ".tsv", ".tab", ".xlsx", ".xlsm", ".xlsb", ".xls", ".ods", ".parquet", ".pq",
+    ".feather", ".arrow", ".jsonl", ".ndjson", ".csv.gz", ".tsv.gz", ".jsonl.gz", ".csv.zip",
+)  # fmt: skip
+"""Dropped files that become this node; JSON and plain text are imported as flows."""
 
 START_DELAY_S = 0.1
 """As an inject node waits: who has started the flow can listen by then."""
@@ -142,6 +149,7 @@ class ReadTable(TableFileNode):
             "input",
             "dataframe",
         ),
+        browse={"path": Browse("any", opens=_OPENED)},
     )
     always_returns: ClassVar[bool] = True
 
@@ -263,6 +271,26 @@ def _read(name: str, msg: Mapping[str, Any], options: Options) -> Reading:
     )
 
 
+def _read_or_reuse(reuse: Reuse, name: str, msg: Mapping[str, Any], options: Options) -> Reading:
+    """Return what `_read` does; a URL is read every time, local files only if they have changed."""
+    from vgd_kernel.features.tables.nodes._formats.sources import local_files  # heavy
+
+    if "://" in name:
+        return _read(name, msg, options)
+
+    def read() -> tuple[Any, ...]:
+        reading = _read(name, msg, options)
+        return reading.frame, reading.notes, reading.warnings, reading.files
+
+    reading = Reading()
+    reading.frame, reading.notes, reading.warnings, reading.files = reuse(
+        read,
+        inputs=name or [msg.get("payload")],
+        reads=lambda: local_files(name, options.guard) if name else (),
+    )
+    return reading
+
+
 def _has_content(node: ReadTable, msg: Mapping[str, Any]) -> bool:
     """Tell whether the message has the file itself, as after an upload or a *file in* node."""
     return not node.path and isinstance(msg.get("payload"), bytes | bytearray)
@@ -287,6 +315,7 @@ def preview_of(node: ReadTable, msg: Mapping[str, Any]) -> Preview:
 def reader(node: ReadTable, ctx: Context) -> Receive:
     """Return the handler; without a wire into the node, it is also called at the start."""
     locate, stopped, doing = locator(ctx), threading.Event(), ["reading"]
+    reuse = reuse_of(ctx, node)
     ctx.on_close(stopped.set)
 
     def progress(text: str) -> None:
@@ -304,7 +333,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
         try:
             name = "" if _has_content(node, msg) else locate(name_of(node.path, msg))
             options = replace(options_of(node), progress=progress, guard=guard_of(ctx.service))
-            reading = await asyncio.to_thread(_read, name, msg, options)
+            reading = await asyncio.to_thread(_read_or_reuse, reuse, name, msg, options)
         except FlowError as error:
             ctx.status("red", "ring", error.seen[:80])
             raise

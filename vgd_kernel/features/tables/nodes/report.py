@@ -30,7 +30,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError, FlowError, VgdError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.folders import own_file
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.libraries import load_beside
 from vgd_kernel.model.message import SENDER
@@ -90,6 +90,7 @@ class Report(Node):
             "wait": hint(section="Messages"),
         },
         tags=("page", "html", "pdf", "dashboard", "mail", "export", "print", "document"),
+        browse={"path": Browse("new")},
     )
     matches_ids: ClassVar[bool] = True
     knows_senders: ClassVar[bool] = True

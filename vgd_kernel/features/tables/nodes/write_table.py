@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Sequence
+from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 from pydantic import Field
@@ -29,9 +31,10 @@ from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, text_fi
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text, has_environment
 from vgd_kernel.model.folders import Input, inputs_named
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.message import READ_FROM
+from vgd_kernel.model.reuse import reuse_of
 from vgd_kernel.model.services import limits_of
 
 if TYPE_CHECKING:
@@ -96,6 +99,7 @@ class WriteTable(TableFileNode):
             "output",
             "dataframe",
         ),
+        browse={"path": Browse("new")},
     )
     always_returns: ClassVar[bool] = True
 
@@ -152,7 +156,11 @@ class WriteTable(TableFileNode):
                 raise TableError("no file is named; expected one in the form or a new filename.")
             frame = to_frame(value)
             options = Options(storage=self.storage(), guard=guard_of(ctx.service))
-            write(frame, name, self._style(), publishing, options)
+            save = partial(write, frame, name, self._style(), publishing, options)
+            if "://" in name:
+                save()
+            else:
+                reuse_of(ctx, self)(save, inputs=frame, writes=Path(name).expanduser())
             return len(frame)
 
         async def work(msg: Message) -> Message:

@@ -92,6 +92,15 @@ def sources_of(location: str | bytes, scratch: Path, options: Options) -> Iterat
         yield from _unpacked(file, scratch, options)
 
 
+def local_files(location: str, guard: Guard) -> list[Path]:
+    """Return the files behind a name, a folder or a pattern.
+
+    Raises:
+        TableError: There is none.
+    """
+    return [source.path for source in _local(location, guard)]
+
+
 def _local(location: str, guard: Guard) -> list[Source]:
     path = Path(location).expanduser()
     guard.check_path(path)
@@ -284,4 +293,4 @@ def _unpacked(source: Source, scratch: Path, options: Options) -> Iterator[Sourc
     yield source
 
 
-__all__ = ("SUFFIXES", "Source", "file_system", "sources_of", "suffix_of", "without_secrets")
+__all__ = ("SUFFIXES", "Source", "file_system", "local_files", "sources_of", "suffix_of", "without_secrets")
