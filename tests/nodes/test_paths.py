@@ -61,7 +61,9 @@ def test_every_field_that_sounds_like_a_path_is_listed():
 
 def test_every_path_field_has_a_browse_button():
     classes = builtin_packages().classes
-    assert [(type, name) for type, name in PATH_FIELDS if name not in classes[type].spec.browse] == []
+    assert [
+        (type, name) for type, name in PATH_FIELDS if name not in classes[type].spec.browse
+    ] == []
 
 
 class Recording(RunFolder):
