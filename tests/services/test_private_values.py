@@ -14,7 +14,7 @@ def test_values_that_differ_in_any_way_are_not_identical():
     days = pd.date_range("2024-01-01", periods=2)
     columns = [
         [0, 1], [0.0, 1.0], [-0.0, 1.0], [False, True], [np.nan, 1.0], ["0", "1"], ["0", None],
-        *(pd.array(cells, dtype) for cells in ([0, 1], [0, None]) for dtype in ("Int64", "Float64")),
+        *(pd.array([0, cell], dtype) for cell in (1, None) for dtype in ("Int64", "Float64")),
         *(pd.Series([cell, "x"], dtype=object) for cell in (0, 0.0, False, None, np.nan, pd.NA)),
         *([decimal.Decimal(text), [1]] for text in ("1.0", "1.00")),
         pd.Categorical(["a", "b"]), pd.Categorical(["a", "b"], ["b", "a"]),

@@ -225,7 +225,7 @@ def _data_variables() -> Iterator[tuple[str, Any]]:
     hidden = getattr(_shell(), "user_ns_hidden", {})
     for name, value in dict(_user_namespace()).items():
         is_ours = str(type(value).__module__).startswith("vgd_kernel")
-        is_code = callable(value) or isinstance(value, ModuleType)
+        is_code = callable(value) or issubclass(type(value), ModuleType)  # asks no proxy
         if not (name.startswith("_") or hidden.get(name, _MISSING) is value or is_ours or is_code):
             yield name, value
 

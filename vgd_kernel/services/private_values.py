@@ -24,7 +24,7 @@ _PLAIN = frozenset({str, int, bool, bytes, type(None), datetime.date})
 def is_pandas(value: Any, *names: str) -> bool:
     """Tell whether a value is an instance of one of these pandas classes, without importing it."""
     pandas = sys.modules.get("pandas")
-    return any(isinstance(value, getattr(pandas, name, ())) for name in names)
+    return any(issubclass(type(value), getattr(pandas, name, ())) for name in names)
 
 
 def private_copy(value: Any) -> Any:

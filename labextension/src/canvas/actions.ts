@@ -159,7 +159,8 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       });
       graph.select([id]);
       noteUsed(typeName);
-      if (id && type.type !== 'junction') {
+      // a junction has no settings, and a comment is written on the canvas
+      if (id && type.type !== 'junction' && type.type !== 'comment') {
         if (!fields) untouchedNodes(now().store).add(id);
         actions.open(id);
       }

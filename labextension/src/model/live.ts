@@ -321,9 +321,6 @@ export class Live implements LiveStore {
     }
     if (!frame.running || frame.where === 'kernel') this.setPlaces(new Map());
     const before = this.problems;
-    if (frame.where !== this.current.where || frame.running !== this.current.running) {
-      this.wake('freshness');
-    }
     this.current = frame;
     this.problems = new Map();
     for (const item of frame.problems) {
@@ -331,6 +328,7 @@ export class Live implements LiveStore {
     }
     for (const id of [...before.keys(), ...this.problems.keys()]) this.wake(`node:${id}`);
     this.wake('state');
+    if (this.marks !== NO_FRESHNESS) this.wake('freshness'); // a deployment hides the marks
   }
 
   private append(events: readonly RunEvent[], dropped: number): void {

@@ -33,6 +33,7 @@ export const RUN: readonly EditorCommand[] = [
     group: 'Run',
     icon: 'refresh',
     keys: ['Mod+Shift+Enter'],
+    menus: ['toolbar'],
     offered: ({ host }) => host.capabilities.run,
     run: runAll
   },
