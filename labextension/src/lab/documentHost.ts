@@ -12,6 +12,7 @@ import { parseFrame } from '../model/frames.js';
 import { NO_FRESHNESS } from '../model/live.js';
 import type { Presence } from '../model/presence.js';
 import type { History } from '../model/revisions/history.js';
+import type { RunInConsole } from './console.js';
 import type { EditWatch } from './editWatch.js';
 import { KernelRun } from './kernelRun.js';
 import { reasonOf } from '../model/reason.js';
@@ -29,6 +30,7 @@ export interface DocumentOptions extends Omit<DeployerOptions, 'isHidden' | 'isE
   readonly history: History;
   readonly presence: Presence;
   openAsText(): void;
+  readonly runInConsole: RunInConsole;
   path(): string;
   /** Opens the form of a job for a file. */
   schedule(path: string): void;
@@ -143,7 +145,13 @@ export class DocumentHost implements Host {
     if (question.startsWith('files.') || isKernelQuestion(question))
       return this.kernel.ask(question, args, false);
     if (this.isDeployed()) return this.deployment.ask(question, args);
+    // selecting a node must not start a kernel
+    if (question === 'data.node' && !this.kernel.connected) return Promise.resolve(null);
     return this.kernel.ask(question, args, false);
+  }
+
+  newCell(code: string): Promise<void> {
+    return this.options.runInConsole(this.kernel.kernelId, this.title, code);
   }
 
   extras(): Promise<Extras> {
