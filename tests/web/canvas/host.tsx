@@ -4,6 +4,8 @@ import { fireEvent, render, screen } from '@testing-library/react';
 import { vi } from 'vitest';
 import { FlowEditor, type CommandRunner } from '../../../labextension/src/canvas/FlowEditor.js';
 import type { Host } from '../../../labextension/src/canvas/host.js';
+import { addFiles } from '../../../labextension/src/extras/droppedFiles.js';
+import { fileList } from '../../../labextension/src/extras/fileList.js';
 import { FlowDoc } from '../../../labextension/src/model/flow.js';
 import { Live } from '../../../labextension/src/model/live.js';
 import { arrange } from '../../../labextension/src/model/layout.js';
@@ -33,7 +35,7 @@ export function showEditor(
     title: 'sample',
     keepKeys: true,
     capabilities: { run: true, stop: true, press: true, deploy: false },
-    extras: () => Promise.resolve({ arrange, codeEditor: vi.fn() }),
+    extras: () => Promise.resolve({ arrange, codeEditor: vi.fn(), fileList, addFiles }),
     ...parts
   });
   const runner: { now: CommandRunner | null } = { now: null };

@@ -29,7 +29,11 @@ const ENTRIES = [
   { id: 'a', type: 'reader', z: 't', x: 100, y: 100, path: '', wires: [[]] }
 ];
 
-const show = (answers: Answers = {}): Shown => showEditor(ENTRIES, TYPES, askedHost(answers));
+function show(answers: Answers = {}): Shown {
+  const { extras: _, ...host } = askedHost(answers);
+  return showEditor(ENTRIES, TYPES, host);
+}
+
 const added = ({ doc }: Shown): readonly Entry[] => doc.getSnapshot().entries.slice(2);
 
 function tell({ live }: Shown, data: object): void {
@@ -91,7 +95,7 @@ it('lists the tables of the kernel, and exports their snapshots', async () => {
   tell(shown, { kind: 'tables', tables: [] });
   expect(screen.queryByTestId('category-notebook-tables')).toBeNull();
   act(() => {
-    shown.run('export');
+    shown.run('export-flow');
   });
   await screen.findByDisplayValue(/"snapshot": "DATA"/);
 });
