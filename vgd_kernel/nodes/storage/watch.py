@@ -51,7 +51,7 @@ class Watch(Node):
         guarded=True,
         shares="nothing",
         inputs=0,
-        tags=("file", "folder", "change", "notify"),
+        tags=("file", "folder", "change", "notify", "local file trigger"),
         labels=(Label("{files}"),),
         browse={"files": Browse("any", many=True)},
     )

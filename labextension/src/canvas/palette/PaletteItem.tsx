@@ -29,7 +29,8 @@ export function PaletteItem({ type, place, first, fields }: PaletteItemProps): J
   const { favourites } = usePreferences();
   const starred = favourites.includes(type.type);
   const add = (): void => {
-    actions.add(type.type, undefined, { fields });
+    if (fields) actions.add(type.type, undefined, { fields });
+    else actions.append(type.type);
   };
   const onKeyDown = (event: KeyboardEvent<HTMLElement>): void => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
@@ -71,8 +72,8 @@ export function PaletteItem({ type, place, first, fields }: PaletteItemProps): J
           type="button"
           className="vgd-star"
           aria-pressed={starred}
-          title={starred ? 'Remove from the favourites' : 'Add to the favourites'}
-          aria-label={`Favourite: ${type.label}`}
+          title={starred ? 'Remove from favorites' : 'Add to favorites'}
+          aria-label={`Favorite: ${type.label}`}
           data-testid={`star-${place}${type.type}`}
           onClick={() => {
             toggleFavourite(type.type);
