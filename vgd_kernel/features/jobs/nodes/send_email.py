@@ -17,7 +17,7 @@ from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError, PeerError, VgdError
 from vgd_kernel.model.fields import Text, has_environment
 from vgd_kernel.model.folders import Input, inputs_named
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import Reach, guard_of
 
 if TYPE_CHECKING:
@@ -91,6 +91,7 @@ class SendEmail(NodeWithCredentials):
         },
         tags=("smtp", "gmail", "outlook", "attachment", "notification", "email sender"),
         best_for=("email", "e-mail", "mail"),
+        browse={"file": Browse()},
     )
 
     to: Addresses = text_field(title="To", description="Separate addresses with commas.")
