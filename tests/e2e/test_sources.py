@@ -9,7 +9,6 @@ from lab_driver import (
     open_lab,
     picture,
     run_cell,
-    set_theme,
     stand_still,
     tidy,
     wait_for_kernel,
@@ -21,7 +20,6 @@ from playwright.sync_api import Locator, Page, expect
 pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(400)]
 
 PATIENCE_MS = 120_000
-LOOK = "f = vgd.Flow('v'); f.add(df) >> 'debug'; j = f.schedule('0 6 * * *'); j.run(); print(j.log()); print(j.runs().T); j.remove()"  # LOOK
 
 DESKTOP_FILE = """() => {
   const transfer = new DataTransfer();
@@ -49,7 +47,7 @@ def test_a_variable_and_a_dropped_file_are_sources_below_a_cell(lab: Lab, page: 
         "flow.add(df) >> flow.add('sort rows', id='sort', by=[{'column': 'n'}])\nflow"
     )
     tidy(page, lab)
-    open_lab(page, lab, write_notebook(lab, "cell/a.ipynb", code, "more = df.head(1)", LOOK))
+    open_lab(page, lab, write_notebook(lab, "cell/a.ipynb", code, "more = df.head(1)"))
     wait_for_kernel(page)
     run_cell(page, 0)
     editor = page.get_by_test_id("flow-editor")
@@ -74,8 +72,6 @@ def test_a_variable_and_a_dropped_file_are_sources_below_a_cell(lab: Lab, page: 
     picture(page, "sources-reused")
     editor.get_by_test_id("run-all").click()
     expect(editor.get_by_test_id("reused-sort")).to_have_count(0)
-    run_cell(page, 2)  # LOOK
-    open("/tmp/team/scratch/sources/cell.txt", "w").write(page.locator(".jp-CodeCell").nth(2).inner_text())  # LOOK
 
 
 def test_files_are_dropped_on_a_tab_and_edits_mark_nodes_as_stale(lab: Lab, page: Page) -> None:
@@ -108,9 +104,3 @@ def test_files_are_dropped_on_a_tab_and_edits_mark_nodes_as_stale(lab: Lab, page
     expect(editor.get_by_test_id("table-size")).to_contain_text("2 rows")
     assert (lab.root / "tab/sales.csv").read_text() == "n\n1\n2\n3\n"
     editor.get_by_test_id("form-done").click()
-    set_theme(page, "Dark")  # LOOK
-    editor.get_by_test_id("palette-read table").dblclick()  # LOOK
-    editor.get_by_test_id("field-path-browse").click()  # LOOK
-    page.wait_for_timeout(2500)  # LOOK
-    picture(page, "sources-new")  # LOOK
-    set_theme(page, "Light")  # LOOK

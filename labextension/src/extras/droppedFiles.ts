@@ -12,7 +12,11 @@ const CHUNK_BYTES = 2 ** 21;
 /** The distance between the nodes of several files. */
 const STEP_Y = 80;
 
-export async function addFiles(scope: () => DropScope, files: readonly (File | string)[], at: Point): Promise<void> {
+export async function addFiles(
+  scope: () => DropScope,
+  files: readonly (File | string)[],
+  at: Point
+): Promise<void> {
   const { live, palette, host, locked, actions } = scope();
   if (locked) {
     actions.change(() => undefined); // says why

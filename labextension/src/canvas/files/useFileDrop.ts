@@ -67,7 +67,11 @@ export async function dropFiles(
   await addNodes(scope, files, at);
 }
 
-async function addNodes(scope: () => Scope, files: readonly (File | string)[], at: Point): Promise<void> {
+async function addNodes(
+  scope: () => Scope,
+  files: readonly (File | string)[],
+  at: Point
+): Promise<void> {
   const { host, live } = scope();
   try {
     await (await host.extras()).addFiles(scope, files, at);

@@ -27,7 +27,7 @@ export function NotebookTables({ search }: { readonly search: string }): JSX.Ele
         }}
       >
         <Icon name={isOpen ? 'down' : 'right'} size={12} />
-        notebook tables
+        kernel tables
         <small>{tables.length}</small>
       </button>
       {(isOpen ? tables : []).map(({ name, rows, columns }) => (
