@@ -184,7 +184,7 @@ def test_a_job_fails_on_a_worker_that_would_run_the_builtin_type(install, tmp_pa
     with pytest.raises(TargetError, match="older release, which runs built-in node types"):
         refuse_unsupported(order)
     monkeypatch.setattr(installed(), "_packages", NodePackages(()))
-    assert "lacks the package plant" in missing_package(target, order.text)
+    assert "The package plant, which provides" in missing_package(target, order.text)
 
 
 @pytest.mark.asyncio

@@ -76,7 +76,7 @@ async def test_a_mail_is_sent_with_the_usual_headers(store):
     assert {"Date", "Message-ID", "Auto-Submitted"} <= headers, "else it is taken for spam"
     assert "To: ops@plant.example\r\n" in got
     assert "From: vgd@plant\r\n" in got
-    assert "The job's owner finds the cause with: vgd job logs j r\r\n" in got
+    assert "The job's owner can see the cause with: vgd job logs j r\r\n" in got
 
 
 async def test_a_web_server_gets_json(store):

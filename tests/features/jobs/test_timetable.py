@@ -49,7 +49,7 @@ def test_a_cron_text_that_cannot_be_read_is_named(cron):
 
 @pytest.mark.parametrize("zone", ["Mars/Olympus", "", "../etc/passwd"])
 def test_an_unknown_zone_is_named(zone):
-    with pytest.raises(CronError, match="no time zone"):
+    with pytest.raises(CronError, match="Unknown time zone"):
         next_cron("* * * * *", zone, 0.0)
 
 

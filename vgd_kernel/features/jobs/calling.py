@@ -161,8 +161,8 @@ class Calls:
             if not limit.expired():
                 raise
             raise FlowError(
-                f"it took longer than its timeout_s, {job.timeout_s:g} s, and was ended. Make it "
-                "faster, or give it more time."
+                f"The run timed out after {job.timeout_s:g} s and was stopped. Make it faster, or "
+                "increase timeout_s."
             ) from None
         finally:
             self.progress.pop(run.id, None)
@@ -231,10 +231,10 @@ def reason_of(job: Job, error: BaseException) -> str:
         return str(error)
     if isinstance(error, OSError) and error.errno == errno.ENOSPC:
         return (
-            "no space is left on the disk that its folder lies on; expected some for the executed "
-            "copy. Free space, and run it again."
+            "No space is left on the disk to save the executed copy. Free some space and run the "
+            "job again."
         )
-    logger.error("the job %s failed", job.name, exc_info=error)
+    logger.error("Job %s failed", job.name, exc_info=error)
     return f"{type(error).__name__}: {error}"
 
 
@@ -261,7 +261,7 @@ def remove_copies(root: Path, dropped: Iterable[JobRun]) -> None:
             else:
                 path.unlink(missing_ok=True)
         except OSError as error:
-            logger.warning("%s of a run that is not kept stays on disk: %s", path, error)
+            logger.warning("Could not delete %s of an expired run: %s", path, error)
 
 
 __all__ = ("Calls", "reason_of", "remove_copies")

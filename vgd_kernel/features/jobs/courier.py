@@ -138,8 +138,8 @@ async def _post(url: str, body: dict[str, Any], shown_url: str) -> None:
             return
         seen = f"status {answer.status_code}"
     raise PeerError(
-        f"{shown_url or url} did not accept the notification: {seen}; expected status 200. Correct "
-        "the address, or see the log of that server."
+        f"{shown_url or url} did not accept the notification: {seen}. Check the URL and that "
+        "server's log."
     )
 
 

@@ -40,7 +40,9 @@ def enclose(
             return False
         if len(content) + sum(len(each.content) for each in attachments) > MOST_BYTES:
             limit = f"{MOST_BYTES / 1e6:g} MB"
-            remarks.append(f"{file} is not attached: the files of a mail may have {limit} in all.")
+            remarks.append(
+                f"{file} is not attached: an email's attachments are limited to {limit} in total."
+            )
         else:
             attachments.append(Attachment(file, content))
         return True
@@ -53,7 +55,9 @@ def enclose(
             add(file.replace("/", "-"), partial(_beginning, path))
     if "tables" in kinds:
         tables = report.tables()
-        remarks += [] if tables else ["No tables are attached: the run wrote none into its folder."]
+        remarks += (
+            [] if tables else ["No tables are attached: the run did not write any to its folder."]
+        )
         for file, path in tables.items():
             add(file.replace("/", "-"), partial(_beginning, path))
     return attachments, remarks

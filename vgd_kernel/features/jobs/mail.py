@@ -93,12 +93,12 @@ def send_by_smtp(settings: ScheduleSettings, mail: Mail) -> list[Rejection]:
     """Hand an email to the mail server; see `send_mail`."""
     if settings.mail_server is None:
         raise PlatformError(
-            "No mail server is configured. Set VGD_MAIL_SERVER, as in "
+            "No mail server is configured. Set VGD_MAIL_SERVER, for example to "
             "smtp://USER:PASSWORD@mail.plant.example:587."
         )
     if not (recipients := list(mail.recipients())):
         raise PlatformError(
-            f"{mail.to!r} is not a list of email addresses. Separate them by commas."
+            f"{mail.to!r} is not a list of email addresses. Separate them with commas."
         )
     try:
         server = urlsplit(settings.mail_server.get_secret_value())
@@ -133,7 +133,9 @@ def send_by_smtp(settings: ScheduleSettings, mail: Mail) -> list[Rejection]:
         unsent = (421, b"the server closed the connection")
         refused = {address: error.recipients.get(address, unsent) for address in recipients}
     except (OSError, ValueError) as error:
-        reason = "its login is not ASCII" if isinstance(error, UnicodeError) else error
+        reason = (
+            "the user name or password is not ASCII" if isinstance(error, UnicodeError) else error
+        )
         raise PeerError(
             f"The mail server {host} did not accept the email: {reason}. Check VGD_MAIL_SERVER "
             "and the address."

@@ -211,15 +211,15 @@ class Schedule:
         while isinstance(trigger, JobTrigger):
             if trigger.job == job.id:
                 text = (
-                    f"the job would start itself: {' after '.join([*names, job.name])}; expected "
-                    "an order with a beginning. Give one of them a schedule."
+                    f"The jobs would form a cycle: {' after '.join([*names, job.name])}. Give one "
+                    "of them a schedule."
                 )
                 raise FieldError(("trigger.job", text))
             found = await asyncio.to_thread(self._store[JobTable].get, trigger.job)
             if found is None:
                 text = (
-                    f"no job {trigger.job!r}; expected the id of the job that this one starts "
-                    "after. List the jobs to see their ids."
+                    f"The upstream job {trigger.job!r} was not found. List the jobs to see their "
+                    "IDs."
                 )
                 raise FieldError(("trigger.job", text))
             names.append(found.job.name)
@@ -236,13 +236,13 @@ class Schedule:
         if after:
             names = ", ".join(each.name for each in after)
             text = (
-                f"the job {job.name} is followed by other jobs: {names}; expected none. Remove "
-                "them first, or give them another trigger."
+                f"Other jobs run after job {job.name}: {names}. Remove them first, or change "
+                "their triggers."
             )
             raise FieldError(("id", text))
         runs = await asyncio.to_thread(self._store[RunTable].of, id)
         unfinished = [run for run in runs if run.finished is None]
-        await self._execution.cancel_all(unfinished, "its job was removed")
+        await self._execution.cancel_all(unfinished, "The job was removed.")
         await asyncio.to_thread(self._store[JobTable].remove, id)
         await self._jobs_changed()
 
@@ -257,9 +257,7 @@ class Schedule:
     async def _found(self, id: str) -> DueJob:
         found = await asyncio.to_thread(self._store[JobTable].get, id)
         if found is None:
-            raise UnknownJobError(
-                f"no job {id!r}; expected the id of one of the jobs. List them to see their ids."
-            )
+            raise UnknownJobError(f"Job {id!r} was not found. List the jobs to see their IDs.")
         return found
 
     async def describe(self, id: str) -> dict[str, Any]:
@@ -339,8 +337,8 @@ class Schedule:
             origin = await self.run(id, resumes)
             if kind_of(Path(job.target)) == "notebook":
                 text = (
-                    f"the notebook {job.target} has no steps to resume from; expected a flow, "
-                    "whose notebooks are its steps. Run it again from the beginning."
+                    f"{job.target} is a notebook, and only flows can be resumed. Run it again "
+                    "from the beginning."
                 )
                 raise FieldError(("resume", text))
         await self._check_waiting(job, within)
@@ -389,8 +387,8 @@ class Schedule:
         while within and (outer := await asyncio.to_thread(self._store[RunTable].get, within)):
             if outer.job == job.id:
                 text = (
-                    f"the job {job.name} would start itself and wait for that; expected the name "
-                    "of another job. Correct the job node in its flow."
+                    f"Job {job.name} would start itself and wait forever. Choose another job in "
+                    "the flow's job node."
                 )
                 raise FieldError(("within", text))
             within = outer.within
@@ -409,8 +407,7 @@ class Schedule:
         found = await asyncio.to_thread(self._store[RunTable].get, run_id)
         if found is None or found.job != id:
             raise UnknownJobError(
-                f"no run {run_id!r} of the job {id!r}; expected the id of one of its runs. "
-                "List the runs to see their ids."
+                f"Run {run_id!r} of job {id!r} was not found. List the runs to see their IDs."
             )
         return self._now(found)
 
@@ -467,7 +464,7 @@ class Schedule:
         """Wait until a run has ended, at most so long."""
         await self._execution.wait(run_id, timeout_s=timeout_s)
 
-    async def cancel(self, run_id: str, *, reason: str = "it was cancelled") -> None:
+    async def cancel(self, run_id: str, *, reason: str = "The run was canceled.") -> None:
         """End a run with all that it started; harmless when it has ended."""
         await self._execution.cancel(run_id, reason)
 
@@ -483,7 +480,7 @@ def _new_id() -> str:
 def _refuse_given(fields: Mapping[str, Any]) -> None:
     wrong = sorted(GIVEN & fields.keys())
     if wrong:
-        raise FieldError(*((name, f"the field {name} cannot be set. Remove it.") for name in wrong))
+        raise FieldError(*((name, f"The field {name} is read-only. Remove it.") for name in wrong))
 
 
 __all__ = ("GIVEN", "Schedule", "anybody")

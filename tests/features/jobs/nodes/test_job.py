@@ -39,4 +39,4 @@ def test_a_run_that_does_not_succeed_is_an_error_of_the_node(play: Play) -> None
     services = {JobStarter: FakeStarter()}
     outcome = play("job", {}, {"job": "bad"}, {}, services=services)
     assert outcome.errors[0] == 'the job "bad" has failed'
-    assert outcome.errors[1].startswith("no job; expected the name or the id")
+    assert outcome.errors[1].startswith("No job is selected")

@@ -116,9 +116,9 @@ async def test_only_so_many_run_at_once_and_the_others_say_that_they_wait(
         asyncio.ensure_future(notebooks.run(report, {"n": n}, progress=told.append)) for n in (1, 2)
     ]
     async with asyncio.timeout(30):
-        while "waits for its turn" not in told:
+        while "queued" not in told:
             await asyncio.sleep(0)
-    assert told == ["starts", "cell 1: n (1 of 2)", "waits for its turn"]
+    assert told == ["starts", "cell 1: n (1 of 2)", "queued"]
     assert len(runner.asked) == 1
     runner.ends.set()
     await asyncio.gather(*runs)

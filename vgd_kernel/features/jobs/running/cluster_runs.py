@@ -129,7 +129,7 @@ def _unpack(folder: Path, files: dict[str, bytes]) -> None:
     for name, content in files.items():
         path = folder / name
         if not path.resolve().is_relative_to(folder.resolve()):
-            logger.warning("a worker sent the file %r, which does not belong to its run", name)
+            logger.warning("A worker sent the file %r, which does not belong to its run", name)
             continue
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(content)

@@ -104,7 +104,7 @@ class Runner:
             prepared.task["sandbox"] = sandbox
         if traceparent:
             prepared.environment[TRACE_VARIABLE] = traceparent
-        outcome, error = Outcome(), "it was cancelled"
+        outcome, error = Outcome(), "The run was canceled."
         going = Going(run)
         self.on_going(going)
         try:
@@ -204,8 +204,8 @@ def _prepare(
     since = _begun_first(folder, resume) if resume else None
     if resume and since is None and resume != run:  # a retry on another server starts over
         raise TargetError(
-            f"the run {resume!r} cannot be resumed: its folder is not in {folder.parent}. It was "
-            "deleted, or the run took place on another server. Run it from the beginning."
+            f"Cannot resume run {resume!r}: its folder is not in {folder.parent}. It was deleted, "
+            "or the run was on another server. Run the job from the beginning."
         )
     if since is not None:
         environment[RESUMED_SINCE] = str(since)
