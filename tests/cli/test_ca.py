@@ -36,7 +36,7 @@ def test_an_authority_is_made_issues_lists_and_revokes(state, tmp_path, capsys):
 def test_a_token_is_printed_as_the_command_that_uses_it(state, capsys):
     main(["ca", "init"])
     assert main(["ca", "token", "edge-1"]) == 2
-    assert "Start it with VGD_LISTEN=ADDRESS" in capsys.readouterr().err
+    assert "Start the server with VGD_LISTEN=ADDRESS" in capsys.readouterr().err
     Authority(state / "authority").note_address("10.0.0.1:8790")
     assert main(["ca", "token", "edge-1"]) == 0
     command, _, invitation = capsys.readouterr().out.rpartition(" ")
@@ -57,4 +57,4 @@ def test_a_worker_says_what_to_run_before_it_speaks_to_another_machine(capsys):
     assert "`vgd ca token NAME`" in told
     assert "`vgd worker --join`" in told
     assert main(["worker"]) == 2
-    assert "expected --scheduler ADDRESS, or --join" in capsys.readouterr().err
+    assert "Pass --scheduler ADDRESS, or --join" in capsys.readouterr().err

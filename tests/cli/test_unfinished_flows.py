@@ -82,7 +82,7 @@ def test_a_message_for_a_node_that_was_left_out_is_no_success(
     assert main(["run", flow, "--inject", "draft=5", "--inject", "go", "--until-idle"]) == 1
     captured = capsys.readouterr()
     assert captured.out == "[heating] payload: 21\n"
-    assert "--inject: the node was left out and takes no messages:" in captured.err
+    assert "--inject: The node was skipped and cannot receive messages:" in captured.err
 
 
 class Reports:

@@ -241,7 +241,7 @@ async def test_nothing_counted_is_lost_by_a_new_revision_or_a_restart_of_the_ser
 
         broken = [*with_more("return msg"), {"id": "x", "type": "no such type", "z": "tab"}]
         await service.put("plant", broken, strict=True)
-        await until(lambda: "cannot be taken" in service.describe("plant")["reason"])
+        await until(lambda: "could not be applied" in service.describe("plant")["reason"])
         found = service.describe("plant")
         assert (found["state"], found["revision"], found["running"]) == ("running", 4, 3)
         assert "no such type" in found["reason"]

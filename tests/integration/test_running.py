@@ -145,7 +145,7 @@ async def test_a_kernel_that_dies_as_it_starts_is_started_again(
     monkeypatch.setenv("JUPYTER_PATH", str(tmp_path / "jupyter"))
     await run(write(tmp_path / "report.ipynb", "print(6 * 7, 'printed')", kernel="unlucky"))
     log = (tmp_path / "kept" / "r1" / LOG).read_text()
-    assert log.index("is started again") < log.index("42 printed")
+    assert log.index("is being restarted") < log.index("42 printed")
 
 
 async def test_a_cell_that_is_no_python_is_named_with_its_line(tmp_path: Path) -> None:

@@ -21,5 +21,7 @@ async def test_without_bokeh_the_error_says_how_to_get_it(monkeypatch):
 
 async def test_a_scheduler_of_somebody_else_has_its_own():
     cluster = DaskCluster(ClusterSettings(scheduler="tcp://10.0.0.1:8786"), None)
-    with pytest.raises(PlatformError, match=r"tcp://10\.0\.0\.1:8786 is not our own; .*Open it"):
+    with pytest.raises(
+        PlatformError, match=r"tcp://10\.0\.0\.1:8786 is external\. Open its dashboard"
+    ):
         await cluster.open_dashboard()

@@ -175,7 +175,7 @@ async def test_the_messages_of_a_canary_whose_worker_ends_go_back_to_the_old_rev
     assert stable != canary
     await site.end_worker(canary)
     history = await site.ended()
-    assert "the worker of the canary was lost" in history["revisions"][1]["text"]
+    assert "the canary's worker was lost" in history["revisions"][1]["text"]
     assert history["figures"]["availability"] == 1
     assert (await site.account()).late == 0
 
@@ -228,7 +228,7 @@ async def test_a_flow_that_breaks_its_limit_is_unhealthy_and_a_rollback_names_th
     await until(lambda: site.plant["health"]["state"] == "healthy")
     await site.deploy(site.flow("bad", failing=0.5, fitness=fitness))
     await until(lambda: site.plant["health"]["state"] == "unhealthy")
-    assert "against a limit of 5 %" in site.plant["health"]["text"]
+    assert "vs. a limit of 5 %" in site.plant["health"]["text"]
     assert Sample("vgd_flow_healthy", {"flow": "plant"}, 0) in await ClusterSamples(site.service)()
     assert site.service.rollouts.last_good("plant") == 1
     await site.service.rollback("plant", 1, reason="it is unhealthy")
@@ -299,7 +299,7 @@ async def test_a_revision_with_a_node_that_does_not_start_gets_no_message(site):
     await site.deploy(broken, "canary")
     outcome = (await site.ended())["revisions"][1]
     assert outcome["verdict"] == "rolled back"
-    assert 'the node "work" does not run' in outcome["text"]
+    assert 'node "work" is not running' in outcome["text"]
     assert "no_such_module" in outcome["text"]
     assert (await site.account()).doubled == 0
 
@@ -361,7 +361,7 @@ async def test_time_in_a_delay_node_before_a_crossing_is_measured_only_in_a_roll
     pause = {"pauseType": "delay", "timeout": "1", "timeoutUnits": "seconds"}
     new = through(in_two_places(site.flow("new")), type="delay", **pause)
     await site.deploy(new, "canary", duration_s=HOUR_S, key="topic", accept=["outputs"])
-    assert re.search(r"leave a worker \(.+\): [\d,]{3,} ms against \d+ ms", await held(site))
+    assert re.search(r"leave a worker \(.+\): [\d,]{3,} ms vs\. \d+ ms", await held(site))
     await until(lambda: taps() == 0)
 
 

@@ -225,7 +225,7 @@ async def test_a_worker_is_drained_and_used_again(call, echo):
     used = await call("POST", "/workers/{name}/drain", name="here", body={"on": False})
     assert used["draining"] is False
     error = await call("POST", "/workers/{name}/drain", name="there", expect=404)
-    assert 'no worker "there"; there are: here' in error["message"]
+    assert 'Worker "there" was not found. Available workers: here' in error["message"]
 
 
 async def test_a_wrong_query_is_refused(call, echo):

@@ -51,7 +51,7 @@ def test_nodes_stand_on_the_canvas_and_config_nodes_do_not():
         ({"nodes": []}, "InvalidFlow", "no nodes"),
         ({"nodes": [{"type": "debug", "config": {"a": "é" * 1000}}]}, "FlowTooLarge", "2,000"),
         ({"secrets": [{**PASSWORD, "node": "broker"}]}, "InvalidSpec", '"broker"'),
-        ({"rollout": {"shares": [10]}}, "InvalidSpec", "spec.rollout: shares and a key belong"),
+        ({"rollout": {"shares": [10]}}, "InvalidSpec", "spec.rollout: shares and key require"),
         ({"replicas": "many"}, "InvalidSpec", "spec.replicas"),
     ],
 )

@@ -23,10 +23,10 @@ FOLLOW_S = 20.0
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.add_argument("name", metavar="NAME", help="name of the deployment")
+    parser.add_argument("name", metavar="NAME", help="deployment name")
     parser.add_argument("--follow", action="store_true", help="follow the log until Ctrl+C")
     parser.add_argument(
-        "--messages", action="store_true", help="print what reached the debug nodes instead"
+        "--messages", action="store_true", help="print the messages received by debug nodes instead"
     )
     add_number_format(parser)
 

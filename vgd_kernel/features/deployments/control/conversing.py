@@ -146,8 +146,7 @@ class Conversations:
             described = describe_deployment(known, self._controller.machine, {})
             why = f": {described['reason']}" if described["reason"] else ""
             raise DeploymentStateError(
-                f'"{name}" is {described["state"]}{why}; expected it to be running. '
-                "Start it, or wait until it runs."
+                f'"{name}" is {described["state"]}{why}. Start it, or wait until it is running.'
             )
         return copies
 

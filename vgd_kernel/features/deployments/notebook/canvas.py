@@ -263,7 +263,7 @@ class Hosting(RemoteRun):
             FlowError: What it answers when it refuses, or that it cannot be reached.
         """
         if self._socket is None:
-            raise FlowError("the deployment cannot be reached; expected its server. Try again.")
+            raise FlowError("The deployment's server is unreachable. Try again.")
         id = f"canvas-{self._pending.next_number()}"
         frame = {"kind": "ask", "id": id, "question": question, "args": dict(args)}
         with self._pending.expect(id) as future:

@@ -36,8 +36,8 @@ class FlowDeployments(BaseFlow):
         """
         if store != REPLICATED:
             raise FlowError(
-                f"saw the store {store!r}; expected {REPLICATED!r}, the one that a flow can ask "
-                "for. Others are set under [context] in vgd.toml."
+                f"Unknown store {store!r}. A flow can request only {REPLICATED!r}. Configure "
+                "other stores under [context] in vgd.toml."
             )
         if not is_declared(self):
             own = self.entry(self._tab()).get("vgd") or {}

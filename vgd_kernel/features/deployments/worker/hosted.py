@@ -239,7 +239,9 @@ class HostedFlow:
         """
         id = str(self.document.find(node)["id"])
         if reasons := self.run.reasons(id):
-            raise UnknownNodeError(f"the node was left out and takes no messages: {reasons[0]}")
+            raise UnknownNodeError(
+                f"The node was skipped and cannot receive messages: {reasons[0]}"
+            )
         self.run.inject(id, msg)
         return id
 
