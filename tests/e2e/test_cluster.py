@@ -155,7 +155,7 @@ def test_the_panels_show_what_runs_where_and_change_it(plain_lab: Lab, page: Pag
         expect(place.get_by_test_id("rollout")).to_contain_text("gets 10 %")
     found += violations(page, "a rollout", "[data-testid=rollout]")
     editor.get_by_test_id("rollout-abort").click()
-    expect(editor.get_by_test_id("rollout")).to_contain_text("runs again")
+    expect(editor.get_by_test_id("rollout")).to_contain_text("is running again")
     flow.get_by_test_id("page-promote").click()
     expect(flow.get_by_test_id("promotion-changes")).to_contain_text("+ inject start")
     found += violations_of_panel(page, "cluster-promotion")

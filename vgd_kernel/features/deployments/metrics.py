@@ -6,15 +6,15 @@ _FLOW = ("flow",)
 
 METRICS = (
     Metric("vgd_flow_wanted", "gauge", "", _FLOW, (
-"1 if the flow should be running, 0 if it is stopped."
-)),
+        "1 if the flow should be running, 0 if it is stopped."
+    )),
     Metric("vgd_flow_faults", "gauge", "", _FLOW, "Nodes that were skipped or are failing."),
     Metric("vgd_flow_healthy", "gauge", "", _FLOW,
            "1 if the flow is within the limits of its fitness nodes, otherwise 0; absent if "
-"unknown."),
+           "unknown."),
     Metric("vgd_flow_state", "gauge", "", (*_FLOW, "state"), (
-"1 for the deployment's current state."
-)),
+        "1 for the deployment's current state."
+    )),
     Metric("vgd_flow_revision", "gauge", "", _FLOW, "Number of the latest revision."),
     Metric("vgd_backlog_messages", "gauge", "messages", _FLOW,
            "Messages queued on wires whose receiver is unavailable or whose sender has left."),

@@ -31,9 +31,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--on", action="append", default=[], metavar="KEY=VALUE",
         help=(
-"required worker label; can be repeated. Without this and --replicas, the placement "
-"is unchanged"
-),
+            "required worker label; can be repeated. Without this and --replicas, the placement "
+            "is unchanged"
+        ),
     )  # fmt: skip
     parser.add_argument(
         "--replicas",
@@ -44,28 +44,28 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--when-alone", metavar="RULE",
         help=(
-"offline behavior, when the worker cannot reach the server; used alone, it leaves the "
-"rest of the placement unchanged. "
-)
+            "offline behavior, when the worker cannot reach the server; used alone, it leaves the "
+            "rest of the placement unchanged. "
+        )
         + "; ".join(f"{key}: {words}" for key, words in WHEN_ALONE.items())
         + (
-" (default: here if only one machine has the labels, anywhere with --replicas, "
-"otherwise once)"
-),
+            " (default: here if only one machine has the labels, anywhere with --replicas, "
+            "otherwise once)"
+        ),
     )  # fmt: skip
     parser.add_argument(
         "--bring-packages", action="store_true",
         help=(
-"let workers install missing npm packages for community nodes; part of the placement, "
-"like --on"
-),
+            "let workers install missing npm packages for community nodes; part of the placement, "
+            "like --on"
+        ),
     )  # fmt: skip
     parser.add_argument(
         "--bring", action="append", default=[], metavar="FILE",
         help=(
-"with --space @GROUP: copy the flow and this file or folder to your folder in that "
-"space, and run the flow there; can be repeated. Default: the folder is unchanged"
-),
+            "with --space @GROUP: copy the flow and this file or folder to your folder in that "
+            "space, and run the flow there; can be repeated. Default: the folder is unchanged"
+        ),
     )  # fmt: skip
     parser.add_argument(
         "--env", action="append", default=[], metavar="KEY=VALUE",

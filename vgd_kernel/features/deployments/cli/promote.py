@@ -32,9 +32,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--on", action="append", default=[], metavar="KEY=VALUE",
         help=(
-"required label for the stage's workers; can be repeated. Without this and "
-"--replicas, the stage's placement is unchanged"
-),
+            "required label for the stage's workers; can be repeated. Without this and "
+            "--replicas, the stage's placement is unchanged"
+        ),
     )  # fmt: skip
     parser.add_argument("--replicas", type=int, metavar="N", help="number of replicas in the stage")
     parser.add_argument("--dry-run", action="store_true", help="only show the differences")

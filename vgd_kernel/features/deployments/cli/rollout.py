@@ -61,9 +61,9 @@ def add_plan(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--duration", type=durations.seconds, metavar="S",
         help=(
-"how long to evaluate the revision, in seconds (default: 120 judged, 300 canary, 3600 "
-"ab)"
-),
+            "how long to evaluate the revision, in seconds (default: 120 judged, 300 canary, 3600 "
+            "ab)"
+        ),
     )  # fmt: skip
     parser.add_argument(
         "--share", type=int, action="append", metavar="PERCENT",
@@ -76,9 +76,9 @@ def add_plan(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--accept", choices=get_args(Aspect), action="append",
         help=(
-"accept an intended change in HTTP statuses, the share of messages that reach each "
-"end of the flow, or latency; can be repeated"
-),
+            "accept an intended change in HTTP statuses, the share of messages that reach each "
+            "end of the flow, or latency; can be repeated"
+        ),
     )  # fmt: skip
     parser.add_argument(
         "--detach",

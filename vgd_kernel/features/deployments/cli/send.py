@@ -20,9 +20,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "msg", metavar="JSON", nargs="?", default="{}",
         help=(
-"JSON to send: an object is the message, and any other value is its payload; if "
-"omitted, the node's button is pressed"
-),
+            "JSON to send: an object is the message, and any other value is its payload; if "
+            "omitted, the node's button is pressed"
+        ),
     )  # fmt: skip
 
 

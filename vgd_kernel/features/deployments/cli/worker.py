@@ -33,17 +33,17 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "verb", nargs="?", default="", metavar="install | uninstall | status | ADDRESS",
         help=(
-"install: start this worker now and at every boot as a systemd service; uninstall: "
-"remove the service; status: show the running flows, uptime and last server contact; "
-"an address is the same as --scheduler"
-),
+            "install: start this worker now and at every boot as a systemd service; uninstall: "
+            "remove the service; status: show the running flows, uptime and last server contact; "
+            "an address is the same as --scheduler"
+        ),
     )  # fmt: skip
     parser.add_argument(
         "--scheduler", default="", metavar="ADDRESS",
         help=(
-"Dask scheduler, tcp://host:port or tls://host:port (default: the one it joined, "
-"otherwise one discovered through the mesh)"
-),
+            "Dask scheduler, tcp://host:port or tls://host:port (default: the one it joined, "
+            "otherwise one discovered through the mesh)"
+        ),
     )  # fmt: skip
     parser.add_argument(
         "--join",
@@ -84,9 +84,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--ephemeral", action="store_true",
         help=(
-"do not store flows on this machine's disk; after a restart, the worker waits for a "
-"server"
-),
+            "do not store flows on this machine's disk; after a restart, the worker waits for a "
+            "server"
+        ),
     )  # fmt: skip
     parser.add_argument("--embedded", action="store_true", help=argparse.SUPPRESS)
     service = parser.add_argument_group("install and uninstall")
@@ -102,9 +102,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     service.add_argument(
         "--unit-folder", type=Path, metavar="FOLDER",
         help=(
-"write the unit file to this folder without calling systemd, for example for a device "
-"image"
-),
+            "write the unit file to this folder without calling systemd, for example for a device "
+            "image"
+        ),
     )  # fmt: skip
 
 

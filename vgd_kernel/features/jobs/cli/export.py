@@ -37,9 +37,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--like", default="", metavar="JOB",
         help=(
-"use the schedule, retries and parameters of an existing job; other options override "
-"them"
-),
+            "use the schedule, retries and parameters of an existing job; other options override "
+            "them"
+        ),
     )  # fmt: skip
     parser.add_argument("--strict", action="store_true", help="fail if anything cannot be exported")
     parser.add_argument("--image", default="", help="Argo: container image that runs the notebooks")

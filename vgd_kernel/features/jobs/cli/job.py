@@ -80,9 +80,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add.add_argument(
         "--bring", action="append", default=[], metavar="FILE",
         help=(
-"with --space @GROUP: an additional file or folder to copy along with FILE; can be "
-"repeated"
-),
+            "with --space @GROUP: an additional file or folder to copy along with FILE; can be "
+            "repeated"
+        ),
     )  # fmt: skip
     made = {"add": add}
     for verb, text in _VERBS.items():

@@ -62,18 +62,18 @@ def add_fields(parser: argparse.ArgumentParser) -> None:
     when.add_argument(
         "--file", metavar="PATTERN",
         help=(
-"run when matching files change, such as 'data/*.csv'; relative to the server's root "
-"folder, not to the working directory"
-),
+            "run when matching files change, such as 'data/*.csv'; relative to the server's root "
+            "folder, not to the working directory"
+        ),
     )  # fmt: skip
     when.add_argument("--topic", help="run on each MQTT message, such as plant/+/done")
     when.add_argument("--after", metavar="JOB", help="run when this job finishes")
     parser.add_argument(
         "--timezone", default="", metavar="ZONE",
         help=(
-"time zone for --cron, --at and due times, such as Europe/Berlin (default: this "
-"machine's; with --every, the server's)"
-),
+            "time zone for --cron, --at and due times, such as Europe/Berlin (default: this "
+            "machine's; with --every, the server's)"
+        ),
     )  # fmt: skip
     parser.add_argument(
         "--when", choices=("success", "failure", "end"),
@@ -82,10 +82,10 @@ def add_fields(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--into", default="", metavar="PARAMETER",
         help=(
-"parameter that receives the due time (also available as VGD_DUE_TIME); with --file, "
-"--topic or --after, it receives the changed files, the message, or the upstream "
-"job's results"
-),
+            "parameter that receives the due time (also available as VGD_DUE_TIME); with --file, "
+            "--topic or --after, it receives the changed files, the message, or the upstream "
+            "job's results"
+        ),
     )  # fmt: skip
     parser.add_argument("--name", default="", help="display name (default: the file's name)")
     add_parameters(parser)
@@ -120,16 +120,16 @@ def add_fields(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--notify-on", type=_some_of(get_args(Occasion)), metavar="WHEN",
         help=(
-"comma-separated list of failure, recovery, success (default: failure,recovery; with "
-"--attach: failure,success)"
-),
+            "comma-separated list of failure, recovery, success (default: failure,recovery; with "
+            "--attach: failure,success)"
+        ),
     )  # fmt: skip
     parser.add_argument(
         "--attach", type=_some_of(get_args(Enclosure)), default=[], metavar="WHAT",
         help=(
-"report formats to attach to emails: comma-separated list of html, pdf, tables; up to "
-"15 MB"
-),
+            "report formats to attach to emails: comma-separated list of html, pdf, tables; up to "
+            "15 MB"
+        ),
     )  # fmt: skip
     parser.add_argument(
         "--keep", type=int, default=200, metavar="N",

@@ -77,8 +77,8 @@ class Notebook(Node):
     reuse: Literal["resumed", "always", "never"] = Field(
         default="resumed", title="Reuse an earlier run",
         description=(
-"Applies if the cells, local modules, parameters and input files are unchanged."
-),
+            "Applies if the cells, local modules, parameters and input files are unchanged."
+        ),
     )  # fmt: skip
     output: Text = text_field(
         "",
