@@ -345,7 +345,7 @@ def ben_loses_his_role(month: Month, ben: Person, ada: Person) -> None:
     assert {d["name"]: d["desired"] for d in hers.deployments()} == {
         "his": "stopped", "hers": "running", **others,
     }  # fmt: skip
-    assert "ben, whose job this is, may not run jobs" in run(hers, job)["error"]
+    assert "The job's owner, ben, no longer has the" in run(hers, job)["error"]
     wait_until(lambda: "jobs:run" not in his.me()["permissions"])
     month.reader.type("vgd hub user set ben --role runner")
     wait_until(lambda: run(hers, job)["state"] == "succeeded")
@@ -363,7 +363,7 @@ def sam_is_deleted(month: Month, sam: Person, ada: Person, mia: Person) -> None:
     with pytest.raises(ServerError, match="is locked"):
         month.space(mia, "sam").me()  # an admin enters all other spaces
     wait_until(lambda: plant.deployment("sams")["desired"] == "stopped")
-    assert "sam, whose job this is" in run(plant, job)["error"]
+    assert "The job's owner, sam, no longer has" in run(plant, job)["error"]
     month.reader.follow("Delete what is left of a user")
     assert not (month.folder / "spaces/sam").exists()
 

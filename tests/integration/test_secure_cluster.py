@@ -69,7 +69,7 @@ async def test_a_plain_scheduler_with_our_certificates_is_joined_and_others_are_
     def log(number):
         return (tmp_path / f"process-{number}.log").read_text()
 
-    joined, refused = f"joined the scheduler {address}", "its certificate is from another authority"
+    joined, refused = f"Joined the scheduler {address}", "its certificate is from another authority"
     await until(lambda: joined in log(1))
     await until(lambda: refused in log(2))
     assert joined not in log(2)

@@ -125,7 +125,7 @@ def test_a_notebook_is_scheduled_and_run_once(client, tmp_path, capsys, monkeypa
     done = asyncio.run(starter.run("report", {}, offered={"n": 3, "m": 4}))
     assert (tmp_path / done.output).exists()
     assert client.runs(job["id"])[0]["parameters"] == {"n": 3}
-    with pytest.raises(FlowError, match="Job 'weekly' was not found. Available jobs: report"):
+    with pytest.raises(FlowError, match=r"Job 'weekly' was not found. Available jobs: report"):
         asyncio.run(starter.run("weekly", {}))
 
     code, _, err = vgd("add", file, "--cron", "every day")

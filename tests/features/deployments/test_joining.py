@@ -35,7 +35,7 @@ async def test_a_machine_joins_once_by_a_token_and_is_believed(authority, tmp_pa
         assert server.check(made.certificate) == made.peer
         again = await join(invitation, tmp_path / "edge-1")
         assert again.peer == made.peer, "the same command line starts it again"
-        with pytest.raises(PeerError, match="unknown, used or too old"):
+        with pytest.raises(PeerError, match="unknown, already used or expired"):
             await join(invitation, tmp_path / "thief")
 
 

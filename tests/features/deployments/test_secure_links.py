@@ -151,10 +151,13 @@ async def test_a_worker_does_not_start_where_it_would_not_be_believed(authority,
     worker = authority.issue("edge-1", "worker", tmp_path / "edge-1")
     for options, reason in (
         (WorkerOptions("tcp://192.0.2.1:8786"), "vgd ca token NAME.*vgd worker --join"),
-        (WorkerOptions("tls://127.0.0.1:8786"), "there is no identity here"),
+        (WorkerOptions("tls://127.0.0.1:8786"), "this machine has no identity"),
         (WorkerOptions("tcp://127.0.0.1:8786", host="0.0.0.0"), "cannot listen on 0.0.0.0"),
-        (WorkerOptions("tcp://192.0.2.1:8786", identity=worker), "without TLS; expected tls://"),
-        (WorkerOptions(NOWHERE, identity=client), "is the client me; expected the role worker"),
+        (WorkerOptions("tcp://192.0.2.1:8786", identity=worker), "does not use TLS. Use tls://"),
+        (
+            WorkerOptions(NOWHERE, identity=client),
+            "is the client me, but the role worker is required",
+        ),
         (WorkerOptions(NOWHERE, identity=expired), "the worker old expired at"),
         (WorkerOptions(NOWHERE, identity=worker, name="x"), "expected 'edge-1'"),
     ):

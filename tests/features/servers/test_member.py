@@ -52,7 +52,7 @@ async def test_a_server_that_still_believes_it_leads_is_fenced(make):
         await asyncio.to_thread(log.append, a.member.etcd, term, 3, entry, patience_s=30)
     with pytest.raises(NotLeaderError):
         await asyncio.to_thread(log.append, a.member.etcd, term, 3, log.encode([]), patience_s=30)
-    with pytest.raises(StateInUseError, match="belongs to one of several servers"):
+    with pytest.raises(StateInUseError, match="is shared by several servers"):
         Store(a.state)
 
 

@@ -90,7 +90,7 @@ def test_a_change_that_no_server_shares_says_so(tmp_path):
     wait_until_shared(tmp_path, limit_s=0)
     (tmp_path / "ledger.json").touch()
     base_file(tmp_path, "group").write_text(json.dumps({"stamp": ""}))
-    with pytest.raises(PlatformError, match="saved on this machine only"):
+    with pytest.raises(PlatformError, match="saved only on this machine"):
         wait_until_shared(tmp_path, limit_s=0)
 
 

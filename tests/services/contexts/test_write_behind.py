@@ -97,7 +97,7 @@ async def test_what_cannot_be_written_until_the_end_is_told_to_be_lost(caplog):
     behind.mark("a")
     await behind.flush()
     assert not await behind.close()
-    assert caplog.messages[1:] == ["the test: what changed since it was last written is lost"]
+    assert caplog.messages[1:] == ["the test: changes since the last write were lost"]
 
 
 async def test_what_has_no_bytes_is_named_and_leaves_the_others_alone(caplog):

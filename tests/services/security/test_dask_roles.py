@@ -155,7 +155,7 @@ async def test_a_revoked_worker_leaves_at_once_and_is_told_when_it_comes_again(c
         arguments = dask_security(identities["edge-1"]).get_connection_args("worker")
         with pytest.raises(OSError, match=r"(?i)revoked") as refused:
             await connect(scheduler.address, **arguments)
-        assert tls_reason(refused.value) == "it says that our certificate was revoked"
+        assert tls_reason(refused.value) == "it reports that our certificate was revoked"
 
 
 def test_who_poses_as_a_scheduler_gets_no_work_done():

@@ -63,7 +63,9 @@ async def test_a_role_that_is_not_asked_for_is_refused_at_either_end(authority, 
     text, _, seen = await exchange(server, worker, ("client",))
     assert text == b""
     assert not seen.done()
-    with pytest.raises(ssl.SSLCertVerificationError, match=r"saw the server hub; .* role worker"):
+    with pytest.raises(
+        ssl.SSLCertVerificationError, match="the server hub does not have .* role worker"
+    ):
         await exchange(server, worker, ("worker",), wanted=("worker",))
 
 
@@ -170,9 +172,11 @@ def test_an_identity_refuses_what_is_not_for_it(authority, tmp_path):
     foreign = Authority.create(tmp_path / "other")
     with pytest.raises(PeerError, match="another key"):
         worker.take(certificate=to_pem(other.certificate))
-    with pytest.raises(PeerError, match="signed by somebody else"):
+    with pytest.raises(PeerError, match="not signed by this cluster's authority"):
         worker.take(revoked=foreign.revoked)
-    with pytest.raises(PlatformError, match="is the worker edge-1; expected the role server"):
+    with pytest.raises(
+        PlatformError, match="is the worker edge-1, but the role server is required"
+    ):
         worker.require("server")
 
 

@@ -163,8 +163,8 @@ def itself():
     [
         (threading.Lock(), "a _thread.lock cannot be kept"),
         ({"deep": [print]}, "builtin_function_or_method cannot be kept"),
-        (itself(), "it is nested too deeply, or contains itself"),
-        (np.zeros(1, [("a", "i4")]), "an array of records has no common form"),
+        (itself(), "it is nested too deeply or contains itself"),
+        (np.zeros(1, [("a", "i4")]), "a record array has no portable representation"),
         (pd.Timestamp, "a builtins.type cannot be kept"),
     ],
     ids=["lock", "function", "cycle", "records", "class"],

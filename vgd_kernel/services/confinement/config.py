@@ -85,7 +85,7 @@ class SandboxSettings(BaseModel):
     @classmethod
     def _check_places(cls, value: str) -> str:
         if set(listed(value.lower())) - {*PLACES, "all"}:
-            raise ValueError(f"some of {', '.join(PLACES)}, or all")
+            raise ValueError(f"any of {', '.join(PLACES)}, or all")
         return value.lower()
 
     @field_validator("sandbox_read", "sandbox_write")

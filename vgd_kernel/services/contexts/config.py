@@ -77,7 +77,7 @@ class ContextSettings(BaseModel):
         for name in stores:
             if not _NAME.match(name) or name == "_":
                 raise ValueError(
-                    f'the store name "{name}" cannot be used; letters, digits and underscores'
+                    f'the store name "{name}" is invalid; use only letters, digits and underscores'
                 )
         return stores
 
@@ -105,7 +105,7 @@ class ContextSettings(BaseModel):
         known = tuple(self.context_stores) or ("memory",)
         if self.default_store and self.default_store not in known:
             names = ", ".join(known)
-            raise ValueError(f'the default store "{self.default_store}" is none of: {names}')
+            raise ValueError(f'the default store "{self.default_store}" is not one of: {names}')
         return self
 
 

@@ -93,7 +93,7 @@ class Inspection:
             FlowError: There is none.
         """
         if self.run is None:
-            raise FlowError("the flow is not running; expected a running one. Run it first.")
+            raise FlowError("The flow is not running. Run it first.")
         return self.run
 
     def frames(self) -> LiveFrames:

@@ -123,7 +123,7 @@ class Peeks:
         if look is None and run is not None:
             look = self._open(run, node)
         if look is None:
-            raise FlowError("the flow is not running; expected a running one. Run it first.")
+            raise FlowError("The flow is not running. Run it first.")
         look.read_s = time.monotonic()
         return {
             "in": list(look.kept["in"]),

@@ -51,8 +51,8 @@ def value_questions(values: KeptValues) -> Mapping[str, Ask]:
         found = json.dumps(to_jsonable(value), indent=2, ensure_ascii=False)
         if len(found) > LARGEST_BYTES:
             raise FlowError(
-                f"the value has {len(found) // 2**20} MB as text; expected at most "
-                f"{LARGEST_BYTES // 2**20}. Copy a part of it."
+                f"The value is {len(found) // 2**20} MB as text, which exceeds the limit of "
+                f"{LARGEST_BYTES // 2**20} MB. Copy only part of it."
             )
         return found
 
@@ -77,7 +77,7 @@ def _page(value: Any, start: int, count: int) -> Any:
     if isinstance(value, (list, tuple)) or hasattr(value, "shape"):
         return value[start : start + count]
     raise FlowError(
-        f"a {type(value).__name__} has no parts; expected a list, an object, a table or text."
+        f"A {type(value).__name__} cannot be expanded. Only lists, objects, tables and text can."
     )
 
 
@@ -94,8 +94,8 @@ def _bundle(value: Any) -> dict[str, Any]:
                 return {mime: data.decode("utf-8", "replace")}
             return {mime: base64.b64encode(data).decode("ascii")}
     raise FlowError(
-        "this value is not an image; expected a Plotly figure, or PNG, JPEG, GIF, WebP or SVG of "
-        f"at most {LARGEST_BYTES // 2**20} MB."
+        "This value is not an image. Supported are Plotly figures, and PNG, JPEG, GIF, WebP or "
+        f"SVG up to {LARGEST_BYTES // 2**20} MB."
     )
 
 

@@ -74,8 +74,8 @@ def test_all_that_is_left_behind_is_named(flow: Flow) -> None:
     notes = read(flow, parameters={"site": "x"}, trigger={"kind": "interval", "every_s": 5}).notes
     assert notes == (
         'The setting "placement" of the notebook node "count" is not exported.',
-        'The http request node "tell" is left out: no notebook depends on it.',
-        'The notebook node "old" is left out: it is disabled.',
+        'The http request node "tell" is not exported: no notebook depends on it.',
+        'The notebook node "old" is not exported: it is disabled.',
         "count {x}.ipynb runs every time: no earlier run is reused.",
         'The parameter "site" is not exported: no notebook uses it.',
         ("The schedules of the inject nodes are ignored, because the export specifies its own."),
