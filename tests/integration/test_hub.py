@@ -163,10 +163,10 @@ def the_hub_is_made(month: Month, variables: dict[str, str] | None = None) -> No
     lines = f'c.JupyterHub.base_url = "/jupyter/"\nc.JupyterHub.public_url = "{month.url}/"\n'
     file.write_text(file.read_text().replace(last, lines + last))
     printed = month.reader.follow("Start it")
-    assert f"ada logs in at {month.url} " in printed
+    assert f"ada can log in at {month.url} " in printed
     sockets = [each for process in month.reader.processes() for each in process.net_connections()]
     assert {each.laddr.ip for each in sockets if each.status == "LISTEN"} == {"127.0.0.1"}
-    month.password = re.findall(r"ada logs in at \S+ with the password (\S+)", printed)[0]
+    month.password = re.findall(r"ada can log in at \S+ with the password (\S+)", printed)[0]
     assert re.search(r"^ben +operator +lab, plant", month.reader.follow("Add people"), re.M)
     with pytest.raises(httpx.HTTPStatusError, match="403"):
         month.log_in("stranger")
@@ -340,7 +340,7 @@ def ben_loses_his_role(month: Month, ben: Person, ada: Person) -> None:
         his.deploy(name, FLOW)
     hers.deploy("hers", [*FLOW, {"id": "more", "type": "tab"}])  # she takes it over
     month.reader.follow("Take a role away")
-    why = "stopped his: ben may not run deployments any more"
+    why = "stopped his: ben is no longer allowed to run deployments"
     wait_until(lambda: noted(month.folder, space="@plant", what=why))
     assert {d["name"]: d["desired"] for d in hers.deployments()} == {
         "his": "stopped", "hers": "running", **others,

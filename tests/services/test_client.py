@@ -178,7 +178,7 @@ def test_the_command_line_talks_to_the_server_of_its_folder(say_where, tmp_path)
     say_where("a")
     say_where("plant")
     assert Client.connect({}, near=tmp_path / "plant/flows").url.endswith("/plant/")
-    with pytest.raises(ServerError, match="several are running for other folders: .*/a .*/plant "):
+    with pytest.raises(ServerError, match=r"several are running for other folders: .*/a .*/plant "):
         Client.connect({}, near=tmp_path / "elsewhere")
 
 

@@ -175,16 +175,16 @@ class Relay:
         if not hmac.compare_digest(token.encode(), self._token(space, purpose).encode()):
             raise web.HTTPError(
                 403,
-                "The hub's service does not know this token. After the hub's tokens were rotated, "
-                "replace the workers: vgd hub restart --workers",
+                "The hub's service does not recognize this token. After the hub's tokens were "
+                "rotated, replace the workers: vgd hub restart --workers",
             )
         if space in await asyncio.to_thread(SpaceLocks(self._folder).all):
             raise web.HTTPError(403, "The space %s is locked.", space)
         if not space.startswith(GROUP) and not RUNS & (await self._user(space)).permissions:
             raise web.HTTPError(
                 403,
-                "%s may not run jobs or deployments, so that space cannot use the hub's mail "
-                "server, job broker or Vault. Ask the administrator for the role runner.",
+                "%s is not allowed to run jobs or deployments, so that space cannot use the hub's "
+                "mail server, job broker or Vault. Ask the administrator for the runner role.",
                 space,
             )
         return await asyncio.to_thread(self.grant, space)
@@ -199,8 +199,8 @@ class Relay:
         if not self._users:
             raise web.HTTPError(
                 503,
-                "The hub does not report who has which role. Its administrator finds the cause in "
-                "the hub's log; the service needs VGD_HUB_ROLES, which configure() sets.",
+                "The hub did not report user roles. Its administrator can find the cause in the "
+                "hub's log. The service needs VGD_HUB_ROLES, which configure() sets.",
             )
         return self._users.get(name, HubUser())
 
@@ -213,9 +213,9 @@ class Relay:
         """
         recipients = mail.recipients()
         if len(recipients) > MAX_RECIPIENTS:
-            raise web.HTTPError(400, "An email may have %d recipients at most.", MAX_RECIPIENTS)
+            raise web.HTTPError(400, "An email can have at most %d recipients.", MAX_RECIPIENTS)
         if sum(len(each.content) for each in mail.attachments) > MOST_BYTES:
-            raise web.HTTPError(413, "Attachments may have %g MB in total.", MOST_BYTES / 1e6)
+            raise web.HTTPError(413, "Attachments are limited to %g MB in total.", MOST_BYTES / 1e6)
         patterns = listed(self._hub.hub_mail_recipients.lower())
         allowed, rejections = [], []
         for address in recipients:
@@ -224,7 +224,7 @@ class Relay:
                 why = f"this hub sends email only to {', '.join(patterns)} (hub_mail_recipients)"
                 rejections.append(Rejection(address, 550, why))
             elif self._recipients.wait_s(mail.space, now):
-                why = f"a space may send {self._hub.hub_mails_per_hour} emails an hour"
+                why = f"a space can send at most {self._hub.hub_mails_per_hour} emails per hour"
                 rejections.append(Rejection(address, 451, f"{why} (hub_mails_per_hour)"))
             else:
                 self._recipients.count(mail.space, now)
@@ -242,7 +242,7 @@ class Relay:
             raise web.HTTPError(404, "No Vault is configured for the space %s.", space)
         if self._vault_reads.wait_s(space, time.monotonic()):
             raise web.HTTPError(
-                429, "A space may read %d secrets a minute.", VAULT_READS_PER_MINUTE
+                429, "A space can read at most %d secrets per minute.", VAULT_READS_PER_MINUTE
             )
         self._vault_reads.count(space, time.monotonic())
         async with self._turns[space, "vault"]:
@@ -267,8 +267,8 @@ def _warn_of_readable(space: str, home: SpaceHome | None, files: list[Path]) -> 
         status = file.stat()
         if status.st_uid == home.account.user or status.st_mode & 0o044:
             logger.warning(
-                "space %s: people may be able to read %s. Only the service needs it: make it "
-                "root's, with mode 600.", space, file,
+                "Space %s: users may be able to read %s. Only the service needs it, so make it "
+                "owned by root with mode 600.", space, file,
             )  # fmt: skip
 
 

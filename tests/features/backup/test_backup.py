@@ -195,7 +195,9 @@ def test_a_passphrase_is_needed_for_what_it_has_encrypted(work, machine, vgd):
     archive = Path(vgd("backup", work, "--passphrase-file", "right")["archive"])
     machine("second")
     assert "--passphrase-file" in vgd("restore", archive, "other", code=2)
-    assert "does not open" in vgd("restore", archive, "other", "--passphrase-file=wrong", code=2)
+    assert "Incorrect passphrase" in vgd(
+        "restore", archive, "other", "--passphrase-file=wrong", code=2
+    )
     Path("right").write_text("open sesame")
     vgd("restore", archive, "other", "--passphrase-file", "right")
     assert Path("other/report.ipynb").read_bytes() == (work / "report.ipynb").read_bytes()
@@ -209,10 +211,13 @@ def test_a_passphrase_is_needed_for_what_it_has_encrypted(work, machine, vgd):
         (lambda data: data[: len(data) // 2], "cut off"),
         (lambda data: data[:-3], "cut off"),
         (lambda data: data[:100_000] + b"!!!!" + data[100_004:], "is damaged"),
-        (lambda data: b"", "not a backup"),
-        (lambda data: b"PK\x03\x04" + data, "not a backup"),
-        (lambda data: gzip.compress(b"a,b\n" * 500), "not a backup"),
-        (lambda data: gzip.compress(tarfile.TarInfo("a").tobuf() + bytes(1024)), "not a backup"),
+        (lambda data: b"", "not a VisualGridDev backup"),
+        (lambda data: b"PK\x03\x04" + data, "not a VisualGridDev backup"),
+        (lambda data: gzip.compress(b"a,b\n" * 500), "not a VisualGridDev backup"),
+        (
+            lambda data: gzip.compress(tarfile.TarInfo("a").tobuf() + bytes(1024)),
+            "not a VisualGridDev backup",
+        ),
     ],
 )
 def test_a_spoilt_archive_is_refused_and_leaves_nothing(archive, machine, vgd, spoil, text):
@@ -271,7 +276,7 @@ def test_an_account_keeps_its_own_secrets_and_gets_those_that_it_lacks(work, mac
     machine("second")
     secrets_of(work).set("mail", {"key": "of today"})
     (warning,) = vgd("restore", archive, "other")["warnings"]
-    assert "other secrets for the nodes mail" in warning
+    assert "different secrets for the nodes mail" in warning
     assert secrets_of(work).export() == {
         "broker": {"password": "tulip-time"}, "mail": {"key": "of today"},
     }  # fmt: skip
@@ -415,9 +420,9 @@ def test_a_restore_first_names_the_deployments_that_it_sets_back_or_removes(
 
     before = set(tree(work.parent))
     changed, new, same = vgd("restore", archive, work, "--dry-run")["warnings"]
-    assert '"changed" is set back from revision 2 to the backup\'s 1' in changed
+    assert '"changed" is reverted from revision 2 to the backup\'s 1' in changed
     assert '"new" is removed' in new
-    assert '"same" keeps revision 1, and its saved state is set back' in same
+    assert '"same" keeps revision 1, and its saved state is reverted' in same
     assert set(tree(work.parent)) == before
 
     printed = []

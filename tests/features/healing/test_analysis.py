@@ -42,7 +42,7 @@ def test_bad_input_is_not_a_sick_node():
     assert loop.play(20, flow(failing=1.0, cause="input", last_good=1)) == []
     assert loop.states() == {}
     assert loop.incident.sentence.endswith("the error points to bad input, not to the node.")
-    assert "check what sends it" in loop.incident.needs_person
+    assert "check the sender" in loop.incident.needs_person
 
 
 def test_a_node_is_not_restarted_unasked_for_an_error_that_input_may_have_caused():
@@ -82,7 +82,7 @@ def test_a_revision_that_fails_where_the_one_before_worked_is_rolled_back_within
     loop = working()
     assert loop.play(3, flow(failing=0.3, revision=2, last_good=1)) == ["roll_back"]
     assert loop.log[-1].startswith(
-        "Went back from revision 2 to revision 1 because since revision 2"
+        "Rolled back from revision 2 to revision 1 because since revision 2"
     )
 
 

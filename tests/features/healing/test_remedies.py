@@ -77,7 +77,7 @@ async def test_a_message_that_fails_among_good_ones_is_set_aside_mended_and_sent
     first, second = await quarantine.messages("plant")
     assert (first["node_name"], first["msg"]["payload"], first["is_whole"]) == ("parse", 0, True)
     assert first["reason"].startswith("ZeroDivisionError")
-    with pytest.raises(FlowError, match="the message cannot be read"):
+    with pytest.raises(FlowError, match="Cannot read the message"):
         await quarantine.send("plant", first["id"], {"payload": {"$python": "bytes"}})
     await quarantine.send("plant", first["id"], {"payload": 5})
     await until(lambda: 2 in plant.outputs())
@@ -172,7 +172,7 @@ async def test_copies_are_restarted_moved_and_scaled_and_workers_added_and_repla
     assert plant.state["worker"] != home
     await plant.undo(moving)
     assert plant.state["worker"] == home
-    with pytest.raises(DeploymentStateError, match="is undone; expected one that is done"):
+    with pytest.raises(DeploymentStateError, match=r"is undone. This requires a completed"):
         await plant.undo(moving)
 
     scaling = await plant.do("scale")

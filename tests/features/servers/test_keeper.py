@@ -196,7 +196,7 @@ async def test_a_server_that_has_just_come_back_is_given_time_to_learn_of_its_re
 async def test_a_server_whose_etcd_does_not_start_goes_on_alone(make, monkeypatch):
     monkeypatch.setattr(grouping, "FOUNDING_LIMIT_S", 0.3)
     keeper = await make("a", VGD_ETCD_PROGRAM="false")
-    with pytest.raises(PlatformError, match=r"etcd did not start.*goes on alone"):
+    with pytest.raises(PlatformError, match=r"etcd did not start.*keeps running standalone"):
         await keeper.invite(600)
     await save(keeper, "still")
     assert await keeper.describe_servers() == {"servers": [], "problem": ""}

@@ -101,14 +101,14 @@ async def test_the_service_sends_the_mail_of_a_space_that_has_no_password(servic
 async def test_it_is_no_open_relay(service, mailbox):
     limits = {"VGD_HUB_MAIL_RECIPIENTS": "*@a.example", "VGD_HUB_MAILS_PER_HOUR": "2"}
     service.start({"*": {"VGD_MAIL_SERVER": mailbox.url}}, **limits)
-    with pytest.raises(PlatformError, match="eve may not run jobs"):
+    with pytest.raises(PlatformError, match="eve is not allowed to run jobs"):
         await service.send("eve", "one@a.example")
     as_ada = ScheduleSettings(
         mail_relay=service.environment("eve")["VGD_MAIL_RELAY"].replace("/eve/", "/ada/")
     )
-    with pytest.raises(PlatformError, match="does not know this token"):
+    with pytest.raises(PlatformError, match="does not recognize this token"):
         await asyncio.to_thread(send_mail, as_ada, Mail("one@a.example", "Weekly", ""))
-    with pytest.raises(PlatformError, match="100 recipients at most"):
+    with pytest.raises(PlatformError, match="at most 100 recipients"):
         await service.send("ada", ",".join(f"{number}@a.example" for number in range(101)))
     rejections = await service.send("ada", "1@a.example,x@b.example,2@a.example,3@a.example")
     assert [(r.address, r.code) for r in rejections] == [("x@b.example", 550), ("3@a.example", 451)]

@@ -51,7 +51,7 @@ async def test_the_next_run_goes_on_where_the_last_one_ended(tmp_path):
 @pytest.mark.asyncio
 async def test_a_file_keeps_the_state_of_one_run_at_a_time(tmp_path):
     first = FileKeeper(tmp_path)
-    with pytest.raises(PlatformError, match="state.sqlite is in use by another run"):
+    with pytest.raises(PlatformError, match=r"state.sqlite is in use by another run"):
         FileKeeper(tmp_path / "state.sqlite")
     await first.end()
     await FileKeeper(tmp_path).end()

@@ -80,7 +80,7 @@ async def test_after_a_stop_nothing_is_sent_and_no_thread_is_left(heavy):
 
 def test_a_function_that_cannot_be_pickled_is_refused_when_its_node_starts(heavy):
     lock = threading.Lock()
-    with pytest.raises(ExpressionError, match="cannot be pickled for another process: .*lock"):
+    with pytest.raises(ExpressionError, match=r"cannot be pickled for another process: .*lock"):
         heavy.handler(FakeContext(), "process", lambda _: lock, take=payload_of, send=print)
 
 
@@ -88,7 +88,7 @@ def test_a_function_that_cannot_be_pickled_is_refused_when_its_node_starts(heavy
 async def test_without_a_cluster_the_error_says_what_to_do(heavy):
     ctx = FakeContext()
     receive = heavy.handler(ctx, "dask", payload_of, take=payload_of, send=print)
-    with pytest.raises(Exception, match="none is available.*VGD_SCHEDULER"):
+    with pytest.raises(Exception, match=r"none is available.*VGD_SCHEDULER"):
         await receive({"payload": 1})
     await ctx.close()
 

@@ -64,7 +64,7 @@ async def test_a_role_that_is_not_asked_for_is_refused_at_either_end(authority, 
     assert text == b""
     assert not seen.done()
     with pytest.raises(
-        ssl.SSLCertVerificationError, match="the server hub does not have .* role worker"
+        ssl.SSLCertVerificationError, match=r"the server hub does not have .* role worker"
     ):
         await exchange(server, worker, ("worker",), wanted=("worker",))
 

@@ -28,10 +28,10 @@ def test_in_a_hub_the_nearer_name_wins_and_a_space_can_only_ask_for_less():
     ("name", "fields", "text"),
     [
         ("ada", {"memory": "2"}, "with its unit"),
-        ("ada", {"disk": -5}, "1MB or more"),
+        ("ada", {"disk": -5}, "at least 1MB"),
         ("ada", {"cpu": "nan"}, "number of cores"),
         ("ada", {"workers": 1.5}, "whole number"),
-        ("ada", {"gpus": 1}, "there is no limit 'gpus'"),
+        ("ada", {"gpus": 1}, "Unknown limit 'gpus'"),
         ("ada/", {"cpu": 1}, "expected a name"),
     ],
 )

@@ -38,23 +38,27 @@ class Backup(Node):
     )
 
     to: str = text_field(
-        "", title="Folder", description="Of the archives, best on another disk; backups when empty."
+        "",
+        title="Folder",
+        description="Destination for archives, ideally on another disk. Defaults to backups.",
     )
     keep: int = Field(
-        default=7, ge=0, title="Keep", description="So many of the newest archives stay; 0: all."
+        default=7, ge=0, title="Keep", description="Number of recent archives to keep. 0 keeps all."
     )
     passphrase_file: str = text_field(
-        "", title="Passphrase file", description="Its first line encrypts the archive."
+        "",
+        title="Passphrase file",
+        description="The file's first line is used to encrypt the archive.",
     )
     exclude: str = text_field(
-        "", title="Leave out", description="Names or paths, separated by commas: *.tmp, data/raw"
+        "", title="Exclude", description="Comma-separated names or paths, such as *.tmp, data/raw"
     )
 
     def oversteps(self, policy: Policy) -> str:
         """Say how it reaches past a sandbox; a policy without paths allows its own archive."""
         if policy.read or policy.write:
-            return "reads the whole folder of the server, and removes old archives"
-        return "uses files of the machine" if self.to or self.passphrase_file else ""
+            return "reads the server's whole folder and removes old archives"
+        return "uses files on the machine" if self.to or self.passphrase_file else ""
 
     def start(self, ctx: Context) -> Receive:
         """Return the handler."""

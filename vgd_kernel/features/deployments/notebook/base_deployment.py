@@ -231,11 +231,10 @@ class BaseDeployment(ExtendedRun):
                 is_checked = True
                 self._log_trouble(self.condition)
         if cuts:
+            more = f" (and {len(cuts) - 1} more are truncated)" if len(cuts) > 1 else ""
             warnings.warn(
-                "The server truncates large values, so "
-                f"{cuts[0]}{f' (and {len(cuts) - 1} more are truncated)' if len(cuts) > 1 else ''}. "
-                "To get the full value, write it to a file in the flow, or send it in smaller "
-                "parts.",
+                f"The server truncates large values, so {cuts[0]}{more}. To get the full value, "
+                "write it to a file in the flow, or send it in smaller parts.",
                 stacklevel=3,
             )
         return arrived

@@ -71,9 +71,9 @@ class Influxdb(NodeWithCredentials):
     usetls: Flag = Field(default=False, title="Use TLS")
     tls: Text = config_field("tls-config", title="TLS")
     verifies: Flag = Field(
-        default=True, alias="rejectUnauthorized", title="Check the server's certificate"
+        default=True, alias="rejectUnauthorized", title="Verify server certificate"
     )
-    timeout: Text = text_field("10", title="Time limit (s)")
+    timeout: Text = text_field("10", title="Timeout (s)")
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:

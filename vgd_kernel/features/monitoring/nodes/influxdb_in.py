@@ -61,7 +61,12 @@ class InfluxdbIn(Node):
                 when={"rawOutput": [True]},
                 widget="choice",
                 open=True,
-                labels={"": "ISO text", "u": "microseconds", "ms": "milliseconds", "s": "seconds"},
+                labels={
+                    "": "ISO 8601 string",
+                    "u": "microseconds",
+                    "ms": "milliseconds",
+                    "s": "seconds",
+                },
             ),
             "retentionPolicy": hint(section="InfluxDB 1"),
             "org": hint(section="InfluxDB 2"),
@@ -70,10 +75,10 @@ class InfluxdbIn(Node):
 
     influxdb: str = config_field("influxdb", title="Server", required=True)
     query: Text = code_field("", title="Query", language="text")
-    precision: Text = text_field("", title="Times as")
+    precision: Text = text_field("", title="Time format")
     policy: Text = text_field("", alias="retentionPolicy", title="Retention policy")
-    is_raw: Flag = Field(default=False, alias="rawOutput", title="Give the answer as it comes")
-    org: Text = text_field("organisation", title="Organisation")
+    is_raw: Flag = Field(default=False, alias="rawOutput", title="Raw output")
+    org: Text = text_field("organisation", title="Organization")
 
     def start(self, ctx: Context) -> Receive:
         """Return the handler."""
@@ -83,9 +88,9 @@ class InfluxdbIn(Node):
         async def work(msg: Message) -> Message:
             query, parameters = to_text(msg.get("query") or self.query), msg.get("params") or {}
             if not query.strip():
-                raise MessageError("no query; expected one in the form or in msg.query. Write one.")
+                raise MessageError("Enter a query in the node, or send it in msg.query.")
             if not isinstance(parameters, Mapping):
-                raise MessageError("msg.params is no object; expected names and their values.")
+                raise MessageError("msg.params must be an object of names and values.")
             server = replace(
                 connection.server,
                 policy=to_text(msg.get("retentionPolicy", self.policy)),
