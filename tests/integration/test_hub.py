@@ -391,7 +391,7 @@ def the_hub_is_upgraded(month: Month, ada: Person, mia: Person) -> None:
     plant = month.space(ada, "@plant")
     counts_on(plant)
     workers = pids(plant)
-    assert month.reader.follow("Upgrade without a gap").count(" is new") == len(workers) == 2
+    assert month.reader.follow("Upgrade without a gap").count(": replaced ") == len(workers) == 2
     assert not pids(plant) & workers
     counts_on(plant)
     lab = month.space(mia, "@lab")
