@@ -138,7 +138,7 @@ async def test_a_flow_talks_to_a_plain_program_of_js_libp2p(settings):
 
             # 5. what is wrong is an error that can be caught
             assert "is not understood" in await flow.refusal("echo", payload="", peer="nobody")
-            assert "names no stream" in await flow.refusal("reply", payload="")
+            assert "has no stream" in await flow.refusal("reply", payload="")
             assert "in no namespace" in await flow.refusal("get", topic="/other/key")
             assert "at most 10240" in await flow.refusal("put", topic="a", payload="x" * 10241)
             assert "at most 1,048,576" in await flow.refusal("publish", payload=bytes(2**20 + 1))

@@ -42,8 +42,8 @@ def drawn(before, time, *machines, unlinked=(), reports=None):
 @pytest.mark.parametrize(
     ("gossip", "text", "stays_s"),
     [
-        ("dead", "b is apart: nobody hears it", KEEP_S),
-        ("alive", "b is apart: other members hear it, but the server has no link to it", None),
+        ("dead", "b is apart: no member can reach it", KEEP_S),
+        ("alive", "b is apart: other members can reach it, but the server has no link to it", None),
         ("left", "b has left", 300),
     ],
 )
@@ -76,7 +76,7 @@ def test_probes_and_wires_of_both_ways_become_one_link():
         0.1,
         3,
     )
-    assert list(changes(before, after)) == [("warning", "a and b reach each other through c")]
+    assert list(changes(before, after)) == [("warning", "a and b are connected through c")]
 
 
 def test_libp2p_peers_stand_beside_their_worker_and_our_own_are_that_worker():
@@ -116,7 +116,7 @@ def test_times_are_read_as_people_write_them():
     ):
         assert now.timestamp() - seconds_of(moment, now.timestamp()) == ago_s
     for wrong in ("", "noon", "25:00", "10", "nan"):
-        with pytest.raises(FlowError, match="expected how long ago"):
+        with pytest.raises(FlowError, match="Use a duration ago"):
             seconds_of(wrong, now.timestamp())
 
 

@@ -147,7 +147,7 @@ async def test_from_one_server_to_three_and_back_nothing_is_lost(make):
 
     await eventually(b_waits)
     assert await eventually(lambda: names(b)) == ["alone", "three"]
-    with pytest.raises(UnwritableError, match=r"wait for a majority.*Reads go on"):
+    with pytest.raises(UnwritableError, match=r"require a majority.*Reads still work"):
         await save(b, "refused")
 
     # 5. back to one: who was removed runs nothing of it

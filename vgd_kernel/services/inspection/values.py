@@ -68,8 +68,8 @@ def whole_text(value: Any) -> str:
     found = json.dumps(to_jsonable(value), indent=2, ensure_ascii=False)
     if len(found) > LARGEST_BYTES:
         raise FlowError(
-            f"The value has {len(found) // 2**20} MB as text, and the limit is "
-            f"{LARGEST_BYTES // 2**20} MB. Copy a part of it."
+            f"The value is {len(found) // 2**20} MB as text, which exceeds the limit of "
+            f"{LARGEST_BYTES // 2**20} MB. Copy only part of it."
         )
     return found
 
@@ -89,7 +89,7 @@ def _page(value: Any, start: int, count: int) -> Any:
     if isinstance(value, (list, tuple)) or hasattr(value, "shape"):
         return value[start : start + count]
     raise FlowError(
-        f"a {type(value).__name__} has no parts; expected a list, an object, a table or text."
+        f"A {type(value).__name__} cannot be expanded. Only lists, objects, tables and text can."
     )
 
 
@@ -111,8 +111,8 @@ def bundle(value: Any) -> dict[str, Any]:
                 return {mime: redact(data.decode("utf-8", "replace"))}
             return {mime: base64.b64encode(data).decode("ascii")}
     raise FlowError(
-        "this value is not an image; expected a Plotly figure, or PNG, JPEG, GIF, WebP or SVG of "
-        f"at most {LARGEST_BYTES // 2**20} MB."
+        "This value is not an image. Use a Plotly figure, or PNG, JPEG, GIF, WebP or SVG up to "
+        f"{LARGEST_BYTES // 2**20} MB."
     )
 
 

@@ -60,8 +60,8 @@ async def test_sql_takes_values_as_parameters_only(use):
     ("row", "text"),
     [
         ("bolt", "expected an object"),
-        ({"count": 1}, "that is the key of the table stock"),
-        ({"part": "a", "colour": 1}, "has no column 'colour'; expected one of part, count"),
+        ({"count": 1}, "which is the key of table stock"),
+        ({"part": "a", "colour": 1}, "has no column 'colour'. Available columns: part, count"),
         ({"part": "a", "count": 1.5}, "expected a whole number"),
         ({"part": "a", "count": 2**63}, "at most 64 bits"),
         ({"part": "a", "ok": "perhaps"}, "expected true or false"),
@@ -95,14 +95,14 @@ async def test_sql_that_is_wrong_or_endless_changes_nothing(use, monkeypatch, sq
 
 async def test_an_empty_object_deletes_nothing(use):
     await use("write", BOLT)
-    assert "To delete all rows use SQL" in await use("delete", {})
+    assert "To delete all rows, use SQL" in await use("delete", {})
 
 
 async def test_columns_are_added_but_keys_and_types_stay(use):
     await use("write", BOLT)
     assert await use("read", columns="note") == [{"part": "bolt", "note": None}]
-    assert "A type never changes" in await use("read", columns="count: text")
-    assert "A key never changes" in await use("read", key="id")
+    assert "A type cannot be changed" in await use("read", columns="count: text")
+    assert "A key cannot be changed" in await use("read", key="id")
 
 
 @pytest.mark.parametrize(

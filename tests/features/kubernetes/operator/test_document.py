@@ -44,7 +44,7 @@ def test_nodes_stand_on_the_canvas_and_config_nodes_do_not():
         ({"connections": [{"from": "tick", "to": "log"}]}, "InvalidConnection", '[0].to is "log"'),
         ({"connections": [{"from": 3, "to": 0}]}, "InvalidConnection", "[0].from is 3"),
         ({"connections": [{"from": True, "to": {}}]}, "InvalidConnection", "from is true"),
-        ({"connections": [{"source": 0, "target": 1}]}, "InvalidConnection", "expected from, to"),
+        ({"connections": [{"source": 0, "target": 1}]}, "InvalidConnection", "it needs from, to"),
         ({"connections": [{"from": 0, "to": 1, "output": 10**9}]}, "InvalidConnection", "output"),
         ({"nodes": [NODES[0], NODES[0]]}, "InvalidFlow", 'repeats the id "tick"'),
         ({"nodes": [{"type": "debug", "id": "kubernetes-tab"}]}, "InvalidFlow", "repeats the id"),
