@@ -76,27 +76,27 @@ class Settings(_FeatureSettings):
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     store: StoreSettings = Field(default_factory=StoreSettings)
-    """Where and how much is kept."""
+    """Storage location and retention."""
     cluster: ClusterSettings = Field(default_factory=ClusterSettings)
     """Which workers run deployments."""
     mesh: MeshSettings = Field(default_factory=MeshSettings)
-    """How machines find and watch each other."""
+    """How machines discover and monitor each other."""
     flows: FlowSettings = Field(default_factory=FlowSettings)
-    """What nodes may keep."""
+    """Limits and permissions of nodes."""
     sandbox: SandboxSettings = Field(default_factory=SandboxSettings)
-    """Whose code is confined, and how."""
+    """Which code is sandboxed, and how."""
     network: NetworkSettings = Field(default_factory=NetworkSettings)
     """Where flows are reached over the network."""
     context: ContextSettings = Field(default_factory=ContextSettings)
-    """Where the values of contexts are kept."""
+    """Where context values are stored."""
     rights: RightsSettings = Field(default_factory=RightsSettings)
-    """Who may do what of the REST API."""
+    """Roles and permissions for the REST API."""
     secrets: SecretSettings = Field(default_factory=SecretSettings)
-    """Which secrets may be taken from variables, files and Vault."""
+    """Which secrets can be read from variables, files and Vault."""
     nodejs: NodeJsSettings = Field(default_factory=NodeJsSettings)
-    """Which Node.js runs community nodes, and where they lie."""
+    """Which Node.js runs community nodes, and where they are installed."""
     telemetry: TelemetrySettings = Field(default_factory=TelemetrySettings)
-    """How metrics, logs, traces and alerts leave the platform."""
+    """How metrics, logs, traces and alerts are exported."""
 
     def __getitem__(self, table: type[TableT]) -> TableT:
         """Return a feature's table, given its class: ``settings[HealingSettings]``."""

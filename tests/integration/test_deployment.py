@@ -115,7 +115,7 @@ async def test_a_killed_worker_is_noticed_at_once_and_what_it_has_counted_moves_
         repeated = [now for (last, _), (now, _) in itertools.pairwise(seen) if now <= last]
         assert all(number > counted for number in repeated), "what was written is there"
         lines = [record.body["text"] for record in service.journal("plant").read("log")]
-        assert any(f"the worker {before} is lost" in line for line in lines)
+        assert any(f"worker {before} was lost" in line for line in lines)
         await until(lambda: len(service.workers()["workers"]) == 2)  # it is made whole again
 
 
@@ -130,7 +130,7 @@ async def test_a_frozen_worker_is_replaced(tmp_path, ticks):
         await until(lambda: host_pid(service, "plant") not in (frozen, None))
 
         lines = [record.body["text"] for record in service.journal("plant").read("log")]
-        assert any("local-1 is lost" in line and "pulse" in line for line in lines)
+        assert any("local-1 was lost" in line and "pulse" in line for line in lines)
 
 
 async def test_flows_go_on_when_the_scheduler_dies_and_workers_join_the_next_one(

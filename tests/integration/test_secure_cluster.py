@@ -37,7 +37,7 @@ async def test_a_machine_joins_hosts_a_flow_is_revoked_and_joins_again(
         authority.revoke("edge-1")
         assert await asyncio.to_thread(process.wait, PATIENCE_S) == 2
         log = (tmp_path / "process-0.log").read_text()
-        assert "vgd: the certificate of the worker edge-1 was revoked" in log
+        assert "vgd: The certificate of the worker edge-1 was revoked" in log
         await until(lambda: server.names() == ["local-1"])
         assert service.describe("plant")["state"] == "waiting"
         lines = [record.body["text"] for record in service.journal("plant").read("log")]

@@ -32,7 +32,7 @@ def test_a_node_that_fails_on_only_some_messages_is_not_restarted_unasked():
         ("restart_node", "restart_copy", "reset_node"), "proposed"
     )
     assert loop.incident.sentence == (
-        'The node "parse" fails on 40 % of its messages (ValueError: x), up from 0 %.'
+        'Node "parse" fails on 40 % of its messages (ValueError: x), up from 0 %.'
     )
 
 
@@ -137,4 +137,4 @@ def test_the_lighter_copy_of_a_full_worker_is_the_one_to_move():
     loop = Loop()
     loop.workers["a"] = WorkerReading("a", 1.0)
     loop.play(14, flow("hog", copy={"busy_cores": 0.9}), flow(copy={"busy_cores": 0.1}))
-    assert loop.log[-1].startswith('Proposed to move the copy "plant" from a to b because')
+    assert loop.log[-1].startswith('Proposed to move replica "plant" from a to b because')

@@ -62,7 +62,7 @@ def test_an_open_circuit_gets_no_credit_for_a_service_that_came_back():
 
 
 def test_an_incident_that_an_earlier_version_stored_opens():
-    step = {"remedy": "restart_node", "target": "n", "phrase": 'node "parse"',
+    step = {"remedy": "restart_node", "target": "n", "phrase": 'the node "parse"',
             "args": {"copy": "plant"}, "is_safe": True, "change": [], "delay_s": 0.0}  # fmt: skip
     action = {"id": "1.1", "step": step, "reason": "it fails", "state": "proposed", "time": 1.0,
               "by": "healing", "outcome": "", "due": None, "remark": "", "undo": {}}  # fmt: skip
@@ -124,7 +124,7 @@ def test_a_dry_run_says_once_what_it_would_do_and_does_nothing(how):
     if how == "rule":
         loop.healer.rules["plant", "*"] = "rehearse"
     assert loop.play(30, STUCK) == []
-    assert [line[:39] for line in loop.log[1:]] == ['Dry run: would restart the node "parse"']
+    assert [line[:35] for line in loop.log[1:]] == ['Dry run: would restart node "parse"']
 
 
 def test_a_forbidden_remedy_is_not_even_proposed_and_the_most_specific_rule_counts():

@@ -163,7 +163,7 @@ async def test_copies_are_restarted_moved_and_scaled_and_workers_added_and_repla
 
     home, first_run = plant.state["worker"], await run_id()
     rehearsal = await plant.healing.request("plant", "move_copy", by="ada", dry_run=True)
-    assert rehearsal["sentence"].startswith(f'Dry run: would move the copy "plant" from {home}')
+    assert rehearsal["sentence"].startswith(f'Dry run: would move replica "plant" from {home}')
     assert (await run_id(), plant.actions()) == (first_run, [])
     await plant.do("restart_copy")
     assert (plant.state["worker"], await run_id() == first_run) == (home, False)

@@ -110,7 +110,7 @@ async def test_a_clock_that_is_set_forwards_or_back_neither_loses_nor_doubles(
 @pytest.mark.parametrize(
     ("text", "reason"),
     [
-        (None, "cannot be read: No such file"),
+        (None, "report.ipynb: No such file"),
         ("{}", "is not a valid notebook"),
         (json.dumps({"cells": [], "metadata": {}}), "has no kernelspec"),
     ],

@@ -104,7 +104,9 @@ async def test_who_cannot_be_told_is_named_in_the_log_after_the_last_try(store, 
     assert f"http://127.0.0.1:{closed_port()}/ was not notified" in told
     assert "no such deployment" in told
     assert "Set VGD_MAIL_SERVER" in told
-    assert "The job daily failed; Due: 1970-01-01 00:00:00 UTC; Run: r, try 1; no network" in told
+    assert (
+        "The job daily failed; Due: 1970-01-01 00:00:00 UTC; Run: r, attempt 1; no network" in told
+    )
 
 
 async def test_what_was_not_told_when_the_server_stopped_is_told_by_the_next_one(store):

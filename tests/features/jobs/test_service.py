@@ -148,7 +148,7 @@ async def test_a_job_runs_after_another_one_and_gets_its_results(schedule, runne
     (ended,) = await finished(schedule, second)
     assert ended.cause == "after report"
     assert runner.asked[1] == ("report.ipynb", {"n": {"sum": 3}})
-    with pytest.raises(FieldError, match="Other jobs run after job first: second"):
+    with pytest.raises(FieldError, match="Other jobs run after job report: second"):
         await schedule.remove(first.id)
 
 
@@ -159,7 +159,7 @@ async def test_jobs_that_would_start_each_other_are_refused(schedule):
     with pytest.raises(FieldError, match="report after second after report") as caught:
         await schedule.change(first.id, {"trigger": {"kind": "job", "job": second.id}})
     assert caught.value.field == "trigger.job"
-    with pytest.raises(FieldError, match="Job 'none' was not found"):
+    with pytest.raises(FieldError, match="upstream job 'none' was not found"):
         await schedule.change(first.id, {"trigger": {"kind": "job", "job": "none"}})
 
 
@@ -290,7 +290,9 @@ CRON = {"kind": "cron", "cron": "0 3 * * *"}
     ],
 )
 async def test_a_field_that_cannot_be_used_is_named_and_nothing_is_kept(schedule, field, fields):
-    with pytest.raises(FieldError, match=r"expected|it has|cannot be set") as caught:
+    with pytest.raises(
+        FieldError, match=r"expected|is required|\b[Uu]se |Choose|Check|Remove"
+    ) as caught:
         await schedule.create({**REPORT, **fields})
     assert caught.value.field == field
     assert json.loads(await schedule.describe_all()) == []

@@ -297,7 +297,7 @@ async def test_commands_and_python_work_in_a_groups_space_with_what_the_hub_sets
         assert len(json.loads(command("flows get a.flow.json"))) == len(echo)
         assert "ada/weekly.ipynb" in command("files list ada")
         assert "is there already" in command("files get ada/weekly.ipynb", 2)
-        assert "cannot be used" in command("files put weekly.ipynb vgd.toml", 2)
+        assert "Invalid path" in command("files put weekly.ipynb vgd.toml", 2)
         notice = "--notify mailto:a@plant.example --notify log --attach pdf"
         added = json.loads(command(f"job add ada/weekly.ipynb {notice} --json"))
         assert [each.get("attach") for each in added["notify"]] == [["pdf"], None]

@@ -92,7 +92,7 @@ async def test_the_command_and_python_show_and_mend_the_same(
         row["msg"]["payload"] = "[2]"
         healing.resend(row)
         healing.undo(healing.do("restart_node", "n"))
-        assert "Restarted the node &quot;&lt;parse&gt;&quot;" in healing._repr_html_()
+        assert "Restarted node &quot;&lt;parse&gt;&quot;" in healing._repr_html_()
         with pytest.raises(ServerError, match="it requires an earlier healthy revision"):
             healing.do("roll_back")
 

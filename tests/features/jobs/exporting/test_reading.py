@@ -106,7 +106,7 @@ def doubled(flow: Flow) -> None:
 @pytest.mark.parametrize(
     ("change", "message"),
     [
-        (lambda f: f.add("switch", name="if") >> f["count"], 'switch node "if" stands before'),
+        (lambda f: f.add("switch", name="if") >> f["count"], 'switch node "if" is upstream of'),
         (lambda f: f["report"] >> f["count"], "is part of a loop"),
         (lambda f: f["start"] >> f["count"], "so it runs twice"),
         (doubled, "by two paths"),
@@ -115,7 +115,7 @@ def doubled(flow: Flow) -> None:
         (lambda f: f.update("tab", {"disabled": True}), "no enabled notebook node"),
         (lambda f: f["count"].set(notebook=""), "receives a path only at run time"),
         (lambda f: f["count"].set(notebook="${file}"), "receives a path only at run time"),
-        (lambda f: f["count"].set(notebook="gone.ipynb"), "gone.ipynb cannot be read"),
+        (lambda f: f["count"].set(notebook="gone.ipynb"), "gone.ipynb: No such file"),
         (lambda f: f.update(f["count"].id, {"reuse": 3}), 'reuse of the notebook node "count"'),
         (lambda f: f["start"].set(payload="$now()", payloadType="jsonata"), "type 'jsonata'"),
         (lambda f: f["start"].set(props=[row("notebook", "a", "str")]), "changes what a notebook"),
@@ -126,7 +126,7 @@ def doubled(flow: Flow) -> None:
         ),
         (parameter("rows", "HOME", "env"), "refers to the environment variable 'HOME'"),
         (parameter("rows", "many", "num"), "not a valid 'num' value"),
-        (parameter("rows", "many", "str"), "got 'many'; expected int"),
+        (parameter("rows", "many", "str"), "'many' for the parameter 'rows': expected int"),
         (parameter("a b", "1", "num"), "is not a valid name"),
         (secret, "is the secret 'site'"),
         (without_kernel, "has no kernelspec"),
@@ -148,7 +148,7 @@ def test_a_result_may_be_named_by_its_step(flow: Flow) -> None:
     ("fields", "message"),
     [
         ({"retry": 3}, "Unknown job field retry"),
-        ({"timeout_s": -1}, "timeout_s is -1"),
+        ({"timeout_s": -1}, "Invalid value -1 for timeout_s"),
         ({"trigger": {"kind": "cron", "cron": "@daily", "timezone": "Mars"}}, "time zone 'Mars'"),
         ({"parameters": {"payload": {"weeks": {1}}}}, "JSON-serializable values"),
         ({"parameters": {"sight": 1}}, "has no parameter 'sight'"),

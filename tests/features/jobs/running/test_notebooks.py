@@ -135,7 +135,7 @@ async def test_a_copy_goes_where_it_is_wanted(notebooks, report, tmp_path):
 
 @pytest.mark.asyncio
 async def test_an_input_file_that_is_not_there_is_named(notebooks, report):
-    with pytest.raises(TargetError, match=r"said to read 'data/\*\.csv'"):
+    with pytest.raises(TargetError, match=r"input file 'data/\*\.csv'"):
         await notebooks.run(report, {}, inputs=["data/*.csv"])
     assert Path(report).exists()
 

@@ -168,7 +168,7 @@ def test_what_is_no_notebook_is_named(tmp_path, text):
 
 
 def test_a_missing_notebook_is_named(tmp_path):
-    with pytest.raises(TargetError, match="cannot be read"):
+    with pytest.raises(TargetError, match="Cannot read the notebook"):
         read_parameters(tmp_path / "none.ipynb")
 
 
