@@ -126,7 +126,7 @@ class BaseFlow(FlowDocument):
             flow.replace(under_policy(document, "imported").entries())
         except (OSError, UnicodeDecodeError) as error:
             raise FlowSyntaxError(
-                f"{file}: {error}; expected a readable flow file. Check the path."
+                f"Could not read the flow file {file}: {error}. Check the path."
             ) from None
         except FlowSyntaxError as error:
             raise FlowSyntaxError(f"{file}: {error}") from None
@@ -229,7 +229,10 @@ class BaseFlow(FlowDocument):
         self.settle()
         file, running = Path(path or f"{self.name}.ipynb"), this_notebook()
         if not path and running and running.file and running.file.resolve() == file.resolve():
-            raise FlowError(f"{file} is the notebook that is running. Give to_notebook() a path.")
+            raise FlowError(
+                f"Cannot overwrite {file}, which is the running notebook. Pass a different path "
+                "to to_notebook()."
+            )
         notebook = notebook_of(self._shareable(), self.name)
         file.write_text(json.dumps(notebook, indent=1, ensure_ascii=False) + "\n", "utf-8")
         return file
@@ -340,8 +343,9 @@ class BaseFlow(FlowDocument):
             entry.get("g") or "x" not in entry for entry in entries
         ):
             raise FlowError(
-                f"{', '.join(entry['id'] for entry in entries) or 'no nodes'} cannot be a group; "
-                "expected nodes of one tab that are in no other group, and no config nodes."
+                f"Cannot group {', '.join(entry['id'] for entry in entries) or 'no nodes'}. "
+                "Grouped nodes must be on the same tab, must not be in another group, and cannot "
+                "be config nodes."
             )
         xs, ys = [entry["x"] for entry in entries], [entry["y"] for entry in entries]
         id = self._free_id(name or "group")
@@ -387,8 +391,8 @@ class BaseFlow(FlowDocument):
             cls = self.registry.get(node)
             if cls is None:
                 raise UnknownNodeError(
-                    f'no node type "{node}"; expected one of {", ".join(self.registry.classes)}. '
-                    "Check the spelling or install the package that has it."
+                    f'Unknown node type "{node}". Check the spelling, or install the package that '
+                    f"provides it. Available types: {', '.join(self.registry.classes)}."
                 )
             return self._raw(cls, config) | {"type": node}
         if not callable(node):
@@ -627,7 +631,14 @@ class BaseFlow(FlowDocument):
         """The run that `run` started last and that was not stopped."""
         return self._run if self._run is not None and self._run.running else None
 
-    def run(self, *, strict: bool = False, state: State = None, pins: bool = True) -> LiveRun:
+    def run(
+        self,
+        *,
+        strict: bool = False,
+        state: State = None,
+        pins: bool = True,
+        keep_data: bool | None = None,
+    ) -> LiveRun:
         """Run the flow in this process, beside the notebook; a run of before is stopped.
 
         Args:
@@ -637,11 +648,27 @@ class BaseFlow(FlowDocument):
                 has it is stopped); or a snapshot (`LiveRun.snapshot`) to go on from.
             pins: False runs pinned nodes too. Unattended runs (jobs, papermill, nbconvert, calls
                 from another flow) and flows with an *offer* node always ignore pins.
+            keep_data: What is retained for `output` and the data panel. By default, as much as
+                does not slow the flow down. True copies every message, which is slower, and uses
+                up to 1 GB. False retains nothing.
 
         Raises:
             FlowInvalidError: The flow has errors; nothing was started.
         """
-        return self._start(self, strict=strict, state=state, pins=pins)
+        return self._start(self, strict=strict, state=state, pins=pins, keep_data=keep_data)
+
+    def output(self, node: str, port: int = 0, **options: Any) -> Any:
+        """Return the last value that a node sent in the last run; see `LiveRun.output`."""
+        return self._last_run().output(node, port, **options)
+
+    def input(self, node: str, **options: Any) -> Any:
+        """Return the last value that a node received in the last run; see `LiveRun.input`."""
+        return self._last_run().input(node, **options)
+
+    def _last_run(self) -> LiveRun:
+        if self._run is None:
+            raise FlowError("The flow has not run yet. Click Run on its canvas, or call run().")
+        return self._run
 
     def _current_run(self) -> LiveRun:
         """Return a run of the whole flow as it is now: the live one, updated, or a new one."""
@@ -687,6 +714,7 @@ class BaseFlow(FlowDocument):
         state: State = None,
         part: tuple[Part, str] | None = None,
         pins: bool = True,
+        keep_data: bool | None = None,
     ) -> LiveRun:
         from vgd_kernel.app import check_flow
         from vgd_kernel.notebook.live_run import LiveRun
@@ -709,6 +737,7 @@ class BaseFlow(FlowDocument):
             part=part,
             file=self.anchor_file(),
             pins=pins,
+            keep_data=keep_data,
             services={Variables: self._variables},
         )
         if self._desk is not None:
@@ -824,10 +853,10 @@ class BaseFlow(FlowDocument):
         self.settle()
         id = str(self.find(node)["id"])
         if msg is not UNDEFINED and outputs is not None:
-            raise FlowError("pin() takes either a message or outputs=, not both.")
+            raise FlowError("Pass either a message or outputs= to pin(), not both.")
         available = len(self.entry(id).get("wires") or ())
         if (1 if outputs is None else len(outputs)) > available:
-            raise FlowError(f'Node "{node}" has {available} outputs, too few for this pin.')
+            raise FlowError(f'Node "{node}" has only {available} outputs, but the pin has more.')
         if outputs is not None:
             messages = [_messages(output) for output in outputs]
         elif msg is not UNDEFINED:
@@ -883,10 +912,11 @@ class BaseFlow(FlowDocument):
         from vgd_kernel.notebook.live_run import LiveRun
         from vgd_kernel.notebook.loop import engine_loop
         from vgd_kernel.services.inspection import Inspection
+        from vgd_kernel.services.inspection.last_output import last_batches
 
         entries = [without_pin(entry) if entry["id"] == node else entry for entry in self.entries()]
         inspection = Inspection()
-        inspection.peeks.expect(node)
+        inspection.retention.complete.add(node)
         part = part_of(FlowDocument(entries), node, "to")
         name = self.entry(node).get("name") or node
         with LiveRun.start(
@@ -901,15 +931,16 @@ class BaseFlow(FlowDocument):
             run.press_starts(node)
             if not run.wait(timeout_s):
                 raise FlowError(
-                    f'The run up to node "{name}" did not finish within {timeout_s:g} s, so '
-                    "nothing was pinned. Run it with the Node panel open, or give flow.pin() a "
-                    "timeout_s."
+                    f'Running up to node "{name}" did not finish within {timeout_s:g} s, so '
+                    "nothing was pinned. Run the flow and pin it in the data panel, or pass "
+                    "timeout_s to flow.pin()."
                 )
-            outputs = engine_loop().call(inspection.peeks.last_output, node)
+            data = engine_loop().call(inspection.retention.node_data, node)
+        outputs = None if data is None else last_batches(data)
         if outputs is None:
             errors = [line.text for line in run.logs() if line.level == "error"]
             raise FlowError(
-                f'Node "{name}" sent nothing in a run up to it, so nothing was pinned. '
+                f'Node "{name}" produced no output, so nothing was pinned. '
                 + (errors[0] if errors else "Send it a message, or pass a value to flow.pin().")
             )
         return outputs
@@ -930,8 +961,8 @@ def _messages(output: Any) -> list[Message]:
     messages = [] if output is None else output if isinstance(output, list) else [output]
     if not all(isinstance(msg, dict) for msg in messages):
         raise FlowError(
-            "Each item of outputs must be a message (a dict), a list of messages, or None. "
-            'Write {"payload": value}.'
+            "Each item of outputs must be a message (a dict), a list of messages, or None. For "
+            'example, use {"payload": value}.'
         )
     return messages
 

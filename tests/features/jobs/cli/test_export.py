@@ -40,7 +40,7 @@ def test_json_has_code_and_notes(file, capsys) -> None:
     [
         (["--strict", "--notify", "log"], "--strict is set and the export has notes"),
         (["--image", "mine"], "apply only to Argo"),
-        (["--cron", "often"], "the cron text 'often' cannot be read"),
+        (["--cron", "often"], "Invalid cron expression 'often'"),
         (["-o", "report.ipynb"], "would overwrite a flow or a notebook"),
         (["-o", "no/such/dag.py"], "Cannot write"),
     ],

@@ -124,7 +124,7 @@ class DeploymentHealing(BaseDeployment):
 
 def _item(incident: Json) -> str:
     """Return an incident with its actions; a table's cells would cut their sentences."""
-    state = "Open" if incident["closed"] is None else "Over"
+    state = "Open" if incident["closed"] is None else "Resolved"
     actions = "".join(
         f"<li><code>{escape(action['id'])}</code> {escape(action['sentence'])}</li>"
         for action in incident["actions"]
