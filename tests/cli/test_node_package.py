@@ -101,7 +101,7 @@ def test_any_name_that_is_taken_gives_files_that_parse(name: str) -> None:
         ("My Nodes", "expected at most 60 small letters"),
         ("vgd-3d", "is not a valid module name"),
         ("class", "is not a valid module name"),
-        ("vgd-delay", 'the node type "delay" exists'),
+        ("vgd-delay", 'The node type "delay" already exists'),
         ("kernel", "is already installed"),
         ("vgd-say-hello", "is not empty. Choose a new or empty folder"),
     ],

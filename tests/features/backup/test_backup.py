@@ -202,15 +202,15 @@ def test_a_passphrase_is_needed_for_what_it_has_encrypted(work, machine, vgd):
     vgd("restore", archive, "other", "--passphrase-file", "right")
     assert Path("other/report.ipynb").read_bytes() == (work / "report.ipynb").read_bytes()
     archive.write_bytes(archive.read_bytes()[:-1])
-    assert "is damaged" in vgd("restore", archive, "--check", "--passphrase-file=right", code=2)
+    assert "is corrupt" in vgd("restore", archive, "--check", "--passphrase-file=right", code=2)
 
 
 @pytest.mark.parametrize(
     ("spoil", "text"),
     [
-        (lambda data: data[: len(data) // 2], "cut off"),
-        (lambda data: data[:-3], "cut off"),
-        (lambda data: data[:100_000] + b"!!!!" + data[100_004:], "is damaged"),
+        (lambda data: data[: len(data) // 2], "truncated"),
+        (lambda data: data[:-3], "truncated"),
+        (lambda data: data[:100_000] + b"!!!!" + data[100_004:], "is corrupt"),
         (lambda data: b"", "not a VisualGridDev backup"),
         (lambda data: b"PK\x03\x04" + data, "not a VisualGridDev backup"),
         (lambda data: gzip.compress(b"a,b\n" * 500), "not a VisualGridDev backup"),
@@ -241,7 +241,7 @@ def test_a_path_that_leads_outside_is_refused(archive, machine, vgd, name):
     rewritten(archive, lambda members: members.insert(-1, (member, b"")))
     machine("second")
     before = tree(Path.cwd())
-    assert "leads outside" in vgd("restore", archive, "other", code=2)
+    assert "points outside" in vgd("restore", archive, "other", code=2)
     assert tree(Path.cwd()) == before
 
 

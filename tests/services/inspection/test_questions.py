@@ -28,7 +28,7 @@ async def test_a_question_is_answered_at_once_or_later(questions):
 
 
 async def test_an_unknown_question_names_those_that_are_known(questions):
-    with pytest.raises(FlowError, match=r"no question 'sum\.sub'.*later\.get, sum\.add"):
+    with pytest.raises(FlowError, match=r"Unknown request 'sum\.sub'.*later\.get, sum\.add"):
         await questions.answer("sum.sub", {})
 
 

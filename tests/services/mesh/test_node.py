@@ -64,7 +64,7 @@ async def test_a_request_carries_the_name_of_the_certificate_and_errors_come_bac
             ("secret", None, "the worker b does not have the required role server"),
             ("other", None, "does not support that topic"),
             ("echo", bytes(MOST_BYTES), "expected at most 16,777,216"),
-            ("echo", object(), "cannot be sent"),
+            ("echo", object(), "cannot send this"),
         ):
             with pytest.raises(PeerError, match=reason):
                 await b.request("a", topic, body)
@@ -96,7 +96,7 @@ async def test_a_certificate_of_another_authority_is_not_let_in(tmp_path):
         a = await make("a")
         foreign = Authority.create(tmp_path / "other").issue("b", "worker", tmp_path / "foreign")
         b = await make("b", identity=foreign)
-        with pytest.raises(PeerError, match="another authority"):
+        with pytest.raises(PeerError, match=r"another authority|different certificate authority"):
             await b.paths.meet(a.greeting.address)
         assert a.roster.members == b.roster.members == {}
 

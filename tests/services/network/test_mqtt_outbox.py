@@ -162,5 +162,5 @@ def test_a_subscription_that_the_broker_does_not_have_is_not_sent() -> None:
     for topic in ("a/#", "$share/g/a", "a"):
         packet = session.subscribe(MqttSubscription(topic), lambda error: said.append(str(error)))
         assert (packet is None) is (topic != "a")
-    assert "no wildcards" in said[0]
-    assert "no shared" in said[1]
+    assert "does not support wildcards" in said[0]
+    assert "does not support shared" in said[1]

@@ -106,7 +106,7 @@ def test_only_a_whole_value_is_a_reference():
         ("${file:FOLDER/../outside}", "VGD_SECRET_FOLDERS"),
         ("${file:FOLDER/link}", "VGD_SECRET_FOLDERS"),
         ("${file:empty}", "an absolute path"),
-        ("${file:FOLDER/none}", "there is no file"),
+        ("${file:FOLDER/none}", "was not found"),
         ("${file:FOLDER/empty}", "is empty"),
         ("${file:FOLDER/latin}", "UTF-8"),
         ("${file:FOLDER/large}", "1 MiB"),
@@ -121,7 +121,7 @@ def test_a_reference_that_is_not_allowed_or_leads_nowhere_says_why(tmp_path, ref
         (folder / name).write_bytes(data)
     (folder / "link").symlink_to(tmp_path / "outside")
     secrets = external(secret_variables="DB_*", secret_folders=str(folder))
-    with pytest.raises(PlatformError, match=f'the secret .* of "n": .*{advice}'):
+    with pytest.raises(PlatformError, match=f'Cannot resolve the secret .* of "n": .*{advice}'):
         values(secrets, reference.replace("FOLDER", str(folder)))
 
 
@@ -144,7 +144,7 @@ def test_vault_is_asked_once_for_the_keys_of_one_secret(vault):
 @pytest.mark.parametrize(
     ("place", "advice"),
     [
-        ("secret/plant/db#user", "has data/ behind"),
+        ("secret/plant/db#user", "has data/ after"),
         ("secret/data/plant/db#pasword", "one of password, port, user"),
         ("secret/data/plant/db", "after a #"),
         ("secret/../kv/mail", "not allowed"),

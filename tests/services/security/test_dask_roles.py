@@ -88,7 +88,7 @@ async def test_a_worker_cannot_act_as_a_client_nor_a_client_as_a_worker(
             await client(scheduler, identities["edge-2"])
         with pytest.raises(RuntimeError, match="Worker failed to start"):
             await worker(scheduler, identities["me"])
-        assert "the client me may not register-worker" in caplog.text
+        assert "the client me is not allowed to register-worker" in caplog.text
         assert [state.name for state in scheduler.workers.values()] == ["edge-1"]
 
 

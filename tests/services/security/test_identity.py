@@ -170,7 +170,7 @@ def test_an_identity_refuses_what_is_not_for_it(authority, tmp_path):
     worker = authority.issue("edge-1", "worker", tmp_path / "edge-1")
     other = authority.issue("edge-2", "worker", tmp_path / "edge-2")
     foreign = Authority.create(tmp_path / "other")
-    with pytest.raises(PeerError, match="another key"):
+    with pytest.raises(PeerError, match="does not match this machine's key"):
         worker.take(certificate=to_pem(other.certificate))
     with pytest.raises(PeerError, match="not signed by this cluster's authority"):
         worker.take(revoked=foreign.revoked)

@@ -161,11 +161,11 @@ def itself():
 @pytest.mark.parametrize(
     ("value", "reason"),
     [
-        (threading.Lock(), "a _thread.lock cannot be kept"),
-        ({"deep": [print]}, "builtin_function_or_method cannot be kept"),
+        (threading.Lock(), "a _thread.lock cannot be stored"),
+        ({"deep": [print]}, "builtin_function_or_method cannot be stored"),
         (itself(), "it is nested too deeply or contains itself"),
         (np.zeros(1, [("a", "i4")]), "a record array has no portable representation"),
-        (pd.Timestamp, "a builtins.type cannot be kept"),
+        (pd.Timestamp, "a builtins.type cannot be stored"),
     ],
     ids=["lock", "function", "cycle", "records", "class"],
 )
@@ -178,5 +178,5 @@ def test_what_cannot_travel_is_named(value, reason):
 
 
 def test_a_message_over_the_limit_says_how_large_it_is():
-    with pytest.raises(MessageError, match=r"has 20,01. bytes; .* takes at most 10,000"):
+    with pytest.raises(MessageError, match=r"is 20,01. bytes, .* carries at most 10,000"):
         travel(b"x" * 20_000, most_bytes=10_000)

@@ -205,7 +205,7 @@ async def test_a_partition_is_scaled_while_it_runs(call, echo):
     await running(call)
     error = await call("POST", where, name="plant", expect=400,
                        body={"replicas": 2, "partition": "Mere"})  # fmt: skip
-    assert "expected 1 to 1000 copies of main or More. To run none, stop" in error["message"]
+    assert "Specify 1 to 1000 replicas of main or More. To run none, stop" in error["message"]
 
 
 async def test_a_wrong_placement_is_refused_and_nothing_is_deployed(call, echo):

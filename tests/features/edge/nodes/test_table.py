@@ -62,7 +62,7 @@ async def test_sql_takes_values_as_parameters_only(use):
         ("bolt", "expected an object"),
         ({"count": 1}, "which is the key of table stock"),
         ({"part": "a", "colour": 1}, "has no column 'colour'. Available columns: part, count"),
-        ({"part": "a", "count": 1.5}, "expected a whole number"),
+        ({"part": "a", "count": 1.5}, "must be an integer"),
         ({"part": "a", "count": 2**63}, "at most 64 bits"),
         ({"part": "a", "ok": "perhaps"}, "expected true or false"),
         ({"part": "a", "tags": {1, 2}}, "is given a set"),

@@ -144,7 +144,7 @@ def test_the_documented_installation_has_the_extras_that_the_guide_names():
 @pytest.mark.parametrize(
     ("command", "advice"),
     [
-        ("init --accounts one", "is there already"),
+        ("init --accounts one", "already exists"),
         ("init new --address hub.example.org", "an address with a port"),
         ("--folder guide start", "vgd hub init"),
         ("user list", "Run: vgd hub start"),

@@ -30,9 +30,9 @@ def test_in_a_hub_the_nearer_name_wins_and_a_space_can_only_ask_for_less():
         ("ada", {"memory": "2"}, "with a unit"),
         ("ada", {"disk": -5}, "at least 1MB"),
         ("ada", {"cpu": "nan"}, "number of cores"),
-        ("ada", {"workers": 1.5}, "whole number"),
+        ("ada", {"workers": 1.5}, "an integer"),
         ("ada", {"gpus": 1}, "Unknown limit 'gpus'"),
-        ("ada/", {"cpu": 1}, "expected a name"),
+        ("ada/", {"cpu": 1}, "Invalid name"),
     ],
 )
 def test_a_limit_that_cannot_be_is_refused_and_changes_nothing(tmp_path, name, fields, text):

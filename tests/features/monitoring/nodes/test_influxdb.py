@@ -110,7 +110,7 @@ async def test_an_outbox_bridges_an_outage_and_points_keep_their_times(plant, in
     async with plant(server(f":{closed_port()}", "bridged"), WRITE, box) as flow:
         for number in range(3):
             flow.run.send("box", {"payload": number})
-        await flow.shows("box", "3 waiting: no answer from")
+        await flow.shows("box", "3 waiting: No response from")
     influxql(influx, "CREATE DATABASE bridged")
     later = VirtualClock(flow.clock.time() + 86_400)
     async with plant(server(influx, "bridged"), WRITE, box, clock=later) as again:
