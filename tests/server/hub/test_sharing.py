@@ -296,7 +296,7 @@ async def test_commands_and_python_work_in_a_groups_space_with_what_the_hub_sets
         command("flows put pumps.flow.json a.flow.json --replace")
         assert len(json.loads(command("flows get a.flow.json"))) == len(echo)
         assert "ada/weekly.ipynb" in command("files list ada")
-        assert "is there already" in command("files get ada/weekly.ipynb", 2)
+        assert "already exists" in command("files get ada/weekly.ipynb", 2)
         assert "Invalid path" in command("files put weekly.ipynb vgd.toml", 2)
         notice = "--notify mailto:a@plant.example --notify log --attach pdf"
         added = json.loads(command(f"job add ada/weekly.ipynb {notice} --json"))

@@ -96,7 +96,7 @@ async def test_a_certificate_of_another_authority_is_not_let_in(tmp_path):
         a = await make("a")
         foreign = Authority.create(tmp_path / "other").issue("b", "worker", tmp_path / "foreign")
         b = await make("b", identity=foreign)
-        with pytest.raises(PeerError, match=r"another authority|different certificate authority"):
+        with pytest.raises(PeerError, match="another authority"):
             await b.paths.meet(a.greeting.address)
         assert a.roster.members == b.roster.members == {}
 

@@ -145,7 +145,7 @@ def test_vault_is_asked_once_for_the_keys_of_one_secret(vault):
     ("place", "advice"),
     [
         ("secret/plant/db#user", "has data/ after"),
-        ("secret/data/plant/db#pasword", "one of password, port, user"),
+        ("secret/data/plant/db#pasword", "in the reference: password, port, user"),
         ("secret/data/plant/db", "after a #"),
         ("secret/../kv/mail", "not allowed"),
         ("kv/mail", "VGD_VAULT_PATHS"),
