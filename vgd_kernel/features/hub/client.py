@@ -63,7 +63,7 @@ class HubCalls(JobCalls):
         shares = [s for s in self.shares() if s["kind"] in kinds and s["name"] == name]
         meant = [share for share in shares if to in ("", share["to"])]
         if not meant:
-            receivers = ", ".join(share["to"] for share in shares) or "nobody"
+            receivers = ", ".join(share["to"] for share in shares) or "no one"
             raise FlowError(
                 f"This {kinds[0]} is not shared with {to or 'anyone'} (shared with: {receivers}). "
                 "See `vgd share list`."

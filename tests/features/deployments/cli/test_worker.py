@@ -62,7 +62,7 @@ def test_printing_changes_nothing_and_shows_no_secret(tmp_path, monkeypatch, cap
     assert "worker --join=TOKEN@hub:8790\n" in out
     assert "User=pi\n" in out
     assert "hunter2" not in out + err
-    assert "VGD_CREDENTIAL_SECRET is left out" in err
+    assert "VGD_CREDENTIAL_SECRET is not passed to the service" in err
     assert sorted(path.name for path in tmp_path.iterdir()) == ["loginctl", "systemctl"]
 
 

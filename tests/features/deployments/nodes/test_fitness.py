@@ -64,7 +64,7 @@ async def test_errors_and_slow_messages_are_read_of_any_node():
     ("config", "why"),
     [
         (value("jsonata", "payload +"), "payload"),
-        (value("python", "total"), "names total"),
+        (value("python", "total"), "undefined names: total"),
         ({"measure": "latency"}, "which latency needs"),
         ({"measure": "latency", "limit": 0.1}, "1 to 60000"),
         ({"measure": "errors", "limit": -1}, "0 or more"),

@@ -19,7 +19,7 @@ from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 def test_a_faulty_revision_is_rolled_back_or_held(strategy, fault):
     course = simulate(random.Random(1), strategy, 1, step_s=5, fault=fault, shape=SHAPES[0])
     assert is_stopped(course)
-    assert " against " in (course.reason or course.held_for)
+    assert " vs. " in (course.reason or course.held_for)
     is_held = strategy != "judged" and fault not in ("500", "raises")
     assert (course.phase == "waiting", course.share) == (is_held, 0)
 

@@ -108,7 +108,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     made["logs"].add_argument(
         "--follow", action="store_true", help="follow the log until the run finishes"
     )
-    made["report"].add_argument("run_id", metavar="RUN", nargs="?", default="", help="run id")
+    made["report"].add_argument("run_id", metavar="RUN", nargs="?", default="", help="run ID")
     made["report"].add_argument("-o", "--output", metavar="FILE", help="NAME.html or NAME.pdf")
     made["approve"].add_argument("--yes", action="store_true", help="do not ask for confirmation")
     take_json(made.values())
