@@ -97,8 +97,8 @@ def test_any_name_that_is_taken_gives_files_that_parse(name: str) -> None:
 @pytest.mark.parametrize(
     ("name", "message"),
     [
-        ("../up", "expected at most 60 small letters"),
-        ("My Nodes", "expected at most 60 small letters"),
+        ("../up", "Use at most 60 lowercase letters"),
+        ("My Nodes", "Use at most 60 lowercase letters"),
         ("vgd-3d", "is not a valid module name"),
         ("class", "is not a valid module name"),
         ("vgd-delay", 'The node type "delay" already exists'),

@@ -83,7 +83,7 @@ async def test_an_answer_that_was_lost_does_not_lock_the_worker_out(site):
 async def test_after_the_grace_a_person_is_needed(site):
     worker = site.worker(away_days=98)
     async with site.door(worker):
-        assert "expected at most 90 days ago. Run `vgd ca token" in (await knock(worker)).problem
+        assert "more than 90 days ago. Run `vgd ca token" in (await knock(worker)).problem
 
 
 async def test_a_device_that_was_replaced_under_its_name_is_not_renewed(site):

@@ -164,7 +164,7 @@ def test_the_command_installs_nothing_without_a_persons_word(tmp_path, monkeypat
 
 def test_an_identity_lasts_is_encrypted_and_serves_one_peer_at_a_time(tmp_path):
     first = take_identity(tmp_path, "plant")
-    with closing(first.hold), pytest.raises(FlowError, match='"plant" is in use'):
+    with closing(first.hold), pytest.raises(FlowError, match='"plant" is already in use'):
         take_identity(tmp_path, "plant")
     again, other = take_identity(tmp_path, "plant"), take_identity(tmp_path, "office")
     with closing(again.hold), closing(other.hold):

@@ -144,7 +144,7 @@ async def test_own_rules_record_keep_firing_and_tell_when_they_break(plant):
     rules.unlink()
     await plant.run(10)
     assert plant.states() == [("VgdAlertRulesBroken", "firing")]
-    assert "own.yaml cannot be read" in plant.alerts.overview()["alerts"][0]["description"]
+    assert "own.yaml: No such file" in plant.alerts.overview()["alerts"][0]["description"]
 
 
 async def test_a_note_reaches_a_webhook_and_a_chat_whose_addresses_stay_secret(plant):

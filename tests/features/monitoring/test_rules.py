@@ -195,8 +195,8 @@ def test_mangled_expressions_are_evaluated_or_refused_and_nothing_else():
         ('up{a=~"(?=b)"}', r"\(\?= in a regular expression is not supported"),
         ("rate(up[2d])", "a range of 172800 s is not supported"),
         ("rate(up)", r"rate got an instant vector; expected a range such as x\[5m\]"),
-        ("up > > 1", "saw '>' at character 6; expected a metric"),
-        ("(" * 5000 + "1", "more than 100 terms"),
+        ("up > > 1", "unexpected '>' at character 6; expected a metric"),
+        ("(" * 5000 + "1", "limit of 100 terms"),
         ("1+" * 6000, "12,000 characters"),
     ],
 )
@@ -243,7 +243,7 @@ def test_a_file_of_ones_own_replaces_rules_and_loses_only_the_bad_ones(tmp_path,
     own.write_text("groups: [")
     files.refresh()
     assert down in files.rules, "a file that breaks keeps its rules"
-    assert "own.yaml is not YAML" in files.problems[0]
+    assert "own.yaml is not valid YAML" in files.problems[0]
 
 
 @pytest.mark.parametrize(
@@ -253,7 +253,7 @@ def test_a_file_of_ones_own_replaces_rules_and_loses_only_the_bad_ones(tmp_path,
         (b"groups: [3]", "a group without a `rules` list"),
         (b"\xe4: 1", "is not valid YAML"),
         (b"[" * 1000, "is not valid YAML"),
-        (b"#" * 1_000_001, "more than 1,000,000 bytes"),
+        (b"#" * 1_000_001, "limit of 1,000,000 bytes"),
         (b"groups: [&g {rules: [" + b"1," * 100 + b"]}" + b",*g" * 100 + b"]", "1000 rules"),
     ],
     ids=lambda value: value if isinstance(value, str) else "",

@@ -121,7 +121,7 @@ async def test_from_one_server_to_three_and_back_nothing_is_lost(make):
         return False
 
     await eventually(leader_answers)
-    with pytest.raises(FlowError, match="expected one of a, b, c"):
+    with pytest.raises(FlowError, match="Available servers: a, b, c"):
         await b.remove_server("d")
 
     # 3. the first one stops, and another takes changes

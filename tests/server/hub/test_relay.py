@@ -139,7 +139,7 @@ async def test_the_service_reads_vault_within_the_paths_of_a_space(service, tmp_
         assert await asyncio.to_thread(resolve, "ada", "kv/ada/db") == "tulip-time"
         with pytest.raises(PlatformError, match="path is not allowed"):
             await asyncio.to_thread(resolve, "ada", "kv/eve/db")
-        with pytest.raises(PlatformError, match="eve may not run"):
+        with pytest.raises(PlatformError, match="eve is not allowed to run"):
             await asyncio.to_thread(resolve, "eve", "kv/eve/db")
     assert "VGD_VAULT_RELAY" not in service.environment("ben"), "root opens no file of his"
     assert own.items() < service.environment("ben").items()

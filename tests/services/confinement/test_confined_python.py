@@ -148,7 +148,9 @@ return {"payload": table.assign(root=numpy.sqrt(table["n"]))}"""
 async def test_a_value_that_cannot_cross_is_named() -> None:
     async with running(SANDBOX, python("return {'payload': object()}")) as flow:
         assert await flow.send(1, object()) == []
-    assert ["msg.payload cannot cross" in m["error"]["message"] for m in flow.caught] == [True] * 2
+    assert ["msg.payload cannot be passed" in m["error"]["message"] for m in flow.caught] == [
+        True
+    ] * 2
 
 
 async def test_only_the_hosts_and_variables_that_both_allow_are_reached() -> None:

@@ -105,7 +105,7 @@ async def test_a_kept_value_that_cannot_be_read_is_left_out(caplog):
         {("memory", "tab", "good"): b"\x01", ("memory", "tab", "bad"): b"\xc1"}, write, interval_s=1
     )
     assert restored(keeper).read("tab") == {"good": 1}
-    assert "'bad' of tab is left out" in caplog.text
+    assert "Skipping the stored value 'bad' of tab" in caplog.text
 
 
 FLOW_FILE = [

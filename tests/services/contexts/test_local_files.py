@@ -92,7 +92,7 @@ async def test_a_corrupt_file_is_kept_aside_and_the_rest_goes_on(tmp_path, caplo
         store.set("t1", "b", 1)
         await files.close()
         assert json.loads((tmp_path / "context" / "t1" / "flow.json").read_text()) == {"b": 1}
-    assert "flow.json is not JSON" in caplog.text
+    assert "flow.json is not a valid JSON object" in caplog.text
     for number in (1, 2):
         aside = tmp_path / "context" / "t1" / f"flow.json.corrupt-{number}"
         assert aside.read_text() == '{"a": '

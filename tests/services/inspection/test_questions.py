@@ -33,7 +33,9 @@ async def test_an_unknown_question_names_those_that_are_known(questions):
 
 
 async def test_wrong_arguments_are_said_with_those_that_are_expected(questions):
-    with pytest.raises(FlowError, match=r"missing a required argument: 'a'; expected \(a, b=1\)"):
+    with pytest.raises(
+        FlowError, match=r"missing a required argument: 'a'\. Its signature is \(a, b=1\)"
+    ):
         await questions.answer("sum.add", {"b": 2})
 
 

@@ -63,7 +63,7 @@ async def test_a_request_carries_the_name_of_the_certificate_and_errors_come_bac
         for topic, body, reason in (
             ("secret", None, "the worker b does not have the required role server"),
             ("other", None, "does not support that topic"),
-            ("echo", bytes(MOST_BYTES), "expected at most 16,777,216"),
+            ("echo", bytes(MOST_BYTES), "limit of 16,777,216"),
             ("echo", object(), "cannot send this"),
         ):
             with pytest.raises(PeerError, match=reason):

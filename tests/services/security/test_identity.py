@@ -155,7 +155,7 @@ def test_the_curve_key_belongs_to_the_identity_and_stands_in_its_certificate(aut
     assert hub.check(worker.certificate) == worker.peer
     assert curve_key_of(worker.certificate) == worker.curve.public
     stranger = Authority.create(tmp_path / "other").issue("x", "worker", tmp_path / "x")
-    with pytest.raises(PeerError, match="expected one of CN=VisualGridDev vgd"):
+    with pytest.raises(PeerError, match="not by CN=VisualGridDev vgd"):
         hub.check(stranger.certificate)
 
 

@@ -1,4 +1,4 @@
-"""Messages as bytes: what survives, what travels apart, what cannot travel."""
+"""Messages as bytes: what survives, what travels apart, what cannot be sent."""
 
 import datetime
 import math
@@ -171,7 +171,7 @@ def itself():
 )
 def test_what_cannot_travel_is_named(value, reason):
     pack = Packer(lend, 10**9).pack
-    with pytest.raises(MessageError, match=r"msg\.payload cannot travel") as raised:
+    with pytest.raises(MessageError, match=r"msg\.payload cannot be sent") as raised:
         pack({"topic": "x", "payload": value})
     assert reason in str(raised.value)
     assert pack({"payload": 1}) == (b"\x81\xa7payload\x01",), "the packer is as new"

@@ -339,7 +339,7 @@ async def test_a_canary_that_drops_half_across_workers_is_held_until_a_person_ac
     new = through(in_two_places(site.flow("new")), type="python", code=code)
     await site.deploy(new, "canary", duration_s=HOUR_S)
     text = await held(site)
-    assert re.search(r'reach the junction node "end": [345]\d(\.\d)? % against (99|10\d)', text)
+    assert re.search(r'reach the junction node "end": [345]\d(\.\d)? % vs\. (99|10\d)', text)
     await site.service.end_rollout("plant", keep=True, owner="ada")
     assert verdicts(await site.ended())[1:] == [("accepted", None)]
 

@@ -104,7 +104,7 @@ async def test_what_is_not_a_flow_is_refused_and_nothing_is_deployed(call, echo)
     error = await call("PUT", NAME, name="plant", body={"flw": []}, expect=400)
     assert {problem["field"] for problem in error["problems"]} == {"flow", "flw"}
     error = await call("PUT", NAME, name="plant", body="{", expect=400)
-    assert "not JSON" in error["message"]
+    assert "not valid JSON" in error["message"]
     error = await call("PUT", NAME, name="-plant-", body={"flow": echo}, expect=400)
     assert "name" in error["message"]
     assert (await call("GET", "/deployments"))["deployments"] == []

@@ -40,7 +40,7 @@ async def test_only_a_copy_that_there_is_can_be_moved(call, echo):
     replica = deployed["partitions"][0]["replica"]
     assert (await call("POST", move, name="echo", body={"replica": replica}))["name"] == "echo"
     refusal = await call("POST", move, name="echo", body={"replica": 7}, expect=400)
-    assert "no copy 7" in refusal["message"]
+    assert "no replica 7" in refusal["message"]
 
 
 async def test_a_flow_is_deployed_once_restored_after_drift_and_left_rolled_back(

@@ -159,7 +159,7 @@ async def test_tables_with_different_keys_are_left_alone_and_named(machine):
     syncing = Syncing(a.tables, list, ask)
     await syncing.pull("b")
     assert a.rows() == []
-    assert "has the key (id: text) on b and (part: text) here" in syncing.problems()[-1]
+    assert "has the key (id: text) on b but (part: text) here" in syncing.problems()[-1]
 
 
 def test_a_column_passes_through_a_machine_without_it_and_shows_there_once_it_is_added(machine):

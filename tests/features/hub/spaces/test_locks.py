@@ -40,5 +40,5 @@ def test_only_locked_spaces_are_removed(locks, tmp_path):
 
 def test_where_nobody_knows_what_is_locked_nothing_starts(locks, tmp_path):
     (tmp_path / "locked.json").write_text("[")
-    with pytest.raises(PlatformError, match="cannot be read"):
+    with pytest.raises(PlatformError, match="Cannot read"):
         locks.all()

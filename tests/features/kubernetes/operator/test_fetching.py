@@ -121,7 +121,7 @@ async def test_a_flow_is_fetched_also_where_it_has_moved(site):
         ("/private?key=hidden", "FetchFailed", "403 Forbidden"),
         ("/circle", "FetchFailed", "redirects"),
         ("/packed", "FetchFailed", "gzip"),
-        ("/large", "FlowTooLarge", "at most 2,000 bytes"),
+        ("/large", "FlowTooLarge", "the limit is 2,000 bytes"),
         ("/elsewhere", "FetchRefused", "flows from localhost is not allowed"),
     ],
 )
