@@ -254,7 +254,7 @@ def test_nothing_is_written_through_a_link(archive, work, machine, vgd):
         members.insert(1, (link, b""))
 
     machine("second")
-    assert "left out" in vgd("restore", rewritten(archive, change), "other")["warnings"][0]
+    assert "was skipped" in vgd("restore", rewritten(archive, change), "other")["warnings"][0]
     assert not (work / "escaped").exists()
 
 
@@ -316,7 +316,7 @@ def test_a_failure_while_putting_in_place_brings_back_what_was_there(archive, wo
 def test_a_damaged_store_is_no_backup(work, vgd):
     store = places_of(work, Settings()).state / "vgd.sqlite"
     store.write_bytes(store.read_bytes()[:16] + bytes(5000))
-    assert "vgd.sqlite cannot be read" in vgd("backup", work, "--to", "safe", code=2)
+    assert "vgd.sqlite: file is not a database" in vgd("backup", work, "--to", "safe", code=2)
     assert list(Path("safe").glob("*.gz")) == []
 
 
@@ -362,7 +362,7 @@ def test_the_home_of_an_account_comes_back_as_its_own(hub, tmp_path, vgd, monkey
         people.execute("CREATE TABLE users AS SELECT 'nobody' AS name")
     account.home.chmod(0o700)
     summary = vgd("backup", hub, code=1)
-    assert "the space in-a-pod was left out" in summary["warnings"][0]
+    assert "the space in-a-pod was skipped" in summary["warnings"][0]
     home = tmp_path / "new/home/nobody"
     home.mkdir(parents=True)
     home.chmod(0o755)  # as useradd makes it
@@ -377,7 +377,7 @@ def test_the_home_of_an_account_comes_back_as_its_own(hub, tmp_path, vgd, monkey
 
 
 def test_a_space_comes_back_under_another_name_or_as_a_folder(hub, tmp_path, vgd):
-    assert "expected one of: @plant, ada" in vgd("backup", hub, "--space", "ben", code=2)
+    assert "Available spaces: @plant, ada" in vgd("backup", hub, "--space", "ben", code=2)
     archive = vgd("backup", hub, "--space", "@plant")["archive"]
     shutil.rmtree(tmp_path / "homes/@plant")
     vgd("restore", archive, hub, "--space", "@works")

@@ -44,7 +44,7 @@ def drawn(before, time, *machines, unlinked=(), reports=None):
     [
         ("dead", "b is apart: no member can reach it", KEEP_S),
         ("alive", "b is apart: other members can reach it, but the server has no link to it", None),
-        ("left", "b has left", 300),
+        ("left", "b left", 300),
     ],
 )
 def test_a_machine_without_a_link_stays_for_a_while_and_the_gossip_says_why(gossip, text, stays_s):
@@ -129,7 +129,7 @@ def test_the_command_prints_machines_and_links_or_json(monkeypatch, capsys):
     monkeypatch.setattr("vgd_kernel.features.mesh.cli.mesh.server", lambda: client)
     assert main(["mesh"]) == 0
     lines = [" ".join(line.split()) for line in capsys.readouterr().out.splitlines()]
-    assert lines[0].endswith("hub leads, 1 server, 200 workers, 1 libp2p peer, 1 apart, 1 relayed")
+    assert lines[0].endswith("hub is the leader, 1 server, 200 workers, 1 libp2p peer, 1 apart, 1 relayed")
     assert lines[-2] == "edge-1 edge-2 wire via edge-3 4.2 ms 5% 240.0/s"
     assert main(["mesh", "--json"]) == 0
     assert len(json.loads(capsys.readouterr().out)["machines"]) == 202
