@@ -159,7 +159,7 @@ async def test_a_worker_does_not_start_where_it_would_not_be_believed(authority,
             "is the client me, but the role worker is required",
         ),
         (WorkerOptions(NOWHERE, identity=expired), "the worker old expired at"),
-        (WorkerOptions(NOWHERE, identity=worker, name="x"), "expected 'edge-1'"),
+        (WorkerOptions(NOWHERE, identity=worker, name="x"), "does not match 'edge-1'"),
     ):
         with pytest.raises(PlatformError, match=f"(?s){reason}"):
             await serve(options, Registry(), {}, {}, stop=asyncio.Event())

@@ -276,7 +276,7 @@ async def test_commands_and_python_work_in_a_groups_space_with_what_the_hub_sets
         partly = command("share add report weekly --with ben --with @nobody", 2)
         assert "shared with ben, but not with @nobody" in partly
         job.unshare()
-        assert "shared with nobody" in command("share rm report weekly", 2)
+        assert "not shared with anyone" in command("share rm report weekly", 2)
         deployment = vgd.Flow.load("pumps.flow.json").deploy(space="@plant")
         assert (deployment.space, deployment.status()["owner"]) == ("@plant", "ada")
         assert "pumps" in command("ps")
