@@ -6,6 +6,7 @@ import {
   addEntries,
   addTab,
   addWire,
+  newConfig,
   newEntry,
   removeEntries,
   removeWire,
@@ -14,7 +15,7 @@ import {
 } from '../model/commands.js';
 import type { Point } from '../model/geometry.js';
 import { copies, type Origins } from '../model/copying.js';
-import { isConfig } from '../model/configs.js';
+import { configsOf, isConfig } from '../model/configs.js';
 import {
   isPlaced,
   isTab,
@@ -42,7 +43,7 @@ import { noteUsed } from './palette/preferences.js';
 import { releaseNode } from './keptFocus.js';
 import { isList } from './panels/index.js';
 import { reasonOf } from '../model/reason.js';
-import { View } from './view.js';
+import { View, type Neighbors } from './view.js';
 import type { EditorState } from './state.js';
 
 /** Copies stand a little below and right of what was copied. */
@@ -127,6 +128,15 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       const type = palette.get(typeName);
       if (!type) return null;
       const { snapshot, ui, live } = now();
+      if (type.config) {
+        const config = configsOf(snapshot.entries, palette, type.type)[0] ?? newConfig(type);
+        if (!snapshot.byId.has(config.id))
+          change(writer => {
+            writer.add(config);
+          });
+        ui.set({ editing: config.id, panel: 'form', list: null });
+        return null;
+      }
       const definition = definitionOf({ id: '', type: typeName });
       if (definition && holds(snapshot.entries, definition, ui.tab)) {
         live.say('warn', `“${type.label}” cannot contain itself: it would never end.`);
@@ -152,6 +162,15 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       graph.select([id]);
       noteUsed(typeName);
       return id;
+    },
+
+    /** Adds a node from the chooser or the palette, in a row with its neighbors and in sight. */
+    append: (typeName: string, place: Joined & Neighbors = {}): void => {
+      const { palette, ui } = now();
+      const type = palette.get(typeName);
+      const inRow = type && !place.into ? view.inRow(type, place) : undefined;
+      const id = actions.add(typeName, inRow ?? place.at, place);
+      if (id && inRow) view.include(ui.tab, inRow);
     },
 
     wire: (ends: WireEnds): void => {
