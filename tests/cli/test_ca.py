@@ -21,10 +21,10 @@ def test_an_authority_is_made_issues_lists_and_revokes(state, tmp_path, capsys):
     assert "VGD_LISTEN=ADDRESS" in capsys.readouterr().out
     assert Identity(state / "identity").role == "server"
     assert main(["ca", "issue", "edge-1", "--role", "worker", "--days", "1"]) == 0
-    assert "edge-1 is the worker edge-1. Copy it" in capsys.readouterr().out
+    assert "edge-1 contains the identity of the worker edge-1. Copy it" in capsys.readouterr().out
     assert Identity(tmp_path / "edge-1").name == "edge-1"
     assert main(["ca", "revoke", "edge-1"]) == 0
-    assert capsys.readouterr().out == "revoked 1 of edge-1\n"
+    assert capsys.readouterr().out == "revoked 1 for edge-1\n"
     assert main(["ca", "--json", "list"]) == 0
     rows = [json.loads(line) for line in capsys.readouterr().out.splitlines()]
     assert [(row["role"], row["state"]) for row in rows] == [

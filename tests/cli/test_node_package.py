@@ -71,7 +71,7 @@ def test_each_fault_of_a_package_is_named_and_no_wheel_is_left(package: Path, ca
         'node type "delay": error: its docstring',
         'node type "delay": error: its color',
         'node type "delay": error: it cannot be added to a flow',
-        'node type "delay": error: no page names',
+        'node type "delay": error: `delay` is not documented',
         "examples/cut.flow.json: error: ",
         "examples/say_hello.flow.json: error: ",
         'node type "delay": error: no example flow',

@@ -15,7 +15,9 @@ async def test_without_bokeh_the_error_says_how_to_get_it(monkeypatch):
         raise ImportError("No module named 'bokeh'")
 
     monkeypatch.setattr(dashboard, "_import_pages", missing)
-    with pytest.raises(PlatformError, match=r"'bokeh'\. .*pip install 'visualgriddev\[dashboard\]'"):
+    with pytest.raises(
+        PlatformError, match=r"'bokeh'\. .*pip install 'visualgriddev\[dashboard\]'"
+    ):
         await dashboard.Dashboard(None).open()
 
 

@@ -129,7 +129,9 @@ def test_the_command_prints_machines_and_links_or_json(monkeypatch, capsys):
     monkeypatch.setattr("vgd_kernel.features.mesh.cli.mesh.server", lambda: client)
     assert main(["mesh"]) == 0
     lines = [" ".join(line.split()) for line in capsys.readouterr().out.splitlines()]
-    assert lines[0].endswith("hub is the leader, 1 server, 200 workers, 1 libp2p peer, 1 apart, 1 relayed")
+    assert lines[0].endswith(
+        "hub is the leader, 1 server, 200 workers, 1 libp2p peer, 1 apart, 1 relayed"
+    )
     assert lines[-2] == "edge-1 edge-2 wire via edge-3 4.2 ms 5% 240.0/s"
     assert main(["mesh", "--json"]) == 0
     assert len(json.loads(capsys.readouterr().out)["machines"]) == 202
