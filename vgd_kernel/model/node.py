@@ -163,6 +163,8 @@ class NodeSpec:
             ``settings``, for a config node of which each process can have a copy; ``sockets``, with
             all TCP and UDP nodes; or ``anything``.
         roles: What placement, subflows, pins and calls must know about the type; see `Role`.
+        aliases: Other names that `Flow.add`, the node methods and the palette's search accept.
+        positional: The fields that its method takes by position; by default the first one.
     """
 
     type: str
@@ -198,6 +200,8 @@ class NodeSpec:
     shares: Literal["nothing", "settings", "sockets", "anything"] = "anything"
     roles: tuple[Role, ...] = ()
     guarded: bool = False
+    aliases: tuple[str, ...] = ()
+    positional: tuple[str, ...] = ()
 
     def count_outputs(self, raw: Mapping[str, Any]) -> int:
         """Return the number of output ports of an entry of this type."""

@@ -54,7 +54,7 @@ def describe(cls: type[Node], name: str = "") -> dict[str, Any]:
         "previews": hasattr(cls, "preview"),
         "config": spec.config,
         "hears": spec.hears,
-        "tags": list(spec.tags),
+        "tags": [*spec.tags, *spec.aliases],
         "ports": {
             "accepts": describe_shape(spec.accepts),
             "gives": describe_shape(spec.gives),

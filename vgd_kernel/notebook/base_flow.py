@@ -4,22 +4,22 @@ from __future__ import annotations
 
 import getpass
 import json
-import re
 import textwrap
 import time
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self, cast
 
 from vgd_kernel.model import Message, Node, Registry, installed
+from vgd_kernel.model.builder.names import resolve_type
+from vgd_kernel.model.builder.placing import first_tab, free_id, free_position, new_tab
 from vgd_kernel.model.drawing import draw
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError, Problem, UnknownNodeError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.graph import refuse
-from vgd_kernel.model.layout import FIRST_X, FIRST_Y, STEP_X, STEP_Y, free_spot
+from vgd_kernel.model.layout import FIRST_X, FIRST_Y, STEP_X, STEP_Y
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.parts import Part, part_of
 from vgd_kernel.model.pins import pins_of, without_pin
@@ -31,7 +31,14 @@ from vgd_kernel.model.to_notebook import notebook_of
 from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.notebook.drawn.flow_edits import FlowEdits
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, running_cell, this_notebook
-from vgd_kernel.notebook.node_ref import NodeLike, NodeRef, check_names, check_ports, function_code
+from vgd_kernel.notebook.node_ref import (
+    Gathered,
+    NodeLike,
+    NodeRef,
+    check_names,
+    check_ports,
+    function_code,
+)
 from vgd_kernel.notebook.revisions import Differences, Revisions, revision_store
 from vgd_kernel.services.revisions import FlowRevision
 from vgd_kernel.system.files import write_whole
@@ -193,7 +200,7 @@ class BaseFlow(FlowDocument):
     def to_python(self) -> str:
         """Return a Python script that builds the same flow; run as a program, it runs it too."""
         self.settle()
-        script = python_script(self._shareable(), self.name)
+        script = python_script(self._shareable(), self.name, self.registry)
         run = textwrap.indent(run_script(self), "    ")
         return f'{script}\nif __name__ == "__main__":\n{run}\n'
 
@@ -246,7 +253,7 @@ class BaseFlow(FlowDocument):
         y: float | None = None,
         **config: Any,
     ) -> NodeRef:
-        """Add a node.
+        """Add a node by the fields of the flow file; the node methods are the typed way.
 
         Args:
             node: A node's config (``Debug(name="out")``), a type name (``"debug"``) or a plain
@@ -260,6 +267,7 @@ class BaseFlow(FlowDocument):
             UnknownNodeError: No such type.
             NodeConfigError: A field is wrong.
         """
+        node = resolve_type(self.registry, node) if isinstance(node, str) else node
         named = self.registry.get(node) if isinstance(node, str) else None
         raw = self._raw(node, self._plain_fields(named, config, {}))
         cls = self.registry.get(raw["type"])
@@ -294,6 +302,16 @@ class BaseFlow(FlowDocument):
             self.update(target.id, {"x": spot[0], "y": spot[1]})
         self._placed.discard(source.id)
         self.wire(source.id, target.id, port=source.port)
+
+    def gather(self, *nodes: NodeRef) -> Gathered:
+        """Continue from several outputs at once: ``flow.gather(a, b).join(count=2)``.
+
+        Raises:
+            FlowError: There are none, or one is not a node of this flow.
+        """
+        if not nodes or not all(isinstance(n, NodeRef) and n.flow is self for n in nodes):
+            raise FlowError("gather() takes one or more nodes of this flow.")
+        return Gathered(cast("Flow", self), nodes)
 
     def place(self, type: str, /, *, id: str, **fields: Any) -> NodeRef:
         """Insert an entry with exactly these fields, unchecked; what `to_python` writes.
@@ -364,11 +382,7 @@ class BaseFlow(FlowDocument):
             return raw | {key: value for key, value in config.items() if key not in raw}
         if isinstance(node, str):
             cls = self.registry.get(node)
-            if cls is None:
-                raise UnknownNodeError(
-                    f'no node type "{node}"; expected one of {", ".join(self.registry.classes)}. '
-                    "Check the spelling or install the package that has it."
-                )
+            assert cls is not None, "the name was resolved"
             return self._raw(cls, config) | {"type": node}
         fields = {"name": node.__name__, "code": function_code(node), **config}
         return self._raw(self.registry.builtin_name("python"), fields)
@@ -386,24 +400,17 @@ class BaseFlow(FlowDocument):
         return name
 
     def _tab(self) -> str:
-        for entry in self:
-            if entry["type"] == "tab":
-                return str(entry["id"])
-        tab = self._free_id("tab")
-        self.insert({"id": tab, "type": "tab", "label": self.name, "disabled": False, "info": ""})
-        return tab
+        if (id := first_tab(self)) is not None:
+            return id
+        tab = new_tab(self.name, self.is_taken)
+        self.insert(tab)
+        return str(tab["id"])
 
     def _free_id(self, text: str) -> str:
-        slug = re.sub(r"\W+", "-", text.lower()).strip("-") or "node"
-        taken = (f"{slug}-{number}" for number in count(2))
-        return slug if not self.is_taken(slug) else next(i for i in taken if not self.is_taken(i))
+        return free_id(text, self.is_taken)
 
     def _free_spot(self, x: float, y: float, type: str) -> tuple[float, float]:
-        def displays(type: str) -> bool:
-            cls = self.registry.get(type)
-            return cls is not None and cls.spec.displays
-
-        return free_spot(x, y, type, self, displays)
+        return free_position((x, y), type, self, self.registry)
 
     # Canvas changes
 

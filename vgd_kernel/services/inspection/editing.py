@@ -37,7 +37,7 @@ def editor_questions(registry: Registry, secrets: KeepsSecrets) -> Mapping[str, 
 
     def script(flow: Sequence[Mapping[str, Any]], name: str = "flow") -> str:
         """Return a Python script that builds a flow."""
-        return python_script(FlowDocument(flow), name)
+        return python_script(FlowDocument(flow), name, registry)
 
     async def keep_secrets(node: str, type: str, values: Any) -> None:
         """Keep secrets of a node; an empty text removes one."""

@@ -154,7 +154,7 @@ class CleanTable(TableStep):
 
     spec = step_spec(
         "clean table",
-        label="fill and clean",
+        aliases=("fill and clean",),
         icon="heal",
         tags=(
             *("missing", "empty", "null", "nan", "blank", "fillna", "dropna", "impute", "replace"),

@@ -44,7 +44,7 @@ class GroupRows(TableStep):
 
     spec = step_spec(
         "group rows",
-        label="group and summarise",
+        aliases=("group and summarise",),
         icon="group",
         tags=(
             *("groupby", "group by", "aggregate", "summarize", "summary", "sum", "total", "count"),

@@ -47,7 +47,7 @@ class PivotTable(TableStep):
 
     spec = step_spec(
         "pivot table",
-        label="pivot and unpivot",
+        aliases=("pivot and unpivot",),
         icon="grid",
         tags=("melt", "reshape", "wide", "long", "crosstab", "spread", "gather", "stack"),
         labels=(Label("unpivot", {"action": ["unpivot"]}), Label("pivot by {column}")),

@@ -33,7 +33,7 @@ class SelectColumns(TableStep):
 
     spec = step_spec(
         "select columns",
-        label="select and rename columns",
+        aliases=("select and rename columns",),
         icon="table",
         tags=("select", "rename", "drop", "remove", "delete", "keep", "reorder", "choose", "pick"),
         form={

@@ -25,7 +25,7 @@ class UniqueRows(TableStep):
 
     spec = step_spec(
         "unique rows",
-        label="unique and sample",
+        aliases=("unique and sample",),
         icon="copy",
         tags=(
             *("distinct", "duplicates", "deduplicate", "dedupe", "sample", "random", "head"),
