@@ -184,8 +184,8 @@ class _SharedMethods:
     ) -> NodeRef:
         """Cuts documents into passages: between paragraphs where it can, else sentences, else words."""
     def classify(
-        self, /, system: str = "", *, model: NodeRef | str | bool | Mapping[str, Any] = "",
-        categories: str | Sequence[str | CategoryRow] | Mapping[str, str] | None = None,
+        self, /, categories: str | Sequence[str | CategoryRow] | Mapping[str, str] | None = None, *,
+        model: NodeRef | str | bool | Mapping[str, Any] = "", system: str = "",
         in_order: bool = True, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
@@ -199,7 +199,7 @@ class _SharedMethods:
     ) -> NodeRef:
         """Fills or removes empty cells, trims and replaces values, and converts texts to numbers.
 
-        Example: ``node.clean_table(["trim", {"action": "fill", "columns": ["units"], "value": "0"}])``
+        Example: ``node.clean_table(["trim", {"action": "fill", "columns": ["units"], "value": 0}])``
         """
     def csv(
         self, /, *, parser: Literal["rfc", ""] = "rfc", separator: str = ",",
@@ -708,10 +708,11 @@ class _SharedMethods:
     ) -> NodeRef:
         """Splits a message into a sequence of messages."""
     def sql(
-        self, /, file: StrPath = "", *, engine: Literal["sqlite", "duckdb", "server"] = "sqlite",
-        query: str = "SELECT 1 AS one", sample: str = "",
-        output: Literal["rows", "dataframe", "arrow"] = "rows", read_only: bool = False,
-        setup: str = "", transaction: Literal["message", "batch", "sequence"] = "message",
+        self, /, query: str = "SELECT 1 AS one", *,
+        engine: Literal["sqlite", "duckdb", "server"] = "sqlite", file: StrPath = "",
+        sample: str = "", output: Literal["rows", "dataframe", "arrow"] = "rows",
+        read_only: bool = False, setup: str = "",
+        transaction: Literal["message", "batch", "sequence"] = "message",
         exactly_once: bool = False, batch_size: int = 100, wait_s: float | timedelta = 1,
         max_rows: int = 100000, timeout_s: float | timedelta = 30,
         sandbox: NodeRef | str | bool | Mapping[str, Any] = "",
@@ -723,8 +724,8 @@ class _SharedMethods:
     ) -> NodeRef:
         """Runs SQL in SQLite, in DuckDB or on a database server, for each message."""
     def structured_output(
-        self, /, system: str = "", *, model: NodeRef | str | bool | Mapping[str, Any] = "",
-        properties: str | Sequence[str | PropertyRow] | None = None,
+        self, /, properties: str | Sequence[str | PropertyRow] | None = None, *,
+        model: NodeRef | str | bool | Mapping[str, Any] = "", system: str = "",
         json_schema: str | Mapping[str, Any] | Sequence[Any] = "", in_order: bool = True,
         name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
@@ -802,7 +803,7 @@ class _SharedMethods:
     ) -> NodeRef:
         """Sends one message when triggered, and a second one later.
 
-        Example: ``node.trigger(send=None, duration=timedelta(minutes=5), then="silent", extend=True)``
+        Example: ``node.trigger(send=None, duration=timedelta(minutes=5), then="late", extend=True)``
         """
     def udp_out(
         self, /, host: str = "", port: float | str | None = None, *, interface: str = "",
@@ -919,9 +920,9 @@ class FlowMethods(_SharedMethods):
     ) -> NodeRef:
         """Sends what a person writes in the panel *Chat*, in `flow.chat()` or on the chat's own page."""
     def chat_model(
-        self, /, url: str = "", *,
+        self, /, model: str = "", *,
         provider: Literal["compatible", "ollama", "lmstudio", "vllm", "llamacpp", "openai", "anthropic", "other"] = "compatible",
-        model: str = "", temperature: float | None = None, max_tokens: int = 0,
+        url: str = "", temperature: float | None = None, max_tokens: int = 0,
         timeout_s: float | timedelta = 300, retries: int = 3, at_once: int = 4,
         cache_s: float | timedelta = 0, input_price: float | None = None,
         output_price: float | None = None, budget: float = 0, budget_tokens: int = 0,

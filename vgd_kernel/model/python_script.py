@@ -11,7 +11,7 @@ from typing import Any
 from vgd_kernel.model.builder.calls import Call, Reference, call_of
 from vgd_kernel.model.builder.names import methods, snake_case
 from vgd_kernel.model.builder.placing import first_tab, free_id, new_tab
-from vgd_kernel.model.builder.symbols import call_code, is_keyword_argument, literal
+from vgd_kernel.model.builder.symbols import call_code, chain_code, is_keyword_argument, literal
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.pins import without_pins
 from vgd_kernel.model.registry import Registry, installed
@@ -233,13 +233,7 @@ def _statement(chain: list[_Step], variable: str) -> str:
         return call_code(f"{assigned}flow.place", _place_arguments(first), _LINE)
     calls = [(step.call.link(), step.call.pieces()) for step in chain if step.call]
     calls[0] = first.call.head(), calls[0][1]
-    if len(calls) == 1:
-        return call_code(assigned + calls[0][0], calls[0][1], _LINE)
-    line = assigned + "".join(f"{head}({', '.join(pieces)})" for head, pieces in calls)
-    if len(line) <= _LINE and "\n" not in line:
-        return line
-    lines = (call_code(head, pieces, _LINE, indent="    ") for head, pieces in calls)
-    return "\n".join([f"{assigned}(", *lines, ")"])
+    return chain_code(calls, assigned, _LINE)
 
 
 def _place_arguments(step: _Step) -> list[str]:

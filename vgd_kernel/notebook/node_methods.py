@@ -59,13 +59,15 @@ def method_names(registry: Registry, owner: type, *, chained: bool) -> dict[str,
     }
 
 
-def type_of(registry: Registry, name: str) -> str | None:
-    """Return the type that a node method adds; None if there is no such method."""
-    if name.startswith("_"):
+def type_of(registry: Registry, name: str, *, chained: bool) -> str | None:
+    """Return the type that a method of a flow, or (``chained``) of a node, adds; else None."""
+    if name.startswith("_") or name in (NODE_ATTRIBUTES if chained else FLOW_ATTRIBUTES):
         return None
     type = type_of_method(registry, name)
     if type is None and name.endswith(SUFFIX):
-        return type_of_method(registry, name.removesuffix(SUFFIX))
+        type = type_of_method(registry, name.removesuffix(SUFFIX))
+    if type is not None and chained and not signature_in(registry, type).cls.spec.inputs:
+        return None
     return type
 
 
@@ -75,9 +77,9 @@ def no_such_method(registry: Registry, owner: Any, name: str, *, chained: bool) 
     text = f"'{cls.__name__}' object has no attribute '{name}'"
     if name.startswith("_"):
         return AttributeError(text)
-    if chained and type_of(registry, name):
+    if chained and type_of(registry, own := attribute_name(name, FLOW_ATTRIBUTES), chained=False):
         return AttributeError(
-            f"{name} has no input, so it cannot follow another node. Call flow.{name}() instead."
+            f"{name} has no input, so it cannot follow another node. Call flow.{own}() instead."
         )
     known = [*method_names(registry, cls, chained=chained), *dir(cls)]
     advice = did_you_mean(nearest(name, {each: each for each in known if each[0] != "_"}))

@@ -45,8 +45,8 @@ class _Chain(OutputMethods):
             if name.startswith("_") or hasattr(type(self), name):
                 return object.__getattribute__(self, name)
             registry = self.flow.registry
-            found = node_methods.type_of(registry, name)
-            if found is None or not registry.get(found).spec.inputs:
+            found = node_methods.type_of(registry, name, chained=True)
+            if found is None:
                 raise node_methods.no_such_method(registry, self, name, chained=True)
             return node_methods.node_method(self.flow, self._outputs(), name, found, NodeRef)
 

@@ -164,7 +164,7 @@ SUGAR = {
     ),
     "clean table": Sugar(
         positional=("rules",),
-        example='node.clean_table(["trim", {"action": "fill", "columns": ["units"], "value": "0"}])',
+        example='node.clean_table(["trim", {"action": "fill", "columns": ["units"], "value": 0}])',
     ),
     "pivot table": Sugar(positional=()),
     "dataframe": Sugar(positional=(), lists=("columns",)),

@@ -115,8 +115,10 @@ def _trigger_output(name: str, key: str, help: str) -> Parameter:
 
     def write(value: Any) -> Fields:
         if isinstance(value, Property) and value._typed == ("payload", "msg"):
-            return {key: "", f"{key}type": own}
-        return {key: "", f"{key}type": "nul"} if value is None else typed.write(value)
+            return {f"{key}type": own}
+        if isinstance(value, str) and not value:  # the node replaces an empty field
+            return {key: '""', f"{key}type": "json"}
+        return {f"{key}type": "nul"} if value is None else typed.write(value)
 
     def read(entry: Fields) -> Any:
         type = entry[f"{key}type"]
@@ -182,7 +184,7 @@ SUGAR = {
             _span("duration", ("duration", "units"), _TRIGGER_UNITS, "0 waits for a reset."),
             _trigger_output("then", "op2", "The second payload; msg.payload is the latest one."),
         ),
-        example='node.trigger(send=None, duration=timedelta(minutes=5), then="silent", extend=True)',
+        example='node.trigger(send=None, duration=timedelta(minutes=5), then="late", extend=True)',
     ),
     "range": Sugar(
         positional=("input_min", "input_max", "output_min", "output_max"),

@@ -235,8 +235,10 @@ class Signature:
         """
         raw = plain(arguments.get("raw", {}))
         fields = self.fields(arguments) | raw
-        try:
-            complete = self.cls.parse({"id": self.cls.spec.type, **fields}).to_raw()
+        try:  # without the defaults, the type would take it for an entry of an old version
+            complete = self.cls.parse(
+                {"id": self.cls.spec.type, **self.defaults, **fields}
+            ).to_raw()
         except PydanticSerializationError as error:
             raise NodeArgumentError(
                 f"{self.method}() got a value that cannot be stored in a flow: {error}."
@@ -312,10 +314,12 @@ class Signature:
                 arguments["omit"] = [*arguments.get("omit", ()), *omit]
         return None
 
-    def code(self, arguments: Mapping[str, Any]) -> list[tuple[str, str]]:
+    def code(
+        self, arguments: Mapping[str, Any], *, by_position: bool = True
+    ) -> list[tuple[str, str]]:
         """Return bound arguments as code, each piece with the name of its parameter."""
         pieces: list[tuple[str, str]] = []
-        for name in self.positional:
+        for name in self.positional if by_position else ():
             if name not in arguments:
                 break
             pieces.append((name, literal(arguments[name])))

@@ -232,6 +232,19 @@ def call_code(head: str, arguments: Sequence[str], width: int = 88, *, indent: s
     return f"{indent}{head}(\n{inner}{indent})"
 
 
+def chain_code(
+    calls: Sequence[tuple[str, Sequence[str]]], assigned: str = "", width: int = 88
+) -> str:
+    """Return a statement of chained calls, each a head and arguments; long ones take more lines."""
+    if len(calls) == 1:
+        return call_code(assigned + calls[0][0], calls[0][1], width)
+    line = assigned + "".join(f"{head}({', '.join(arguments)})" for head, arguments in calls)
+    if len(line) <= width and "\n" not in line:
+        return line
+    lines = (call_code(head, arguments, width, indent="    ") for head, arguments in calls)
+    return "\n".join([f"{assigned}(", *lines, ")"])
+
+
 def is_keyword_argument(name: str, *taken: str) -> bool:
     """Tell whether ``name=...`` can be written in a call, and arrives with that very name."""
     is_name = name.isidentifier() and unicodedata.is_normalized("NFKC", name)
@@ -260,6 +273,7 @@ __all__ = (
     "as_list",
     "as_number",
     "call_code",
+    "chain_code",
     "is_keyword_argument",
     "literal",
 )

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Literal
 
 from vgd_kernel.app import secret_store
+from vgd_kernel.model.builder.symbols import Symbol
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.revisions.difference import differences
@@ -144,11 +146,22 @@ def rewrite(drawn: Drawn) -> dict[str, str]:
     after, loads_file = rewritten_cell(
         before, drawn.code.canonical(), [drawn.stored(e["id"], e) for e in flow.canonical()],
         flow=flow.name, file=path.name, new_flow=flow._new_flow, variables=_variables(flow),
+        taken=_own_names(),
     )  # fmt: skip
     if loads_file:
         entries = secret_store(flow.registry).take_out(flow.canonical(), path)
         write_whole(path, FlowDocument(entries).to_json().encode())
     return {"before": before, "after": after, "file": path.name if loads_file else ""}
+
+
+def _own_names() -> list[str]:
+    """Return the variables of the notebook, except those that generated code would import."""
+    names = getattr(notebook_shell(), "user_ns", {})
+    return [
+        name
+        for name, value in list(names.items())
+        if value is not timedelta and not (isinstance(value, Symbol) and repr(value) == name)
+    ]
 
 
 def _variables(flow: Flow) -> list[str]:

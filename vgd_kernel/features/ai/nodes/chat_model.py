@@ -53,6 +53,7 @@ class ChatModel(NodeWithCredentials):
         category="ai",
         color=COLOR,
         icon="robot",
+        positional=("model",),
         reaches="network",
         guarded=True,
         inputs=0,

@@ -41,6 +41,7 @@ class Classify(Node):
         category="ai",
         color=COLOR,
         icon="switch",
+        positional=("categories",),
         reaches="nothing",
         outputs=OutputsFrom("categories", by="length"),
         keeps=True,

@@ -35,6 +35,7 @@ class StructuredOutput(Node):
         category="ai",
         color=COLOR,
         icon="table",
+        positional=("properties",),
         reaches="nothing",
         gives={"payload": ("object",)},
         modules=("langchain",),

@@ -146,6 +146,7 @@ class Sql(NodeWithCredentials):
         reaches="files, network",
         guarded=True,
         icon="database",
+        positional=("query",),
         labels=(Label("SQL on a server", {"engine": ["server"]}), Label("{file}")),
         modules=("apsw", "sqlite_vec"),
         extra="sql",
