@@ -11,13 +11,15 @@ from vgd_kernel.model.builder.names import resolve_type
 from vgd_kernel.model.palette import describe
 
 NAME = "nodes"
-HELP = "list the node types of the palette, or show one"
+HELP = "list the installed node types, or show details for one"
 PERMISSION = ""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.add_argument("type", nargs="?", metavar="TYPE", help="show this type with its help")
+    parser.add_argument(
+        "type", nargs="?", metavar="TYPE", help="show the help and fields of this type"
+    )
 
 
 def run(arguments: argparse.Namespace) -> int:
