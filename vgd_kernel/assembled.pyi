@@ -24,6 +24,7 @@ from vgd_kernel.features.mesh.client import MeshCalls
 from vgd_kernel.features.monitoring.client import MonitoringCalls
 from vgd_kernel.features.servers.client import ServerCalls
 from vgd_kernel.features.tables.notebook.flow_methods import FlowScripts
+from vgd_kernel.node_stubs import FlowMethods, OutputMethods
 
 class ExtendedClient(
     HubCalls,
@@ -50,4 +51,12 @@ class ExtendedDeployment(DeploymentSharing, DeploymentHealing):
 class ExtendedJob(JobSharing):
     """`BaseJob` with the methods of all features."""
 
-__all__ = ("ExtendedClient", "ExtendedDeployment", "ExtendedFlow", "ExtendedJob", "ExtendedRun")
+__all__ = (
+    "ExtendedClient",
+    "ExtendedDeployment",
+    "ExtendedFlow",
+    "ExtendedJob",
+    "ExtendedRun",
+    "FlowMethods",
+    "OutputMethods",
+)

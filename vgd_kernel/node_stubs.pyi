@@ -220,7 +220,7 @@ class _SharedMethods:
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Makes a pandas DataFrame from one or more messages, or rows from a DataFrame."""
-    def dates_and_texts(
+    def dates_and_text(
         self, /, column: str = "", *,
         action: Literal["read", "part", "period", "write", "zone", "lower", "upper", "title", "trim", "length", "replace", "split", "extract", "pad"] = "period",
         order: Literal["auto", "day", "month", "seconds", "excel", "format"] = "auto",
@@ -545,6 +545,12 @@ class _SharedMethods:
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Runs a Jupyter notebook with papermill, in its own process."""
+    def notebook_variable(
+        self, /, variable: object = "", *, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+    ) -> NodeRef:
+        """Sends a variable of the notebook, such as a DataFrame."""
     def outbox(
         self, /, file: StrPath = "", *, size_mib: float = 256,
         when_full: Literal["drop", "refuse"] = "drop", at_once: int = 1, attempts: int = 0,

@@ -64,7 +64,9 @@ def _values(schema: dict, definitions: dict, chance: random.Random) -> Any:
         case "integer" | "number":
             return chance.choice([0, 1, 2, 30, 1.5 if schema["type"] == "number" else 7])
         case "array":
-            return [_values(schema["items"], definitions, chance) for _ in range(chance.randrange(3))]
+            return [
+                _values(schema["items"], definitions, chance) for _ in range(chance.randrange(3))
+            ]
         case "object" if "properties" in schema:
             fields = schema["properties"].items()
             return {k: _values(v, definitions, chance) for k, v in fields if chance.random() < 0.8}
@@ -98,12 +100,16 @@ def _random_node(type: str, id: str, chance: random.Random) -> dict:
     return entry
 
 
-@pytest.mark.parametrize("seed", [0, 1, *(pytest.param(n, marks=pytest.mark.long) for n in range(2, 30))])
+@pytest.mark.parametrize(
+    "seed", [0, 1, *(pytest.param(n, marks=pytest.mark.long) for n in range(2, 30))]
+)
 def test_flow_to_code_to_flow_gives_the_same_document_for_every_node_type(seed):
     chance, types = random.Random(seed), installed().shown
     nodes = [_random_node(type, f"n{n}", chance) for n, type in enumerate(types)]
     chance.shuffle(nodes)
-    receivers = [entry["id"] for entry in nodes if types[entry["type"]].spec.inputs and "x" in entry]
+    receivers = [
+        entry["id"] for entry in nodes if types[entry["type"]].spec.inputs and "x" in entry
+    ]
     for entry in nodes:
         for port in entry.get("wires", ()):
             port += chance.sample(receivers, chance.randrange(3))

@@ -126,7 +126,7 @@ def test_a_wrong_value_is_refused_and_changes_nothing(flow: Flow) -> None:
         flow["out"].set(active="maybe")
     with pytest.raises(NodeConfigError, match='field "active"'):
         flow.add("debug", active="maybe")
-    with pytest.raises(UnknownNodeError, match=r'Unknown node type "alien".*Available types'):
+    with pytest.raises(UnknownNodeError, match=r'Unknown node type "alien".*Check the spelling'):
         flow.add("alien")
     assert flow.to_json() == before
 

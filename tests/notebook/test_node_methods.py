@@ -61,7 +61,11 @@ def test_a_chain_from_a_file_runs_without_an_inject_node():
     )
     (figure,) = results(flow)
     (bars,) = figure["data"]
-    assert (bars["type"], list(bars["x"]), list(bars["y"])) == ("bar", ["north", "south"], [100, 250])
+    assert (bars["type"], list(bars["x"]), list(bars["y"])) == (
+        "bar",
+        ["north", "south"],
+        [100, 250],
+    )
 
 
 def test_outputs_are_unpacked_and_a_plain_value_becomes_a_shared_config_node():
@@ -70,7 +74,9 @@ def test_outputs_are_unpacked_and_a_plain_value_becomes_a_shared_config_node():
     hot, normal = source.switch(msg.payload > 80, otherwise=True)
     hot.change(topic="alarm").debug()
     normal.mqtt_out("ok", broker="localhost", qos=1, retain=True)
-    flow.mqtt_out("far", broker={"host": "plant:1884", "user": "ann", "keepalive": timedelta(hours=1)})
+    flow.mqtt_out(
+        "far", broker={"host": "plant:1884", "user": "ann", "keepalive": timedelta(hours=1)}
+    )
     near, far = (entry for entry in flow if entry["type"] == "mqtt-broker")
     assert (near["broker"], far["broker"], far["port"]) == ("localhost", "plant", "1884")
     assert (far["keepalive"], far["credentials"]) == ("3600", {"user": "ann"})
@@ -159,7 +165,9 @@ def test_a_condition_passes_the_same_messages_alone_and_combined(condition, pass
         start.switch(each).change(payload={"by": number, "value": msg.payload}).debug()
     seen = results(flow, *({"payload": value} for value in VALUES))
     for number in (0, 1):
-        assert json.dumps([each["value"] for each in seen if each["by"] == number]) == json.dumps(passing)
+        assert json.dumps([each["value"] for each in seen if each["by"] == number]) == json.dumps(
+            passing
+        )
 
 
 def test_every_operator_of_the_switch_node_has_an_expression():
@@ -179,7 +187,9 @@ def test_every_operator_of_the_switch_node_has_an_expression():
 def test_change_and_inject_take_python_values(monkeypatch):
     monkeypatch.setenv("SITE", "plant")
     flow = Flow()
-    flow.inject({"t": 212}, topic="a-b", properties={"raw": b"\x01", "old": None}, id="start").change(
+    flow.inject(
+        {"t": 212}, topic="a-b", properties={"raw": b"\x01", "old": None}, id="start"
+    ).change(
         msg.topic.replace(re.compile("-(.)"), "+$1"),
         msg.old.delete(),
         msg.raw.move_to(msg["a b"]),
@@ -215,22 +225,31 @@ def test_several_nodes_are_gathered_into_one_and_a_function_is_a_node():
     [
         (lambda f: f.delay(timedelta(minutes=90)), {"timeout": "90", "timeoutUnits": "minutes"}),
         (lambda f: f.delay(0.25), {"timeout": "250", "timeoutUnits": "milliseconds"}),
-        (lambda f: f.delay(rate=9, per=timedelta(hours=1)), {"pauseType": "rate", "rateUnits": "hour"}),
+        (
+            lambda f: f.delay(rate=9, per=timedelta(hours=1)),
+            {"pauseType": "rate", "rateUnits": "hour"},
+        ),
         (lambda f: f.delay(between=(1, 120)), {"pauseType": "random", "randomLast": "120"}),
         (lambda f: f.trigger(send=None, then=""), {"op1type": "nul", "op2": '""'}),
         (lambda f: f.inject(repeat=timedelta(minutes=1)), {"repeat": "60"}),
         (lambda f: f.batch(interval=timedelta(seconds=10)), {"mode": "interval", "interval": "10"}),
         (lambda f: f.cache(ttl_s=timedelta(hours=2)), {"ttl_s": 7200}),
         (lambda f: f.http_in("/hook", method="POST"), {"method": "post"}),
-        (lambda f: f.write_file(Path("a/b"), mode="overwrite"), {"filename": "a/b", "overwriteFile": "true"}),
+        (
+            lambda f: f.write_file(Path("a/b"), mode="overwrite"),
+            {"filename": "a/b", "overwriteFile": "true"},
+        ),
         (lambda f: f.read_file(msg.filename), {"filename": "filename", "filenameType": "msg"}),
         (lambda f: f.plot(y=["a", "b"]), {"yColumns": "a,b"}),
-        (lambda f: f.job("j", parameters={"n": 1}), {"parameters": [{"p": "n", "v": "1", "vt": "num"}]}),
+        (
+            lambda f: f.job("j", parameters={"n": 1}),
+            {"parameters": [{"p": "n", "v": "1", "vt": "num"}]},
+        ),
         (lambda f: f.load_node("docs"), {"type": "load", "path": "docs"}),
         (lambda f: f.inject().chat("Be brief."), {"type": "chat", "system": "Be brief."}),
         (lambda f: f.catch([f.debug(name="out")]), {"scope": ["out"]}),
     ],
-)  # fmt: skip
+)
 def test_python_values_are_stored_as_the_flow_file_has_them(build, fields):
     entry = build(Flow()).entry
     assert {key: entry[key] for key in fields} == fields
@@ -294,6 +313,8 @@ def test_a_node_has_the_name_of_the_palette_in_code_and_its_other_name_is_accept
         assert getattr(flow, name.replace(" ", "_"))().entry["type"] == type
     with pytest.raises(UnknownNodeError, match=f'"{names[0]}"'):
         flow.add(names[1] + "x")
+    flow.place(names[1] + "x", id="typo")
+    assert f'Did you mean "{type}"' in str(next(p for p in flow.check() if p.node == "typo"))
 
 
 def test_every_type_has_a_documented_method_that_stores_the_defaults_of_the_palette():
@@ -303,8 +324,10 @@ def test_every_type_has_a_documented_method_that_stores_the_defaults_of_the_pale
         name += "_node" * (name in FLOW_ATTRIBUTES)
         method, signature = getattr(flow, name), signature_of(installed().get(type))
         assert name in listed
-        assert installed().get(type).__doc__.strip()[:20] in method.__doc__
-        assert all(re.fullmatch("[a-z0-9_]+", each) for each in inspect.signature(method).parameters)
+        assert installed().get(type).__doc__.strip().splitlines()[0] in method.__doc__
+        assert all(
+            re.fullmatch("[a-z0-9_]+", each) for each in inspect.signature(method).parameters
+        )
         entry = method().entry
         assert {key: entry[key] for key in signature.defaults} == signature.defaults, type
 

@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Any
 
 from vgd_kernel.feature import parts
+from vgd_kernel.model.builder.names import suggest_types
 from vgd_kernel.model.cases import check_cases
 from vgd_kernel.model.checks.agents import check_agents
 from vgd_kernel.model.checks.configs import check_configs
@@ -63,6 +64,7 @@ def unknown_type(entry: Mapping[str, Any], registry: Registry) -> Problem:
     )
     if plain and owner not in ("__main__", "vgd") and registry.get(BUILTIN_PREFIX + plain):
         package = f"the package {owner}"
+    advice = "" if known or plain else suggest_types(registry, owner, as_stored=True)
     return Problem(
         severity="error",
         node=str(entry["id"]),
@@ -76,6 +78,7 @@ def unknown_type(entry: Mapping[str, Any], registry: Registry) -> Problem:
                     f"The node is skipped and the rest of the flow runs; install {package} or "
                     "remove the node."
                 ),
+                *filter(None, [advice]),
                 *registry.broken.values(),
             )
         ),

@@ -222,8 +222,8 @@ def _resolve(
             arguments[name] = _config_id(flow, refers_to.removeprefix("config:"), value)
         elif refers_to == "sender" and isinstance(value, NodeId):
             sources.append(value)  # type: ignore[arg-type]
-        elif refers_to == "nodes" and isinstance(value, str | list | tuple) and value != "group":
-            arguments[name] = [_id_of(flow, each) for each in as_list(value)]
+        elif refers_to == "variable" and not isinstance(value, str):
+            arguments[name] = flow._variables.bind(value)
         elif refers_to == "function" and not isinstance(value, str):
             is_code = not isinstance(value, Symbol | int | float | list | dict | os.PathLike)
             made = flow._raw(value, {}) if is_code else {}
@@ -235,14 +235,6 @@ def _resolve(
             del arguments[name]
             for key, each in (signature.arguments(made) or {}).items():
                 arguments.setdefault(key, each)
-
-
-def _id_of(flow: Flow, node: Any) -> Any:
-    """Return the id of a node that is given by name; an unknown id may be added later."""
-    if not isinstance(node, str) or node in flow:
-        return node
-    named = [entry["id"] for entry in flow if entry.get("name") == node]
-    return named[0] if len(named) == 1 else node
 
 
 def _config_id(flow: Flow, type: str, value: Any) -> str:

@@ -20,6 +20,7 @@ from mcp.types import Tool, ToolAnnotations
 from pydantic import Field
 
 from vgd_kernel.features.jobs.model import ENDED
+from vgd_kernel.model.builder.names import did_you_mean, nearest, snake_case
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.rights import PERMISSIONS
 from vgd_kernel.services.client import Client
@@ -74,11 +75,15 @@ def list_node_types(client: Client) -> Any:
 @_needs("flows:read")
 def describe_node_type(client: Client, type: str) -> Any:
     """Return the help, the ports and the JSON Schema of the fields of a node type."""
-    for kind in client.palette():
+    palette = client.palette()
+    for kind in palette:
         if kind["type"] == type:
             return {key: kind[key] for key in ("help", "inputs", "outputs", "config", "schema")}
+    types = {snake_case(kind["type"]): repr(kind["type"]) for kind in palette}
+    advice = did_you_mean(nearest(snake_case(type[:80]), types))
     raise FlowError(
-        f"Unknown node type {type!r:.80}. Use list_node_types to see the available types."
+        f"Unknown node type {type!r:.80}. Use list_node_types to see the available types. "
+        f"{advice}".strip()
     )
 
 

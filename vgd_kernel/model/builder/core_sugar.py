@@ -204,6 +204,15 @@ SUGAR = {
         },
         seconds=("timer",),
     ),
+    "notebook variable": Sugar(
+        parameters=(
+            Parameter(
+                "variable", "object", ("variable",), lambda name: {"variable": name},
+                lambda entry: entry["variable"], "A variable, such as a DataFrame, or its name.",
+                refers_to="variable",
+            ),
+        ),
+    ),
     "function": Sugar(names={"func": "code", "libs": "modules"}),
     "template": Sugar(positional=("template",)),
     "link call": Sugar(positional=("links",)),

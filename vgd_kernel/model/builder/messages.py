@@ -216,14 +216,15 @@ class Property(MessageExpression):
     def __getitem__(self, key: str | int | Property) -> Property:
         """Return a property or an item of this one."""
         code, base = f"{self._code}[{literal(key)}]", self._jsonata
-        if isinstance(key, Property) and key._scope == "msg" and key._path:
+        if isinstance(key, Property) and key._scope == "msg" and key._path and self._path:
             step, jsonata = f"[msg.{key._path}]", f"$lookup({base}, {key._jsonata})"
         elif isinstance(key, int) and key >= 0 and self._path:
             step, jsonata = f"[{key}]", f"({base})[{key}]"
         elif isinstance(key, str) and key and not ('"' in key and "'" in key):
             quote = "'" if '"' in key else '"'
-            step, name = f"[{quote}{key}{quote}]", f"`{key}`"
-            if _NAME.match(key):
+            step, name = f"{quote}{key}{quote}", f"`{key}`"
+            step = f"[{step}]" if self._path else step
+            if _NAME.match(key) and (self._path or key != "msg"):  # a path drops a leading "msg."
                 step, name = f".{key}", name if key in _JSONATA_WORDS else key
                 if not (key[0] == "_" or keyword.iskeyword(key) or hasattr(Property, key)):
                     code = f"{self._code}.{key}"
@@ -231,8 +232,8 @@ class Property(MessageExpression):
             jsonata = f"$lookup({base}, {_json(key)})" if "`" in key else jsonata
         else:
             raise NodeArgumentError(
-                f"{code} is not a valid property. Use an index from 0, another msg property, or "
-                "a name that is not empty and has at most one kind of quote."
+                f"{code} is not a valid property. Use a name with at most one kind of quote; below "
+                "a property, also an index from 0 or another msg property."
             )
         return Property(code, self._scope, (self._path + step).removeprefix("."), jsonata)
 

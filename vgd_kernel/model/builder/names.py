@@ -17,10 +17,11 @@ SUFFIX = "_node"
 FLOW_ATTRIBUTES = frozenset("""
     acall add adopt amap anchor_file apply at_revision by_id call canonical canvas chat check commit
     connect deploy diff drawing edits entries entry find from_json from_notebook from_snippet gather
-    group hand_over insert inspection is_taken live load map name node observe offer path pin place
-    promote record registry remove replace restore revision revision_key revisions run run_part save
-    save_for_jobs schedule serve settle share source_file state stop svg take_edits test to_airflow
-    to_argo to_json to_langgraph to_notebook to_python to_snippet unpin unshare unwire update wire
+    group hand_over input insert inspection is_taken live load map name node observe offer output
+    path pin place promote record registry remove replace restore revision revision_key revisions
+    run run_part save save_for_jobs schedule serve settle share source_file state stop svg
+    take_edits test to_airflow to_argo to_json to_langgraph to_notebook to_python to_snippet unpin
+    unshare unwire update wire
 """.split())  # fmt: skip # noqa: SIM905
 NODE_ATTRIBUTES = frozenset({"config", "entry", "flow", "id", "move", "port", "remove", "set"})
 """What a flow and a node have besides node methods, for the generators of code."""
@@ -95,18 +96,27 @@ def resolve_type(registry: Registry, name: str) -> str:
     spellings = _spellings(registry)
     if ":" not in name and (type := spellings.get(snake_case(name))):
         return type
-    names = {each: canvas_name(type, registry.shown[type]) for each, type in spellings.items()}
-    advice = did_you_mean(f'"{each}"' for each in nearest(snake_case(name), names))
+    advice = suggest_types(registry, name)
     raise UnknownNodeError(
         " ".join(
             (
-                f'There is no node type "{name}".',
+                f'Unknown node type "{name}".',
                 advice or "Check the spelling, or install the package that has it.",
                 "`vgd nodes` lists all types.",
                 *registry.broken.values(),
             )
         )
     )
+
+
+def suggest_types(registry: Registry, name: str, *, as_stored: bool = False) -> str:
+    """Return a sentence with the types nearest to a name, as the palette or a file names them."""
+    shown = registry.shown
+    names = {
+        each: type if as_stored else canvas_name(type, shown[type])
+        for each, type in _spellings(registry).items()
+    }
+    return did_you_mean(f'"{each}"' for each in nearest(snake_case(name), names))
 
 
 def nearest(name: str, known: Mapping[str, str]) -> list[str]:
@@ -136,5 +146,6 @@ __all__ = (
     "nearest",
     "resolve_type",
     "snake_case",
+    "suggest_types",
     "type_of_method",
 )

@@ -50,7 +50,8 @@ class Parameter:
         help: Its description.
         kind: ``*`` collects positional arguments in a list, ``**`` unknown keywords in a dict.
         refers_to: ``config:TYPE`` for a config node, ``sender`` for a node that is wired to this
-            one, ``nodes`` for a list of nodes, ``function`` for Python code.
+            one, ``nodes`` for a list of nodes, ``function`` for Python code, ``variable`` for a
+            variable of the notebook.
         implies: Values of other fields, unless other arguments set them.
     """
 

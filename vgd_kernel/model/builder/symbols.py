@@ -87,6 +87,9 @@ class Expression(Symbol, Generic[ResultT]):
             "Use .contains() or .is_in()."
         )
 
+    def __contains__(self, _: object) -> NoReturn:
+        self.__iter__()
+
     def __format__(self, _: str) -> NoReturn:
         """Refuse, because an f-string would contain the code instead of the value."""
         raise NodeArgumentError(

@@ -6,9 +6,11 @@ import ast
 import datetime
 import operator
 from collections.abc import Callable, Container
+from importlib import import_module
 from typing import Any
 
-import vgd_kernel
+from vgd_kernel.feature import PACKAGE, features
+from vgd_kernel.model.builder.messages import expr, msg
 from vgd_kernel.model.builder.symbols import NodeId, Symbol
 
 _OPERATORS: dict[type[ast.AST], Callable[..., Any]] = {
@@ -18,6 +20,7 @@ _OPERATORS: dict[type[ast.AST], Callable[..., Any]] = {
     ast.USub: operator.neg, ast.Eq: operator.eq, ast.NotEq: operator.ne, ast.Lt: operator.lt,
     ast.LtE: operator.le, ast.Gt: operator.gt, ast.GtE: operator.ge,
 }  # fmt: skip
+_HELPERS = {"timedelta": datetime.timedelta, "msg": msg, "expr": expr}
 _MODULES = ("vgd", "vgd_kernel", "datetime")
 
 
@@ -89,12 +92,15 @@ class Values:
 
 
 def _helper(name: str) -> Any:
-    if name == "timedelta":
-        return datetime.timedelta
-    value = getattr(vgd_kernel, name, None) if name.islower() and name[0] != "_" else None
-    if not isinstance(value, Symbol):
-        raise ComputedError
-    return value
+    """Return ``timedelta``, or a public name of the package that begins an expression."""
+    if name in _HELPERS:
+        return _HELPERS[name]
+    for folder, feature in features().items():
+        for module, public in (address.split(":") for address in feature.public):
+            value = public == name and getattr(import_module(f"{PACKAGE}.{folder}.{module}"), name)
+            if isinstance(value, Symbol):
+                return value
+    raise ComputedError
 
 
 __all__ = ("ComputedError", "Values")

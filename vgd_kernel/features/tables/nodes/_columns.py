@@ -38,7 +38,7 @@ def numbers(table: Table, name: str, field: str) -> str:
     code, kind = table.column(name), table.kind(name)
     if table.frame is None or table.frame[name].dtype.kind in "iufbm":
         return code
-    advice = 'Choose another column, or convert this one with "fill and clean".'
+    advice = 'Choose another column, or convert this one with "clean table".'
     if kind in ("date", "other"):
         raise _unsuited(table, name, "numbers", advice, field)
     if is_category(table, name):

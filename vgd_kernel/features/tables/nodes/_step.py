@@ -96,7 +96,7 @@ class TableStep(Node):
         except _REFUSALS as error:
             raise ExpressionError(
                 f"This step failed on the table ({error}). Check the column types; you can "
-                'convert them with "fill and clean".'
+                'convert them with "clean table".'
             ) from error
         return PandasCode(lines, table.frame, hands_on=table.name != result or not lines)
 

@@ -1,4 +1,4 @@
-"""How "group and summarise" and "pivot and unpivot" make one value of many."""
+"""How "group rows" and "pivot table" make one value of many."""
 
 from __future__ import annotations
 

@@ -184,7 +184,7 @@ class CleanTable(TableStep):
             yield rule.write(table, f"rules.{at}")
 
 
-# The rules of "fill and clean".
+# The rules of "clean table".
 
 
 def _columns(table: Table) -> list[str]:

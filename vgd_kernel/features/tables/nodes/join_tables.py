@@ -196,7 +196,7 @@ def appended(left: Table, right: Table) -> str:
             if first != second and left.frame[name].count() and right.frame[name].count():
                 left.warn(
                     f'Column "{name}" has type {first} in the first table and {second} in the '
-                    'second. Convert it with "fill and clean".'
+                    'second. Convert it with "clean table".'
                 )
     return f"pd.concat([{left}, {right}], ignore_index=True)"
 
@@ -373,7 +373,7 @@ def _check_growth(left: Table, theirs: pd.DataFrame, how: How, expects_many: boo
         f"{quoted(worst if isinstance(worst, tuple) else [worst])} appears {matches.max():,} "
         f"times in {quoted(names)} of the second table"
     )
-    advice = 'Add a key, or remove the duplicates with "unique and sample".'
+    advice = 'Add a key, or remove the duplicates with "unique rows".'
     if rows > max(MOST_ROWS, len(left.frame) + len(theirs)):
         raise FieldError(f"{seen}. The limit is {MOST_ROWS:,} rows. {advice}", field="keys")
     if not expects_many:

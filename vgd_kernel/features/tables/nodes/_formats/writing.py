@@ -144,7 +144,7 @@ def _refuse_mixed(frame: pd.DataFrame, style: Style, name: str) -> None:
             raise TableError(
                 f"Could not write {name}: column {quoted(label)} contains {seen}, but "
                 f"{style.format.title()} requires a single supported type per column. Convert the "
-                'column to text or numbers with "fill and clean", or write CSV or Excel.'
+                'column to text or numbers with "clean table", or write CSV or Excel.'
             )
 
 
