@@ -221,7 +221,7 @@ def test_starters_keep_their_builtin_nodes_whatever_is_overridden(install):
         codes = [problem.code for problem in check_flow(FlowDocument(flow), installed())]
         assert codes == [problem.code for problem in problems[name]]
         script = vgd.Flow(name, flow).to_python()
-        assert script == scripts[name] or "flow.place(" in scripts[name]
+        assert script == scripts[name] or "flow = Flow(" in scripts[name]
 
 
 def test_the_package_is_not_written_as_pandas(install):

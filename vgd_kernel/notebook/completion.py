@@ -21,9 +21,8 @@ from typing import Any, get_args
 
 from vgd_kernel.model import FlowDocument, Node, Registry, installed
 from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, NODE_ATTRIBUTES
-from vgd_kernel.model.builder.symbols import call_code
 from vgd_kernel.notebook.chains import node_type, receiver_before
-from vgd_kernel.notebook.node_methods import described, method_names
+from vgd_kernel.notebook.node_methods import described, method_names, signature_text
 from vgd_kernel.notebook.node_ref import NodeRef
 
 CALLEE = re.compile(r"([\w.]+(?:\[(?:\"[^\"]*\"|'[^']*')\])?)\s*\.\s*(\w+)\s*$|(\w+)\s*$")
@@ -300,19 +299,10 @@ def _with_node_methods(do_inspect: Any, completer: Completer) -> Any:
         method = completer.inspected(code, len(code) if cursor_pos is None else cursor_pos)
         if method is None:
             return do_inspect(code, cursor_pos, *args, **kwargs)
-        text = f"Signature:\n{_signature_text(method)}\nDocstring:\n{method.__doc__}"
+        text = f"Signature:\n{signature_text(method)}\nDocstring:\n{method.__doc__}"
         return {"status": "ok", "found": True, "data": {"text/plain": text}, "metadata": {}}
 
     return inspect_code
-
-
-def _signature_text(method: Any) -> str:
-    signature = inspect.signature(method).replace(return_annotation=inspect.Signature.empty)
-    pieces = [str(each) for each in signature.parameters.values()]
-    kinds = [each.kind for each in signature.parameters.values()]
-    if inspect.Parameter.VAR_POSITIONAL not in kinds:
-        pieces.insert(kinds.index(inspect.Parameter.KEYWORD_ONLY), "*")
-    return f"{call_code(method.__name__, pieces)} -> NodeRef"
 
 
 __all__ = ("Completer", "OpenCall", "find_open_call", "register")

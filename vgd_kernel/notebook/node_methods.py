@@ -31,6 +31,7 @@ from vgd_kernel.model.builder.symbols import (
     Symbol,
     as_list,
     as_number,
+    call_code,
     literal,
 )
 from vgd_kernel.model.flow import Entry
@@ -158,6 +159,16 @@ def described(
     parameters = declared_parameters(signature)
     vars(function)["__signature__"] = inspect.Signature(parameters, return_annotation=returns)
     return function
+
+
+def signature_text(method: Any) -> str:
+    """Return the signature of a node method, with a parameter on each line."""
+    signature = inspect.signature(method)
+    pieces = [str(each) for each in signature.parameters.values()]
+    kinds = [each.kind for each in signature.parameters.values()]
+    if inspect.Parameter.VAR_POSITIONAL not in kinds:
+        pieces.insert(kinds.index(inspect.Parameter.KEYWORD_ONLY), "*")
+    return f"{call_code(method.__name__, pieces)} -> NodeRef"
 
 
 def node_method(flow: Flow, sources: Sequence[NodeRef], name: str, type: str, returns: Any) -> Any:
@@ -301,5 +312,6 @@ __all__ = (
     "no_such_method",
     "node_method",
     "signature_in",
+    "signature_text",
     "type_of",
 )

@@ -127,7 +127,7 @@ def test_of_a_report_the_script_has_the_parts_and_says_how_to_get_the_page(capsy
 def test_flows_of_the_older_data_nodes_are_written_as_before():
     flow = Flow("old")
     source(flow, "sales", SALES) >> flow.add("dataframe") >> flow.add("plot")
-    assert "flow.place(" in flow.to_python()
+    assert ".dataframe().plot()" in flow.to_python().replace("\n    ", "")
 
 
 def test_a_step_that_cannot_work_is_named():
@@ -135,7 +135,7 @@ def test_a_step_that_cannot_work_is_named():
     source(flow, "sales", SALES) >> flow.add("sort rows", name="top", by=[{"column": "Qty"}])
     with pytest.raises(FlowError, match=r'node "top" \(sort rows\).*Did you mean "qty"'):
         flow.to_python("pandas")
-    assert "flow.place(" in flow.to_python()
+    assert ".sort_rows(" in flow.to_python()
 
 
 def test_a_table_that_goes_to_two_wires_is_copied_only_when_one_changes_it():
