@@ -705,7 +705,7 @@ class _SharedMethods:
         Example: ``node.sort_rows(col("revenue").desc(), "region", limit=10)``
         """
     def split(
-        self, /, separator: StrPath | bytes | Value = "\\n", *,
+        self, /, separator: StrPath | bytes | int | Value = "\\n", *,
         property: str | Property = "payload", items_per_message: float | str = 1,
         stream: bool = False, key_property: str | Property = "", name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,

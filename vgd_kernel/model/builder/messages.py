@@ -440,7 +440,9 @@ def typed_input(value: Any, types: Sequence[str]) -> tuple[Any, str]:
         NodeArgumentError: None of the types can hold it.
     """
     candidates: list[tuple[Any, str]] = []
-    if isinstance(value, MessageExpression):
+    if value is msg and "full" in types:
+        candidates = [("payload", "full")]
+    elif isinstance(value, MessageExpression):
         if value._typed and (value._typed[1] in types or value._code.startswith("expr.typed(")):
             return value._typed
     elif isinstance(value, bytes | bytearray):
@@ -448,11 +450,11 @@ def typed_input(value: Any, types: Sequence[str]) -> tuple[Any, str]:
     elif not _has_expression(value):
         value = _constant(value)
         if isinstance(value, str):
-            is_variable = _VARIABLE.match(value) and ("json" in types or "jsonata" in types)
+            is_variable = _VARIABLE.match(value) and ("json" in types or "prev" in types)
             candidates = [] if is_variable else [(value, "str")]
         elif isinstance(value, bool | int | float):
             candidates = [(_json(value), "bool" if isinstance(value, bool) else "num")]
-        candidates.append((_json(value), "json"))
+        candidates += [(_json(value), "len")] * (isinstance(value, int)) + [(_json(value), "json")]
     for text, type in candidates:
         if type in types:
             return text, type
@@ -476,7 +478,7 @@ def _python_value(text: str, type: str) -> Any:
     match type:
         case "str":
             return text
-        case "num" | "bool" | "json":
+        case "num" | "len" | "bool" | "json":
             return json.loads(text)
         case "bin":
             return bytes(list(json.loads(text)))
@@ -486,6 +488,8 @@ def _python_value(text: str, type: str) -> Any:
             store, key = split_store(text)
             scope = expr.flow if type == "flow" else expr.global_
             return scope(key, store=store if key != text else "")
+        case "full":
+            return msg
         case "prev":
             return expr.previous()
     factories: dict[str, Any] = {

@@ -251,12 +251,12 @@ def _of_field(key: str, name: str, info: FieldInfo, hint: Fields, sugar: Sugar) 
 def typed_parameter(name: str, key: str, type_key: str, types: Sequence[str]) -> Parameter:
     """Return the parameter of a typed input, which takes constants, ``msg`` and ``expr``."""
     types = tuple(types)
-    accepted = {"str": "StrPath", "num": "float", "bool": "bool", "bin": "bytes"}
+    accepted = {"str": "StrPath", "num": "float", "len": "int", "bool": "bool", "bin": "bytes"}
     annotation = " | ".join([*(accepted[each] for each in types if each in accepted), "Value"])
 
     def write(value: Any) -> Fields:
-        if "str" not in types and "msg" in types and isinstance(value, str):
-            return {key: value, type_key: "msg"}  # no string constant is possible: it is a path
+        if "str" not in types and isinstance(value, str):  # it cannot be meant as a constant
+            return {key: value, type_key: "msg" if "msg" in types else "jsonata"}
         return dict(zip((key, type_key), typed_input(value, types), strict=True))
 
     return Parameter(
@@ -327,7 +327,10 @@ def _rows(item: type[BaseModel]) -> tuple[str, Callable[[Any], Any], Callable[[A
         for key in values.keys() - fields.keys():
             advice = did_you_mean(nearest(str(key), {each: literal(each) for each in keys}))
             raise NodeArgumentError(f"Its items have no key {key!r}, only {keys}. {advice}")
-        return item.model_validate(values).model_dump(mode="json", by_alias=True)
+        dumped = item.model_validate(values).model_dump(mode="json", by_alias=True)
+        return {
+            key: dumped[key] for key in dumped if key in values or not isinstance(value, Mapping)
+        }
 
     def write(value: Any) -> list[dict[str, Any]]:
         if len(keys) == 2 and isinstance(value, Mapping):
@@ -335,6 +338,8 @@ def _rows(item: type[BaseModel]) -> tuple[str, Callable[[Any], Any], Callable[[A
         return [row(each) for each in as_list(value)]
 
     def read(rows: list[dict[str, Any]]) -> Any:
+        if any(each.keys() != fields.keys() for each in rows):
+            return rows
         short = [
             {key: value for key, value in each.items() if key == keys[0] or value != default(key)}
             for each in rows
@@ -342,7 +347,7 @@ def _rows(item: type[BaseModel]) -> tuple[str, Callable[[Any], Any], Callable[[A
         if all(len(each) == 1 for each in short):
             return [each[keys[0]] for each in short]
         pairs = {each[keys[0]]: each[keys[-1]] for each in rows}
-        return pairs if len(keys) == 2 and len(pairs) == len(rows) else short
+        return pairs if len(keys) == 2 and len(pairs) == len(rows) else rows
 
     def default(key: str) -> Any:
         return fields[key].default

@@ -243,7 +243,9 @@ class Signature:
             raise NodeArgumentError(
                 f"{self.method}() got a value that cannot be stored in a flow: {error}."
             ) from None
-        entry = complete | {key: value for key, value in fields.items() if key not in complete}
+        entry = complete | {
+            key: value for key, value in fields.items() if key not in complete or _is_rows(value)
+        }
         left_out = ("type", *as_list(arguments.get("omit", ())))
         return {key: value for key, value in (entry | raw).items() if key not in left_out}
 
@@ -337,6 +339,11 @@ class Signature:
             done.add(keywords.name)
         others = [name for name in (*self.parameters, *OPTIONS) if name in arguments.keys() - done]
         return pieces + [(name, f"{name}={literal(arguments[name])}") for name in others]
+
+
+def _is_rows(value: Any) -> bool:
+    """Tell whether a value is a list of rows; they are stored with the keys that they have."""
+    return isinstance(value, list) and all(isinstance(item, dict) for item in value)
 
 
 def _is_unset(value: Any) -> bool:
