@@ -350,7 +350,7 @@ def test_any_cell_builds_what_was_drawn_and_is_otherwise_the_same(source: str, d
 
     new, _ = rewritten(source, draw)
     old_names, new_names = run(source), run(new)
-    assert new_names.keys() == old_names.keys()
+    assert new_names.keys() - {"msg", "expr", "timedelta"} == old_names.keys()  # may be imported
     assert [new_names.get(each) for each in ("seen", "note")] == [
         old_names.get(each) for each in ("seen", "note")
     ]
