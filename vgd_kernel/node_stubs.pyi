@@ -85,7 +85,7 @@ class _SharedMethods:
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Sends `payload` to an A2A agent and hands on its answer, whether that takes seconds or days."""
+        """Sends `payload` to an A2A agent and passes on its response, even if that takes days."""
     def add_column(
         self, /, column: str = "result", expression: Column | str = "", *,
         mode: Literal["calculate", "expression"] = "calculate", left: str = "",
@@ -115,7 +115,7 @@ class _SharedMethods:
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Finds unusual values in a stream of numbers, for each topic by itself."""
+        """Detects anomalies in a stream of numbers, separately for each topic."""
     def answer(
         self, /, system: str = "", *, model: NodeRef | str | bool | Mapping[str, Any] = "",
         stream: bool = False, in_order: bool = False, name: str = "", id: str | None = None,
@@ -161,7 +161,7 @@ class _SharedMethods:
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Remembers answers on disk, so that something slow is asked only once."""
+        """Caches results on disk, so that a slow step runs only once per key."""
     def change(
         self, /, *rules: Change, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
@@ -182,7 +182,7 @@ class _SharedMethods:
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Cuts documents into passages: between paragraphs where it can, else sentences, else words."""
+        """Splits documents into chunks: at paragraphs where possible, otherwise at sentences or words."""
     def classify(
         self, /, categories: str | Sequence[str | CategoryRow] | Mapping[str, str] | None = None, *,
         model: NodeRef | str | bool | Mapping[str, Any] = "", system: str = "",
@@ -190,7 +190,7 @@ class _SharedMethods:
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Has a language model sort messages into categories; one output per category."""
+        """Uses a language model to classify messages, with one output per category."""
     def clean_table(
         self, /, rules: str | Sequence[str | CleaningRow] | None = None, *, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
@@ -263,7 +263,7 @@ class _SharedMethods:
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Gives texts their vectors, which lie close together when the texts mean much the same."""
+        """Computes text embeddings: vectors that are close together for text with a similar meaning."""
     def evaluate(
         self, /, evaluation: str = "Questions", *, file: StrPath = "vectors.db", k: int = 5,
         model: NodeRef | str | bool | Mapping[str, Any] = "",
@@ -271,7 +271,7 @@ class _SharedMethods:
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Scores how well the nodes before it find and answer, and draws the scores of all runs."""
+        """Evaluates the retrieval and answers of upstream nodes, and charts the scores of all runs."""
     def exec(
         self, /, command: str = "", *, append_property: str | Property = "", append: str = "",
         use_spawn: bool = False, timeout: float | str | timedelta | None = None,
@@ -313,7 +313,7 @@ class _SharedMethods:
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Says what a deployed flow is judged by: in rollouts, in A/B tests and in its daily health."""
+        """Defines the metrics that evaluate a deployed flow in rollouts, A/B tests and health checks."""
     def forecast(
         self, /, *, property: str | Property = "payload", lower: float | None = None,
         upper: float | None = None, window: int = 100, season_s: float | timedelta = 0,
@@ -383,7 +383,7 @@ class _SharedMethods:
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Asks InfluxDB or VictoriaMetrics, for each message that comes."""
+        """Queries InfluxDB or VictoriaMetrics for each incoming message."""
     def influxdb_out(
         self, /, measurement: str = "", *, influxdb: NodeRef | str | bool | Mapping[str, Any] = "",
         unit: str = "ms", precision: str = "", policy: str = "", database: str = "database",
@@ -448,7 +448,7 @@ class _SharedMethods:
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Runs the group or subflow that it stands in as a LangGraph, with checkpoints."""
+        """Runs the group or subflow that contains it as a LangGraph, with checkpoints."""
     def libp2p_dht(
         self, /, key: str = "", *, peer: NodeRef | str | bool | Mapping[str, Any] = "",
         action: Literal["peer", "providers", "provide", "get", "put", "self"] = "peer",
@@ -467,7 +467,7 @@ class _SharedMethods:
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Sends `msg.payload` to one libp2p peer over a direct stream, and passes on what comes back."""
+        """Sends `msg.payload` to one libp2p peer over a direct stream, and passes on the response."""
     def libp2p_publish(
         self, /, topic: str = "", *, peer: NodeRef | str | bool | Mapping[str, Any] = "",
         name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
@@ -496,7 +496,7 @@ class _SharedMethods:
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Has an MCP server fill in one of its prompts, ready for a *chat* or *agent* node."""
+        """Gets a prompt from an MCP server, filled in and ready for a *chat* or *agent* node."""
     def mcp_resource(
         self, /, uri: str = "", *, stream: bool = False, at_once: int = 8, keep: bool = True,
         server: NodeRef | str | bool | Mapping[str, Any] = "", name: str = "",
@@ -551,6 +551,14 @@ class _SharedMethods:
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends a variable of the notebook, such as a DataFrame."""
+    def notify(
+        self, /, title: str = "", *, message: str = "",
+        level: Literal["info", "success", "warning", "failure"] = "info", url: str | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
+    ) -> NodeRef:
+        """Sends a notification to Slack, Microsoft Teams, Discord, ntfy, Telegram or another service."""
     def outbox(
         self, /, file: StrPath = "", *, size_mib: float = 256,
         when_full: Literal["drop", "refuse"] = "drop", at_once: int = 1, attempts: int = 0,
@@ -558,7 +566,7 @@ class _SharedMethods:
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Keeps messages on disk until the nodes behind it have delivered them."""
+        """Stores messages on disk until the downstream nodes have delivered them."""
     def pivot_table(
         self, /, *, action: Literal["pivot", "unpivot"] = "pivot",
         rows: Sequence[str] | None = None, column: str = "", values: str = "",
@@ -591,14 +599,14 @@ class _SharedMethods:
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Asks a trained model: ONNX, scikit-learn, a Python function or one from Hugging Face."""
+        """Predicts with a trained model: ONNX, scikit-learn, Hugging Face or a Python function."""
     def prompt(
         self, /, template: str = "{{payload}}", *, system: str = "", name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Writes the question for a *chat*, *agent* or *structured output* node from a template."""
+        """Builds the prompt for a *chat*, *agent* or *structured output* node from a template."""
     def python(
         self, /, code: str | Callable[..., Any] = "return msg", *, outputs: int = 1,
         run_in: Literal["loop", "thread", "process", "dask"] = "loop",
@@ -652,7 +660,7 @@ class _SharedMethods:
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Makes a report page of the figures, tables, texts and numbers that are wired into it.
+        """Creates a report from the charts, tables, text and numbers that are wired into it.
 
         Example: ``flow.gather(table, chart).report("Sales", path="sales.html")``
         """
@@ -672,7 +680,7 @@ class _SharedMethods:
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Finds the passages that best suit a question, by meaning and by words."""
+        """Finds the passages that best match a question, using vector and keyword search."""
     def select_columns(
         self, /, *columns: str | Column | Sequence[str],
         action: Literal["keep", "drop", "front"] = "keep",
@@ -685,6 +693,16 @@ class _SharedMethods:
 
         Example: ``node.select_columns("region", "units", renames={"units": "sold"})``
         """
+    def send_email(
+        self, /, subject: str = "", *, to: str | Sequence[str] = "", message: str = "",
+        format: Literal["text", "html"] = "text", tables: Literal["csv", "excel"] = "csv",
+        cc: str = "", bcc: str = "", file: StrPath = "", host: str = "",
+        security: Literal["starttls", "tls", "none"] = "starttls", port: str = "", sender: str = "",
+        user: str | None = None, password: str | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+    ) -> NodeRef:
+        """Sends an email for each message, with its table, chart or report attached."""
     def sort(
         self, /, *, target: str = "payload", target_type: Literal["msg", "seq"] = "msg",
         msg_key: str | Value | None = None, seq_key: str | Value = ...,
@@ -737,7 +755,7 @@ class _SharedMethods:
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Has a language model fill in the properties of an object, for example from an email."""
+        """Uses a language model to extract the properties of an object, for example from an email."""
     def switch(
         self, /, *conditions: Value, otherwise: bool = False, property: str | Value = ...,
         check_all: bool = True, recreate_sequences: bool = False, name: str = "",
@@ -783,7 +801,7 @@ class _SharedMethods:
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Tells the caller of an *offer* how its call is going, and passes the message on."""
+        """Reports progress to the caller of an *offer*, and passes the message on."""
     def template(
         self, /, template: str = ..., *, field: str | Value = ...,
         syntax: Literal["mustache", "plain"] = "mustache",
@@ -798,7 +816,7 @@ class _SharedMethods:
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Records the way of some messages from here on, with the time that each node takes."""
+        """Traces a sample of the messages from this point on, with the time spent in each node."""
     def trigger(
         self, /, *, send: Any = "1", duration: float | timedelta = ..., then: Any = "0",
         extend: bool = False, override_delay: bool = False, reset: str = "",
@@ -836,7 +854,7 @@ class _SharedMethods:
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Keeps documents in an SQLite file, where *retrieve* finds them."""
+        """Stores documents in an SQLite file, where *retrieve* finds them."""
     def websocket_out(
         self, /, server: NodeRef | str | bool | Mapping[str, Any] = "", *,
         client: NodeRef | str | bool | Mapping[str, Any] = "", name: str = "",
@@ -891,7 +909,7 @@ class FlowMethods(_SharedMethods):
         id: str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """An agent elsewhere that speaks A2A 1.0 or 0.3, for *a2a send* nodes and for an *agent*."""
+        """A remote agent that speaks A2A 1.0 or 0.3, for *a2a send* nodes and for an *agent*."""
     def call_node(
         self, /, address: str = "", *, stream: bool = False, at_once: int = 8, keep: bool = True,
         endpoint: NodeRef | str | bool | Mapping[str, Any] = "",
@@ -900,7 +918,7 @@ class FlowMethods(_SharedMethods):
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Sends `payload` to an address in any protocol, and hands on the answer."""
+        """Sends `payload` to an address in any protocol, and passes on the response."""
     def catch(
         self, /, scope: Nodes | None = None, *, uncaught: bool = False, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
@@ -924,7 +942,7 @@ class FlowMethods(_SharedMethods):
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Sends what a person writes in the panel *Chat*, in `flow.chat()` or on the chat's own page."""
+        """Sends what a user types in the *Chat* panel, in `flow.chat()` or on the chat's own page."""
     def chat_model(
         self, /, model: str = "", *,
         provider: Literal["compatible", "ollama", "lmstudio", "vllm", "llamacpp", "openai", "anthropic", "other"] = "compatible",
@@ -968,7 +986,7 @@ class FlowMethods(_SharedMethods):
         secret: str | None = None, name: str = "", id: str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """A service that *call* nodes reach in any protocol: its address, credentials and patience."""
+        """The address, credentials, timeouts and retries of a service that *call* nodes use."""
     def global_config(
         self, /, *, env: str | Sequence[str | GlobalVariableRow] | None = None, name: str = "",
         id: str | None = None, raw: Mapping[str, Any] | None = None,
@@ -1025,7 +1043,7 @@ class FlowMethods(_SharedMethods):
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Accepts direct streams of a protocol from libp2p peers, and sends what comes over them."""
+        """Accepts direct streams of a protocol from libp2p peers, and sends the data that it receives."""
     def libp2p_peer(
         self, /, identity: str = "", *, listen: Sequence[str] | None = None,
         bootstrap: Sequence[str] | None = None, mdns: bool = False,
@@ -1058,7 +1076,7 @@ class FlowMethods(_SharedMethods):
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Reads a file, a folder or a URL into documents that know where they stand."""
+        """Reads a file, a folder or a URL into documents with their source locations."""
     def mcp_server(
         self, /, url: str = "", *,
         login: Literal["none", "token", "key", "password", "client", "person"] = "none",
@@ -1125,7 +1143,7 @@ class FlowMethods(_SharedMethods):
         id: str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Confines the code of the whole flow, or of the nodes that name it."""
+        """Sandboxes the code of the whole flow, or of the nodes that name it."""
     def status(
         self, /, scope: Nodes | None = None, *, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
@@ -1162,7 +1180,7 @@ class FlowMethods(_SharedMethods):
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Makes the nodes behind it a tool that an *agent* can call."""
+        """Turns the downstream nodes into a tool that an *agent* can call."""
     def udp_in(
         self, /, port: float | str | None = None, *, interface: str = "",
         ip_version: Literal["udp4", "udp6"] = "udp4", multicast: bool = False, group: str = "",
@@ -1211,7 +1229,7 @@ class OutputMethods(_SharedMethods):
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Sends `payload` to an address in any protocol, and hands on the answer."""
+        """Sends `payload` to an address in any protocol, and passes on the response."""
     def chat(
         self, /, system: str = "", *, model: NodeRef | str | bool | Mapping[str, Any] = "",
         stream: bool = False, memory: int = 20, in_order: bool = False, name: str = "",
@@ -1228,4 +1246,4 @@ class OutputMethods(_SharedMethods):
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Reads a file, a folder or a URL into documents that know where they stand."""
+        """Reads a file, a folder or a URL into documents with their source locations."""
