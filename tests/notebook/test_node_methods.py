@@ -198,7 +198,7 @@ def test_change_and_inject_take_python_values(monkeypatch):
         payload=[(msg.payload.t - 32) / 1.8, "at " + expr.env("SITE"), expr.flow("n")],
         text="${SITE}",
         path="msg.topic",
-    ).debug(msg)
+    ).python('return {"payload": dict(msg)}').debug()
     (seen,) = results(flow, {})
     del seen["_msgid"]
     assert seen == {

@@ -177,7 +177,16 @@ def node_method(flow: Flow, sources: Sequence[NodeRef], name: str, type: str, re
     def method(*args: Any, **kwargs: Any) -> Any:
         return add_node(flow, type, signature_in(flow.registry, type).bind(args, kwargs), sources)
 
-    return described(method, name, type, flow.registry, returns)
+    return described(_routine(name, method), name, type, flow.registry, returns)
+
+
+def _routine(name: str, function: Callable[..., Any]) -> Any:
+    """Return an object that acts as a function, because Jedi ignores one that no class defines.
+
+    Jedi shows the name of its class, and ``__get__`` makes `help` treat it as a function.
+    """
+    members = {"__call__": staticmethod(function), "__get__": lambda self, *_: self}
+    return type(name, (), members)()
 
 
 def add_node(
