@@ -50,14 +50,14 @@ def test_a_command_gets_its_words_key_and_trace_and_ends_with_the_flow(moody):
 
 def test_whatever_a_server_does_wrong_is_said_kept_and_survived(moody):
     expected = {
-        "die": ("ECONNRESET", "exit code 1, after: Welcome! | out of memory"),
+        "die": ("ECONNRESET", "exited with code 1, after: Welcome! | out of memory"),
         "huge": ("ETOOLARGE", "larger than 16 MB"),
         "garbled": ("EPROTO", "Invalid MCP response"),
         "fail": ("ETOOL", "no such order"),
         "lie": ("ESCHEMA", "n: 'many' is not of type 'number'"),
-        "broken": ("ESCHEMA", "inputSchema is broken"),
+        "broken": ("ESCHEMA", "inputSchema is invalid"),
         "double": ("EINVAL", "'n' is a required property"),
-        "absent": ("ENOTOOL", "expected one of about, broken"),
+        "absent": ("ENOTOOL", "Available tools: about, broken"),
     }
     with using(**moody).run() as run:
         for tool, (code, text) in expected.items():

@@ -231,7 +231,7 @@ def address() -> Iterator[str]:
 
 def test_an_address_is_fetched_whole_and_its_token_not_shown(address: str) -> None:
     assert len(ReadTable(path=f"{address}/prices?token=t0p").preview([]).table) == 3
-    for name, text in (("gone", "returned 404"), ("cut", "cannot be fetched")):
+    for name, text in (("gone", "returned 404"), ("cut", "Could not download")):
         with pytest.raises(FlowError, match=text) as error:
             ReadTable(path=f"{address}/{name}?token=t0p").preview([])
         assert "t0p" not in str(error.value)
