@@ -190,7 +190,7 @@ def test_a_file_is_written_whole_or_not_at_all(
 @pytest.mark.parametrize("name", ["t.parquet", "t.feather"])
 def test_a_column_of_two_types_is_named_where_a_format_takes_one(name: str) -> None:
     frame = pd.DataFrame({"id": [1, 2, 3, 4], "size": [None, 38, "XL", 40]})
-    text = 'column "size" contains "XL" in row 3, below "38", but .* "fill and clean"'
+    text = 'column "size" contains "XL" in row 3, below "38", but .* "clean table"'
     with pytest.raises(FlowError, match=text):
         store(frame, name)
     with pytest.raises(FlowError, match=text):
@@ -231,7 +231,7 @@ def address() -> Iterator[str]:
 
 def test_an_address_is_fetched_whole_and_its_token_not_shown(address: str) -> None:
     assert len(ReadTable(path=f"{address}/prices?token=t0p").preview([]).table) == 3
-    for name, text in (("gone", "returned 404"), ("cut", "cannot be fetched")):
+    for name, text in (("gone", "returned 404"), ("cut", "Could not download")):
         with pytest.raises(FlowError, match=text) as error:
             ReadTable(path=f"{address}/{name}?token=t0p").preview([])
         assert "t0p" not in str(error.value)

@@ -57,8 +57,12 @@ class Libp2pOut(Node):
 
     peer: Text = config_field("libp2p-peer", title="Peer", required=True)
     mode: Literal["dial", "reply"] = Field(default="dial", title="Action")
-    target: Text = text_field("", title="Target", description="Address or id; empty: msg.peer.")
-    protocol: Text = text_field("/vgd/1.0.0", title="Protocol", description="Empty: msg.protocol.")
+    target: Text = text_field(
+        "", title="Target", description="Address or peer ID. Defaults to msg.peer."
+    )
+    protocol: Text = text_field(
+        "/vgd/1.0.0", title="Protocol", description="Defaults to msg.protocol."
+    )
     framing: Framing = Field(default="whole", title="Framing")
     datatype: libp2p.Datatype = Field(default="auto-detect", title="Output")
     timeout: NumberText = text_field("30", title="Timeout", description="Seconds.")
@@ -94,8 +98,8 @@ class Libp2pOut(Node):
         session = msg.get("_session")
         if not isinstance(session, dict) or session.get("type") != "libp2p":
             raise MessageError(
-                "the message names no stream; expected the msg._session that a libp2p in node "
-                "gave it. Keep that property, or let this node open a stream."
+                "The message has no stream. Preserve msg._session from the libp2p in node, or "
+                "have this node open a stream."
             )
         await peer.ask(
             "reply",

@@ -46,7 +46,7 @@ class GroupRows(TableStep):
 
     spec = step_spec(
         "group rows",
-        label="group and summarize",
+        aliases=("group and summarise", "group and summarize"),
         icon="group",
         tags=(
             *("groupby", "group by", "aggregate", "summarize", "summary", "sum", "total", "count"),
