@@ -63,8 +63,8 @@ class JsLibp2p:
         nodejs, folder = self.installation.nodejs(), self.folder
         if not JS_LIBP2P.are_in(folder):
             raise PlatformError(
-                "js-libp2p is not installed on the machine that runs this flow. Run `vgd libp2p "
-                "install` there, and the peer starts automatically."
+                "js-libp2p is not installed. Run `vgd libp2p install` on the machine that runs "
+                "this flow, and the peer starts automatically."
             )
         environment = self.installation.environment()
         launch = Launch(

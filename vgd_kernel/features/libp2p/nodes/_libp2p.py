@@ -51,7 +51,7 @@ def join(ctx: Context, id: str) -> Peer | None:
         count = len({connection["peer"] for connection in peer.facts.get("connections", ())})
         status: tuple[Any, ...] = ("green", "dot", f"{count} peer{'s' * (count != 1)}")
         if peer.problem:
-            status = ("red", "ring", peer.problem.partition(";")[0].partition(" (")[0])
+            status = ("red", "ring", peer.problem.partition(". ")[0].partition(" (")[0])
         elif not count:
             status = ("yellow", "ring", "no peers" if peer.facts else "starting")
         if not peer.problem and peer.facts:

@@ -100,7 +100,7 @@ class Connection:
         """Mark message and node as failed; return the error to raise."""
         msg["influx_error"] = {"statusCode": status, "errorMessage": text}
         self._has_failed = True
-        self._ctx.status("red", "ring", text.partition(";")[0][:60])
+        self._ctx.status("red", "ring", text.partition(". ")[0][:60])
         return FlowError(text)
 
 
