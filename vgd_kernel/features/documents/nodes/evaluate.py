@@ -21,6 +21,7 @@ from vgd_kernel.features.documents.nodes._specs import COLOR, STORE_MODULES, fil
 from vgd_kernel.features.tables.nodes.plot import MIME
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, config_field, text_field
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.form import Browse
 from vgd_kernel.model.guard import Reach
 
 MOST_OPEN = 64
@@ -53,7 +54,7 @@ TITLES = {
 
 
 class Evaluate(Node):
-    """Scores how well the nodes before it find and answer, and draws the scores of all runs.
+    """Evaluates the retrieval and answers of upstream nodes, and charts the scores of all runs.
 
     Send a list or a table of cases through *retrieve*, perhaps *rerank* and *answer*, to this node:
 
@@ -74,7 +75,7 @@ class Evaluate(Node):
     | `without_sources` | *Model* has the phrase when it is asked without any passages |
     | `judged_with_sources`, `judged_without_sources` | *Judge* says that it means the same |
 
-    Runs are kept in the file under the name of the evaluation. `msg.label` names a run.
+    Runs are stored in the file under the name of the evaluation. `msg.label` names a run.
     """
 
     spec = NodeSpec(
@@ -89,6 +90,7 @@ class Evaluate(Node):
         modules=STORE_MODULES,
         extra="vectors",
         tags=("rag", "recall", "judge", "quality", "report", "metrics"),
+        browse={"file": Browse()},
     )
 
     evaluation: str = text_field(

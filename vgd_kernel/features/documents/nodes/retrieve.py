@@ -37,7 +37,7 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.node import FindService
 
@@ -45,9 +45,9 @@ MOST_QUESTIONS = 10_000
 
 
 class Retrieve(Node):
-    """Finds the passages that best suit a question, by meaning and by words.
+    """Finds the passages that best match a question, using vector and keyword search.
 
-    **Input**: `payload` is the question: a text, or an object with `question` (which stays in
+    **Input**: `payload` is the question: a string, or an object with `question` (which stays in
     `msg.case`, for *evaluate*). A list or a table of questions gives a message for each. With
     `msg.vector`, or a list of numbers as `payload`, that vector is searched for.
 
@@ -87,6 +87,7 @@ class Retrieve(Node):
             "count": hint(half=True),
             "max_distance": hint(half=True),
         },
+        browse={"file": Browse()},
     )
 
     file: str = file_field()

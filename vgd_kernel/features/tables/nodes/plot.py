@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
+from functools import partial
 from typing import Any, ClassVar
 
 from pydantic import Field
@@ -22,6 +23,7 @@ from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, p
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import PathText, Text, field
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.reuse import reuse_of
 from vgd_kernel.model.table_values import own_rows
 
 MIME = "application/vnd.plotly.v1+json"
@@ -48,12 +50,12 @@ class Plot(Node):
 
     **Input**: a DataFrame, a list of rows, a dict of columns, CSV text, one row, or a number.
 
-    **Aggregation** combines the rows with the same X; by default a bar shows their sum, and a
-    heat map or a map of countries their mean. A **heat map** has X across, Y down and **Value** as
-    colour; without a value it colours the Y columns as they stand. A **map** takes latitude and
-    longitude, or countries by English name or three-letter code. **Facet by** repeats the chart
-    for each value of a column. Of a table with more than 20,000 rows a line keeps its highs and
-    lows, and points are a sample; the chart says so.
+    **Aggregation** combines the rows with the same X; by default a bar shows their sum, and a heat
+    map or a map of countries their mean. A **heat map** has X across, Y down and **Value** as
+    color; without a value it colors the Y columns directly. A **map** takes latitude and longitude,
+    or countries by English name or three-letter code. **Facet by** repeats the chart for each value
+    of a column. Above 20,000 rows, lines are downsampled with their peaks preserved, and points are
+    sampled; the chart says so.
 
     **Window**: with 0 each message gets its own chart; with *n* the chart shows the last *n* rows
     of all messages, so that a stream moves through it. `msg.reset` clears the chart.
@@ -193,6 +195,7 @@ class Plot(Node):
             value = self._table(paths.get(msg, path))
             if plain_rows(value) is not None and not chart.summary:
                 return show(msg, *figure_of(value, chart))
-            return show(msg, *await asyncio.to_thread(figure_of, value, self._chart(value)))
+            draw = partial(figure_of, value, self._chart(value))
+            return show(msg, *await asyncio.to_thread(reuse_of(ctx, self), draw, inputs=value))
 
         return of_stream if self.window else ctx.parallel(of_table, at_once=1)

@@ -15,6 +15,7 @@ from pydantic import Field
 from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX, REPORT_MIME, Publishing
 from vgd_kernel.features.tables.nodes._file_date import with_date
 from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, counted
+from vgd_kernel.features.tables.nodes._warnings import summarize
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import (
     Context,
@@ -30,7 +31,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError, FlowError, VgdError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.folders import own_file
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.libraries import load_beside
 from vgd_kernel.model.message import SENDER
@@ -48,22 +49,22 @@ SETTLE_S = 0.2
 
 
 class Report(Node):
-    """Makes a report page of the figures, tables, texts and numbers that are wired into it.
+    """Creates a report from the charts, tables, text and numbers that are wired into it.
 
     The page is one HTML file, `TITLE.report.html`, that opens in a JupyterLab tab or any browser
-    without a network. In a job it lies among the files of each run, from where it can be mailed.
-    `{date}` in **File** becomes today, or in a job's run the date of its due time.
-    **Also save as PDF** needs Chromium, Chrome or Edge on the machine.
+    without a network. In a job it is one of the run's files, and can be emailed. `{date}` in
+    **File** becomes today, or in a job's run the date of its due time. **Also save as PDF** needs
+    Chromium, Chrome or Edge on the machine.
 
-    **Input**: in `payload` a figure of a *plot* node or of Plotly, a table, Markdown, or a number.
-    Parts stand as their nodes do on the canvas, from the top; a table gets the name of its node, or
-    `topic`, as its title. Numbers, and tables of one row of numbers, stand above the rest. The
-    `warnings` of *read table* are printed on the page. `msg.reset` forgets all parts.
+    **Input**: in `payload` a chart from a *plot* node or Plotly, a table, Markdown, or a number.
+    Sections are in the order of their nodes on the canvas, from top to bottom; a table gets the
+    name of its node, or `topic`, as its title. Numbers, and tables of one row of numbers, appear
+    first. The `warnings` of *read table* are printed on the page. `msg.reset` clears all sections.
 
-    The page is written when each wire has brought its part (at most 100 in all). If one has not
-    after the **Wait**, the page says so.
+    The page is written when each wire has delivered its section (at most 100 in all). If one has
+    not after the **Wait**, the page says so.
 
-    **Output**: a message with the HTML in `payload`, its place in `filename`, and `pdf`.
+    **Output**: a message with the HTML in `payload`, its path in `filename`, and `pdf`.
     """
 
     spec = NodeSpec(
@@ -91,6 +92,7 @@ class Report(Node):
         },
         tags=("page", "html", "pdf", "dashboard", "mail", "export", "print", "document", "output"),
         best_for=("pdf",),
+        browse={"path": Browse("new")},
     )
     matches_ids: ClassVar[bool] = True
     knows_senders: ClassVar[bool] = True
@@ -125,7 +127,7 @@ class Report(Node):
                 notes += part_of(self, arrival.msg, arrival.node, arrival.name).warnings
             except ExpressionError as error:
                 notes.append(f"{arrival.name or 'A part'}: {error}")
-        return Preview(notes=list(dict.fromkeys(notes)))
+        return Preview(notes=summarize(notes))
 
     def reach(self) -> Reach:
         """Return its page, if the form names one."""
@@ -177,7 +179,7 @@ def html_of(node: Report, parts: Sequence[Part], warnings: Sequence[str], time_s
         [tile for part in parts for tile in part.tiles],
         title=node.heading,
         text=node.text,
-        warnings=list(dict.fromkeys((*warnings, *(w for part in parts for w in part.warnings)))),
+        warnings=summarize((*warnings, *(w for part in parts for w in part.warnings))),
         moment=datetime.datetime.fromtimestamp(time_s, datetime.UTC).astimezone(),
         columns=node.columns,
         decimal=node.decimal,

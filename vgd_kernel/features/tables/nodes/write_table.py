@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Sequence
+from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 from pydantic import Field
@@ -29,9 +31,10 @@ from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, text_fi
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text, has_environment
 from vgd_kernel.model.folders import Input, inputs_named
-from vgd_kernel.model.form import hint
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.message import READ_FROM
+from vgd_kernel.model.reuse import reuse_of
 from vgd_kernel.model.services import limits_of
 
 if TYPE_CHECKING:
@@ -41,14 +44,15 @@ if TYPE_CHECKING:
 class WriteTable(TableFileNode):
     """Writes a table as CSV, Excel, Parquet, Feather, JSON, JSON Lines or SQLite.
 
-    The end of the **File**'s name tells the format; `{date}` in it becomes today, as `2024-01-31`,
-    or in a job's run the date of its due time, so a backfill writes a file for each day.
-    The name may be `s3://bucket/key` (needs `pip install s3fs`). A file is replaced whole or not at
-    all; of an SQLite file only the one table is replaced.
+    The extension of **File** determines the format; `{date}` in it becomes today, as `2024-01-31`,
+    or in a job's run the date of its due time, so a backfill writes a file for each day. The name
+    may be `s3://bucket/key` (needs `pip install s3fs`). A file is replaced atomically; in an SQLite
+    file only the one table is replaced.
 
-    Texts that begin with `=`, `+`, `-` or `@` stay text: in CSV they get an apostrophe in front,
-    which *read table* takes away. For Excel to show a CSV file's letters right, choose UTF-8 with
-    BOM. In a workbook, times lose their zone. Parquet and Feather take one type in each column.
+    Strings that begin with `=`, `+`, `-` or `@` stay text: in CSV they get an apostrophe in front,
+    which *read table* removes. For Excel to display a CSV file's characters correctly, choose UTF-8
+    with BOM. In a workbook, times lose their zone. Parquet and Feather take one type in each
+    column.
 
     **Input**: a DataFrame or a list of rows in `payload`; `filename` if **File** is empty,
     unless that is the file which the table was read from.
@@ -99,6 +103,7 @@ class WriteTable(TableFileNode):
             "download",
         ),
         best_for=("csv writer", "excel writer", "convert to file", "write csv", "write excel"),
+        browse={"path": Browse("new")},
     )
     always_returns: ClassVar[bool] = True
 
@@ -157,7 +162,11 @@ class WriteTable(TableFileNode):
                 raise TableError("No file name is set. Enter one in the form, or set msg.filename.")
             frame = to_frame(value)
             options = Options(storage=self.storage(), guard=guard_of(ctx.service))
-            write(frame, name, self._style(), publishing, options)
+            save = partial(write, frame, name, self._style(), publishing, options)
+            if "://" in name:
+                save()
+            else:
+                reuse_of(ctx, self)(save, inputs=frame, writes=Path(name).expanduser())
             return len(frame)
 
         async def work(msg: Message) -> Message:
