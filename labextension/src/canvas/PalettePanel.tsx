@@ -39,6 +39,7 @@ export function PalettePanel(): JSX.Element {
   };
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key === 'Enter' && found?.[0]) {
+      event.preventDefault(); // the key would submit the form that opens
       event.stopPropagation();
       actions.append(found[0].type);
     } else if (event.key === 'ArrowDown') {

@@ -12,6 +12,12 @@ import { ENTRIES, PALETTE, PALETTE_JSON } from '../samples.js';
 const WITH_CONFIG = parsePalette([
   ...PALETTE_JSON,
   {
+    type: 'sandbox',
+    config: true,
+    inputs: 0,
+    schema: { properties: { name: { type: 'string' } } }
+  },
+  {
     type: 'broker',
     category: 'network',
     config: true,
@@ -284,6 +290,16 @@ describe('the palette', () => {
     click('category-common');
     expect(screen.queryByTestId('palette-inject')).toBeNull();
     expect(localStorage.getItem('vgd.palette-closed')).toBe('["common"]');
+  });
+
+  it('adds one sandbox as a config node, and opens its form', () => {
+    show();
+    type('palette-search', 'sandbox');
+    fireEvent.keyDown(screen.getByTestId('palette-search'), { key: 'Enter' });
+    fireEvent.keyDown(screen.getByTestId('palette-search'), { key: 'Enter' });
+    const added = doc.getSnapshot().entries.filter(entry => entry.type === 'sandbox');
+    expect(added.map(entry => 'x' in entry)).toEqual([false]);
+    expect(screen.getByTestId('node-form')).toBeTruthy();
   });
 
   it('says the ports of a type', () => {

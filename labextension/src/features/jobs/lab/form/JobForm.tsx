@@ -25,7 +25,7 @@ import { useIsGuest } from '../../../../lab/sidebar/store.js';
 import { useHub, type Hub } from '../../../../lab/spaces.js';
 import { useJobsStore, type Draft } from '../store.js';
 import { NotifyFields } from './NotifyFields.js';
-import { ParameterFields, useParameters } from './ParameterFields.js';
+import { BUILT_IN, BuiltInParameters, ParameterFields, useParameters } from './ParameterFields.js';
 import { PlanContext, usePlan, type Writing } from './plan.js';
 import { Amount, Choice, Text } from './rows.js';
 import { DAILY } from '../../canvas/SchedulePicker.js';
@@ -204,12 +204,17 @@ function Failing(): JSX.Element {
 function Limits(): JSX.Element {
   const { plan, findings, set } = usePlan();
   const catchUp = catchUpChoices(plan);
+  const builtIn = BUILT_IN.map(name => `parameters.${name}`);
   const hasDueParameter = hasSchedule(plan) && Boolean(fieldAt(plan, 'trigger.parameter'));
   return (
     <Section
       title="Advanced"
-      open={hasDueParameter}
-      wrong={isWrong(findings, LIMITS) || (hasSchedule(plan) && findings.has('trigger.parameter'))}
+      open={hasDueParameter || builtIn.some(path => fieldAt(plan, path) !== undefined)}
+      wrong={
+        isWrong(findings, LIMITS) ||
+        builtIn.some(path => findings.has(path)) ||
+        (hasSchedule(plan) && findings.has('trigger.parameter'))
+      }
     >
       {hasSchedule(plan) ? (
         <TriggerParameter
@@ -217,6 +222,7 @@ function Limits(): JSX.Element {
           description="Receives the time that each run is scheduled for, which is also in VGD_DUE_TIME."
         />
       ) : null}
+      <BuiltInParameters />
       <Amount
         path="timeout_s"
         title="Timeout in seconds"

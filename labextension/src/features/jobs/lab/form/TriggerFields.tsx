@@ -7,6 +7,7 @@ import { objectOf } from '../../model/jobs.js';
 import { textOf, type JsonObject } from '../../../../model/entry.js';
 import { momentOfDay } from '../../../../model/moment.js';
 import { useJobs } from '../store.js';
+import { isBuiltIn } from './ParameterFields.js';
 import { useField, usePlan } from './plan.js';
 import { Choice, Text } from './rows.js';
 
@@ -126,7 +127,10 @@ export function TriggerParameter(props: {
   const { plan, parameters } = usePlan();
   const { value } = useField('trigger.parameter');
   const [wasSet] = useState(value !== '');
-  const isUsed = wasSet || parameters.length > 0 || textOf(plan['target']).endsWith('.ipynb');
+  const isUsed =
+    wasSet ||
+    parameters.some(each => !isBuiltIn(plan, each)) ||
+    textOf(plan['target']).endsWith('.ipynb');
   return isUsed ? <Text path="trigger.parameter" {...props} /> : null;
 }
 
