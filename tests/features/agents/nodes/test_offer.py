@@ -240,12 +240,12 @@ def test_bad_calls_are_named_caught_and_leave_nothing_open(offered):
     flow, offer, client = offered(at_once=1)
     for tool, body, status, text in [
         ("add", b'{"a": 1}', 400, "'b' is a required property"),
-        ("add", b"{", 400, "no JSON"),
-        ("who", b'{"payload": %s}' % (b"[" * 100_000), 400, "no JSON"),
-        ("add", b" " * 5_000_000, 413, "at most 4 MB"),
+        ("add", b"{", 400, "not valid JSON"),
+        ("who", b'{"payload": %s}' % (b"[" * 100_000), 400, "not valid JSON"),
+        ("add", b" " * 5_000_000, 413, "the limit is 4 MB"),
         ("nothing", b"", 404, "expected one of add"),
         ("broken", b"", 500, "out of paper"),
-        ("huge", b"", 500, "20.0 MB; expected at most 16 MB"),
+        ("huge", b"", 500, "20.0 MB; the limit is 16 MB"),
         ("late", b"", 504, "did not respond within 0.01 s"),
     ]:
         reply = client.post(f"/tools/{tool}", content=body)
