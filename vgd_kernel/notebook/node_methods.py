@@ -303,7 +303,7 @@ def _place(
     if (tab := arguments.get("tab")) is not None:
         labeled = [each["id"] for each in flow if each.get("label") == tab and tab not in flow]
         tabs.insert(0, tab.id if isinstance(tab, NodeId) else next(iter(labeled), tab))
-        if tabs[0] not in flow or flow.entry(tabs[0])["type"] not in ("tab", "subflow"):
+        if tabs[0] not in flow or flow.entry(str(tabs[0]))["type"] not in ("tab", "subflow"):
             raise NodeArgumentError(
                 f'There is no tab {tab!r}. Add one with flow.place("tab", id=..., label=...).'
             )

@@ -24,7 +24,7 @@ def pages() -> Iterator[tuple[str, str]]:
         parts += [heading(2, "python", name), markdown(found.__doc__ or "")]
         if isinstance(found, Symbol):
             owners = [
-                (name, type(found)),
+                ("msg.payload" if name == "msg" else name, type(found)),
                 *([('col("a")', type(found("a")))] if callable(found) else []),
             ]
             parts += [method(owner, *each) for owner, cls in owners for each in methods(cls)]

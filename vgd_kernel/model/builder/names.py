@@ -124,7 +124,7 @@ def nearest(name: str, known: Mapping[str, str]) -> list[str]:
     close = get_close_matches(name, known, n=3, cutoff=0.8)
     words = set(name.split("_"))
     containing = [each for each in known if words <= set(each.split("_"))]
-    matches = [*close, *containing] or get_close_matches(name, known, n=3, cutoff=0.6)
+    matches = [*close, *containing] or get_close_matches(name, known, n=3, cutoff=0.7)
     return list(dict.fromkeys(known[each] for each in matches))[:3]
 
 
