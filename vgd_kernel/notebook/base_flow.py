@@ -26,6 +26,7 @@ from vgd_kernel.model.parts import Part, part_of
 from vgd_kernel.model.pins import pins_of, without_pin
 from vgd_kernel.model.python_script import python_script, run_script
 from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.reuse import Results
 from vgd_kernel.model.revisions.difference import differences
 from vgd_kernel.model.snippet import from_snippet, to_snippet
 from vgd_kernel.model.times import Duration, to_seconds
@@ -412,7 +413,8 @@ class BaseFlow(FlowDocument):
         if not callable(node):
             fields = {"variable": self._variables.bind(node), **config}
             return self._raw(self.registry.builtin_name(VARIABLE_TYPE), fields)
-        fields = {"name": node.__name__, "code": function_code(node), **config}
+        function: Callable[..., Any] = node
+        fields = {"name": function.__name__, "code": function_code(function), **config}
         return self._raw(self.registry.builtin_name("python"), fields)
 
     def _type_name(self, cls: type[Node]) -> str:
@@ -648,6 +650,8 @@ class BaseFlow(FlowDocument):
     ) -> LiveRun:
         """Run the flow in this process, beside the notebook; a run of before is stopped.
 
+        Every node runs: only *Run* on the canvas reuses earlier results.
+
         Args:
             strict: Start nothing when a node is of an unknown type or a wire ends nowhere;
                 otherwise these are left out and the rest runs.
@@ -721,6 +725,7 @@ class BaseFlow(FlowDocument):
         state: State = None,
         part: tuple[Part, str] | None = None,
         pins: bool = True,
+        reuses: bool = False,
         keep_data: bool | None = None,
     ) -> LiveRun:
         from vgd_kernel.app import check_flow
@@ -734,6 +739,9 @@ class BaseFlow(FlowDocument):
             if problem.code == "secret" and problem.severity == "error":  # else a server says no
                 warnings.warn(str(problem), stacklevel=3)
         self.stop()
+        services: dict[type, Any] = {Variables: self._variables}
+        if self._desk is not None:
+            services[Results] = self._desk.freshness.results(reuses=reuses, is_part=bool(part))
         self._run = LiveRun.start(
             document,
             self.registry,
@@ -745,7 +753,7 @@ class BaseFlow(FlowDocument):
             file=self.anchor_file(),
             pins=pins,
             keep_data=keep_data,
-            services={Variables: self._variables},
+            services=services,
         )
         if self._desk is not None:
             self._desk.started(self._run)

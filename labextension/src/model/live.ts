@@ -14,6 +14,7 @@ import { sameJson } from './entry.js';
 import type {
   DisplayEvent,
   Frame,
+  FreshnessFrame,
   KeptFrame,
   LiveFrame,
   LogEvent,
@@ -21,7 +22,8 @@ import type {
   NodeMetrics,
   ProblemNote,
   RunEvent,
-  StateFrame
+  StateFrame,
+  TablesFrame
 } from './frames.js';
 import { joinPiece } from './pieces.js';
 import type { ValueSource } from './value.js';
@@ -78,6 +80,8 @@ export type Topic =
   | 'moment'
   | 'kept'
   | 'failures'
+  | 'freshness'
+  | 'tables'
   | `node:${string}`;
 
 export interface Place {
@@ -117,6 +121,8 @@ export interface LiveStore {
   state(): StateFrame;
   /** The edits that are stored in a notebook; null where no code builds the flow. */
   kept(): KeptFrame | null;
+  freshness(): FreshnessFrame;
+  tables(): TablesFrame['tables'];
   notice(): Notice | null;
   /** What stands over the canvas as long as it is so (the kernel is gone); empty: nothing. */
   banner(): string;
@@ -132,6 +138,12 @@ export const IDLE: StateFrame = {
   where: 'kernel',
   problems: [],
   message: ''
+};
+
+export const NO_FRESHNESS: FreshnessFrame = {
+  kind: 'freshness',
+  stale: new Set(),
+  reused: new Set()
 };
 
 const NO_PROBLEMS: readonly ProblemNote[] = [];
@@ -180,6 +192,8 @@ export class Live implements LiveStore {
   private shownMoment: Moment | null = null;
   private current: StateFrame = IDLE;
   private edits: KeptFrame | null = null;
+  private marks = NO_FRESHNESS;
+  private variables: TablesFrame['tables'] = [];
   private note: Notice | null = null;
   private bannerText = '';
   private nextNumber = 0;
@@ -202,6 +216,14 @@ export class Live implements LiveStore {
       case 'kept':
         this.edits = frame;
         this.wake('kept');
+        break;
+      case 'freshness':
+        this.marks = frame;
+        this.wake('freshness');
+        break;
+      case 'tables':
+        this.variables = frame.tables;
+        this.wake('tables');
         break;
       case 'notice':
         this.note = { level: frame.level, message: frame.message };
@@ -240,6 +262,8 @@ export class Live implements LiveStore {
   moment = (): Moment | null => this.shownMoment;
   state = (): StateFrame => this.current;
   kept = (): KeptFrame | null => this.edits;
+  freshness = (): FreshnessFrame => this.marks;
+  tables = (): TablesFrame['tables'] => this.variables;
   notice = (): Notice | null => this.note;
   banner = (): string => this.bannerText;
 
@@ -357,6 +381,7 @@ export class Live implements LiveStore {
     }
     for (const id of [...before.keys(), ...this.problems.keys()]) this.wake(`node:${id}`);
     this.wake('state');
+    if (this.marks !== NO_FRESHNESS) this.wake('freshness'); // a deployment hides the marks
   }
 
   private append(events: readonly RunEvent[], dropped: number): void {

@@ -48,7 +48,7 @@ class Libp2pIn(Node):
     def start(self, ctx: Context) -> None:
         """Serve the protocol."""
         if not (protocol := self.protocol.strip()):
-            ctx.error("there is no protocol; expected one such as /chat/1.0.0. Name it here.")
+            ctx.error("No protocol is set. Enter one such as /chat/1.0.0 in this node.")
             return
         if (peer := join(ctx, self.peer)) is None:
             return
