@@ -114,7 +114,7 @@ def shell():
         ('flow.read_table("a).csv").sca', "scale"),
         ('(\n    flow.read_table("a.csv")  # all\n    .filter_rows("a > 1")\n    .rep', "report"),
         ('table.report("Sales", pa', "path="),
-        ('table.report("Sales", path_', "path_of_mine"),
+        ("table.report(path_", "path_of_mine"),
         ('table.sort_rows("a").plot(kind="b', "bar"),
         ('new = Flow("hook")\nnew.http_in("/a", method="po', "post"),
         ('new = Flow("hook")\na, b = new.http_in("/a").switch()\nb.http_resp', "http_response"),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -26,13 +26,14 @@ from vgd_kernel.model.builder.parameters import (
 )
 from vgd_kernel.model.builder.rules import CHANGE, INJECT, SWITCH
 from vgd_kernel.model.builder.symbols import NodeArgumentError, as_list, as_number, literal
+from vgd_kernel.model.times import UNITS_S
 
-_DELAY_UNITS = {"days": 86400, "hours": 3600, "minutes": 60, "seconds": 1, "milliseconds": 0.001}
-_RATE_UNITS = {"day": 86400, "hour": 3600, "minute": 60, "second": 1}
-_TRIGGER_UNITS = {"hr": 3600, "min": 60, "s": 1, "ms": 0.001}
+_DELAY_UNITS = ("days", "hours", "minutes", "seconds", "milliseconds")
+_RATE_UNITS = ("day", "hour", "minute", "second")
+_TRIGGER_UNITS = ("hr", "min", "s", "ms")
 
 
-def _span(name: str, keys: tuple[str, ...], units: Mapping[str, float], help: str) -> Parameter:
+def _span(name: str, keys: tuple[str, ...], units: Sequence[str], help: str) -> Parameter:
     """Return the parameter for one or two durations that are stored with a unit, the last key."""
     *amounts, unit_key = keys
 
@@ -42,13 +43,13 @@ def _span(name: str, keys: tuple[str, ...], units: Mapping[str, float], help: st
         if len(lengths) != len(amounts) or None in spans:
             wanted = "a timedelta or seconds" if len(amounts) == 1 else "a pair of durations"
             raise NodeArgumentError(f"It takes {wanted}, not {literal(value)}.")
-        fitting = (unit for unit, size in units.items() if all(s % size == 0 for s in lengths))
-        unit = next(fitting, list(units)[-1]) if any(lengths) else list(units)[-1]
-        texts = (number_text(round(length / units[unit], 6)) for length in lengths)
+        fitting = (unit for unit in units if all(s % UNITS_S[unit] == 0 for s in lengths))
+        unit = next(fitting, units[-1]) if any(lengths) else units[-1]
+        texts = (number_text(round(length / UNITS_S[unit], 6)) for length in lengths)
         return {**dict(zip(amounts, texts, strict=True)), unit_key: unit}
 
     def read(entry: Fields) -> Any:
-        size = units[entry[unit_key]]
+        size = UNITS_S[entry[unit_key]]
         spans = tuple(datetime.timedelta(seconds=float(entry[key]) * size) for key in amounts)
         return spans if len(spans) > 1 else spans[0]
 

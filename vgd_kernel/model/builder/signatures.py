@@ -298,6 +298,8 @@ class Signature:
             if distance(fewer) <= best:
                 arguments = fewer
         arguments = {name: arguments[name] for name in self.parameters if name in arguments}
+        if rest := changed - self.fields(arguments).keys():  # the others may be invalid without it
+            arguments["raw"] = {key: value for key, value in target.items() if key in rest}
         return self._completed(arguments, target)
 
     def _completed(self, arguments: dict[str, Any], target: Fields) -> dict[str, Any] | None:

@@ -15,6 +15,7 @@ from typing import Any, Generic, NoReturn, TypeVar
 
 from vgd_kernel.model.canonical import canonical_number
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.times import exact_duration
 
 ResultT = TypeVar("ResultT")
 
@@ -255,10 +256,8 @@ def is_keyword_argument(name: str, *taken: str) -> bool:
 
 
 def _timedelta(seconds: float) -> str:
-    for unit, size in (("days", 86400), ("hours", 3600), ("minutes", 60), ("seconds", 1)):
-        if seconds and seconds % size == 0:
-            return f"timedelta({unit}={int(seconds // size)})"
-    return f"timedelta(milliseconds={literal(round(seconds * 1000, 3))})"
+    amount, unit = exact_duration(seconds, ("days", "hours", "minutes", "seconds", "milliseconds"))
+    return f"timedelta({unit}={literal(round(amount, 3))})"
 
 
 def _reads_plainly(text: str) -> bool:
