@@ -21,7 +21,7 @@ export function namingOf(entries: readonly Entry[]): Naming {
   const named = (field: string, value: Json): Json => {
     if (Array.isArray(value)) return value.map((item: Json) => named(field, item));
     if (isObject(value)) {
-      const pairs = Object.entries(value).map(([key, item]) => [key, named(field, item as Json)]);
+      const pairs = Object.entries(value).map(([key, item]) => [key, named(field, item)]);
       return Object.fromEntries(pairs) as Json;
     }
     if (typeof value !== 'string' || field === 'name' || field === 'label') return value;

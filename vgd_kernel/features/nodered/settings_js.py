@@ -11,11 +11,10 @@ import logging
 import re
 from collections.abc import Mapping
 from pathlib import Path
-from subprocess import TimeoutExpired
 
 from vgd_kernel.features.nodered.settings import ServeSettings
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.system.process import run
+from vgd_kernel.system.process import TimeoutExpired, run
 
 logger = logging.getLogger(__name__)
 
