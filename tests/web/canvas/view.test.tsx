@@ -51,14 +51,14 @@ function draw({ live }: Shown, node: string): void {
 
 describe('the view', () => {
   it('shows all of a tab, and the picture that a node displays below it', async () => {
-    const shown = showEditor(TABS);
+    const shown = showEditor([...TABS.slice(0, 3), at('b', 't', 1300, 900)]);
     await settled();
     const before = seen().zoom;
     draw(shown, 'b');
     await waitFor(() => {
       expect(seen().zoom).toBeLessThan(before);
     });
-    expect(bottomOf(820 + 130)).toBeLessThan(1000);
+    expect(bottomOf(920 + 130)).toBeLessThan(1000);
   });
 
   it('of each tab is as it was left', async () => {

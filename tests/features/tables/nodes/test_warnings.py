@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import asyncio
 from pathlib import Path
 
+from vgd_kernel.features.tables.nodes._formats.reader import read_table
+from vgd_kernel.features.tables.nodes._formats.terms import Options
 from vgd_kernel.features.tables.nodes._warnings import summarize
-from vgd_kernel.features.tables.nodes.read_table import ReadTable
-from vgd_kernel.testing import run_node
 
 
 def test_only_warnings_about_the_same_thing_are_summarized() -> None:
@@ -19,7 +18,6 @@ def test_only_warnings_about_the_same_thing_are_summarized() -> None:
 def test_files_with_the_same_flaw_share_a_line(tmp_path: Path) -> None:
     for month, gaps in enumerate((2, 3, 8), 1):
         (tmp_path / f"{month}.csv").write_text("n,price\n" + "1,n/a\n" * gaps + "1,2\n" * 20)
-    outcome = asyncio.run(run_node(ReadTable(path=str(tmp_path / "*.csv")), [{}]))
-    (warning,) = outcome.outputs[0][0]["warnings"]
+    (warning,) = read_table(str(tmp_path / "*.csv"), Options()).warnings
     assert warning.startswith("1.csv: 2 cells")
     assert warning.endswith('Likewise in "2.csv", "3.csv".')
