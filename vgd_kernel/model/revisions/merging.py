@@ -138,8 +138,8 @@ def _entry(
             return dict(left)
         if same(_own(left), _own(base)):
             return None
-        absent = [MISSING if side is None else side for side in (ours, theirs)]
-        conflicts.append(Conflict(str(left["id"]), "", base, *absent))
+        mine, other = (MISSING if side is None else side for side in (ours, theirs))
+        conflicts.append(Conflict(str(left["id"]), "", base, mine, other))
         return dict(left)
     sides = (base or {}, ours, theirs)
     keys = canonical_entry({key: None for side in sides for key in side})
