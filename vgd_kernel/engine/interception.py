@@ -43,6 +43,53 @@ class _NodeRoute:
         self._interception.emit(self._node, outgoing, clone_first=clone_first)
 
 
+class _TappedRoute:
+    """Shows what leaves a port to the node's output taps, and hands it on."""
+
+    __slots__ = ("_inner", "_new_id", "_node", "_number")
+
+    def __init__(
+        self, node: RunningNode, number: int, inner: Route, new_id: Callable[[], str]
+    ) -> None:
+        self._node = node
+        self._number = number
+        self._inner = inner
+        self._new_id = new_id
+
+    def __call__(self, msg: Message) -> None:
+        if not msg.get("_msgid"):
+            msg["_msgid"] = self._new_id()
+        for tap in self._node.output_taps:
+            tap(self._number, msg)
+        self._inner(msg)
+
+    def emit(self, outgoing: Iterable[Outgoing], *, clone_first: bool = False) -> None:
+        outgoing = list(outgoing)
+        for number, wire, msg in outgoing:
+            for tap in self._node.output_taps if wire == 0 else ():
+                tap(number, msg)
+        self._inner.emit(outgoing, clone_first=clone_first)
+
+
+class _Wires:
+    """Delivers as a port does that nobody intercepts."""
+
+    __slots__ = ("_node", "_number")
+
+    def __init__(self, node: RunningNode, number: int) -> None:
+        self._node = node
+        self._number = number
+
+    def __call__(self, msg: Message) -> None:
+        wires = range(len(self._node.ports[self._number].inboxes)) if self._node.ports else ()
+        self.emit((self._number, wire, msg) for wire in wires)
+
+    def emit(self, outgoing: Iterable[Outgoing], *, clone_first: bool = False) -> None:
+        ports = self._node.ports
+        for index, (number, wire, msg) in enumerate(outgoing if ports else ()):
+            ports[number].inboxes[wire].deliver(clone(msg) if index or clone_first else msg)
+
+
 class Interception:
     """Tells the hooks of a run of each message."""
 
@@ -78,14 +125,15 @@ class Interception:
             port.unwired = route
             if (tracer := self._reports.tracer) is not None:
                 route = tracer.route(node, number, route, self._new_id)
+            if node.output_taps:
+                wires = _Wires(node, number)
+                route = _TappedRoute(node, number, route or wires, self._new_id)
+                port.unwired = _TappedRoute(node, number, port.unwired or wires, self._new_id)
             port.intercept(route)
 
     def end(self) -> None:
-        """Leave all ports."""
-        for node in self._nodes.values():
-            for port in node.ports:
-                port.unwired = None
-                port.intercept(None)
+        """Leave all ports but those with taps; there are no hooks and no tracer any more."""
+        self.begin()
 
     def send(self, node: RunningNode, number: int, msg: Message) -> None:
         """Send over all wires of a port."""

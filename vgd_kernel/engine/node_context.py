@@ -173,7 +173,7 @@ class NodeContext(Cooperating):
         ports, part_ids = self._node.ports, self._node.part_ids
         if part_ids is not None and self._world.custody.has_stable_ids:
             return None  # what it sends must be numbered
-        if not ports or len(ports[0].inboxes) != 1:
+        if not ports or len(ports[0].inboxes) != 1 or self._node.output_taps:
             return None
         return ports[0].inboxes[0].target
 

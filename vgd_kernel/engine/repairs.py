@@ -31,8 +31,15 @@ class Repairs:
         self._pauses: dict[str, tuple[TimerHandle, Callable[[], None]]] = {}
 
     def on_error(self, call: OnError) -> None:
-        """Hand every error that is about a message to a function."""
-        self._world.reports.on_error = call
+        """Hand every error that is about a message to a function, after those added before."""
+        earlier = self._world.reports.on_error
+
+        def both(*error: Any) -> None:
+            if earlier is not None:
+                earlier(*error)
+            call(*error)
+
+        self._world.reports.on_error = both
 
     async def restart(self, id: str, *, reset: bool = False) -> None:
         """Stop a node and start it again, with its context, its state and the messages it holds.

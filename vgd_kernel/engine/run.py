@@ -44,7 +44,7 @@ from vgd_kernel.engine.recorder import Recorder
 from vgd_kernel.engine.repairs import Repairs
 from vgd_kernel.engine.reports import Observer, Reports
 from vgd_kernel.engine.routing import Routing
-from vgd_kernel.engine.running_node import RunningNode, Tap
+from vgd_kernel.engine.running_node import OutputTap, RunningNode, Tap
 from vgd_kernel.engine.sampling import Sampler
 from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.starting import Starter
@@ -89,6 +89,8 @@ class Run:
         debugger: Breakpoints and stepping.
         tracer: Records the ways of sampled messages.
         meter: Reads its counters for the metrics.
+        on_deployed: Are called with each document that `deploy` has put in place.
+        on_halt: Are called once when it begins to stop, while its nodes still run.
     """
 
     hooks: Hooks
@@ -110,6 +112,8 @@ class Run:
         self.id = uuid.UUID(int=rng.getrandbits(128), version=4).hex
         self.options = options
         self._folder = FolderUse(options.folder, self._warn)
+        self.on_deployed: list[Callable[[FlowDocument], None]] = []
+        self.on_halt: list[Callable[[], None]] = []
         self._stopping = False
         self._stopped = asyncio.Event()
         self._watch = Watch(options.node_time_limit_s, most_entries=2 * options.most_queued)
@@ -273,6 +277,8 @@ class Run:
             if self.options.counts_by_deploy:
                 self.meter.mark()
             self.tracer.configure()
+            for call in self.on_deployed:
+                call(document)
             return deployed
 
     def _hooks_changed(self) -> None:
@@ -325,6 +331,32 @@ class Run:
             self._starter.bind(node)
 
         return forget
+
+    def tap_outputs(self, node_id: str, callback: OutputTap) -> Callable[[], None]:
+        """Call back with the port and each message that a node sends, wired or not; see `tap`.
+
+        The callback must not raise.
+        """
+        node = self._node(node_id)
+        node.output_taps = (*node.output_taps, callback)
+        self._interception.connect(node)
+
+        def forget() -> None:
+            node.output_taps = tuple(tap for tap in node.output_taps if tap is not callback)
+            self._interception.connect(node)
+
+        return forget
+
+    def at_work(self) -> set[str]:
+        """Return the ids of the nodes whose handlers are running or waiting for something."""
+        current = self._scheduler.current()
+        node = current and self._starter.owner(current[0])
+        return self.repairs.in_progress() | ({node.id} if node else set())
+
+    def handler_times(self) -> dict[str, float]:
+        """Return the mean seconds per message of the nodes that were timed, by id."""
+        times = {id: node.samples.times for id, node in self._nodes.items() if node.samples}
+        return {id: each.sum_s / each.total for id, each in times.items() if each.total}
 
     def answer_calls(self, caller: str, answer: Answer) -> None:
         """Hand what *link out* nodes give back to a caller that is no node to ``answer``.
@@ -591,6 +623,9 @@ class Run:
 
     def halt(self) -> None:
         """Deliver no more messages; `stop` must follow."""
+        calls, self.on_halt = self.on_halt, []
+        for call in calls:
+            call()
         self.custody.stop()
         self._scheduler.close()
 

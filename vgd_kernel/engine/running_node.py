@@ -16,6 +16,9 @@ from vgd_kernel.model.message import SENDER, Message
 
 Tap = Callable[[Message], None]
 
+OutputTap = Callable[[int, Message], None]
+"""Takes the number of an output and a message that leaves it."""
+
 Refuse = Callable[[str, Message], None]
 """Takes a message for the node with an id, which does not run."""
 
@@ -35,8 +38,8 @@ class RunningNode:
     """A node of a run; it stays the same object, with the same input, when it is restarted."""
 
     __slots__ = (
-        "errors", "extra", "fire", "handler", "id", "inbox", "part_ids", "plan", "ports",
-        "refuse", "samples", "sent_before", "taps", "target",
+        "errors", "extra", "fire", "handler", "id", "inbox", "output_taps", "part_ids", "plan",
+        "ports", "refuse", "samples", "sent_before", "taps", "target",
     )  # fmt: skip
 
     def __init__(self, plan: NodePlan, inbox: Inbox) -> None:
@@ -60,6 +63,7 @@ class RunningNode:
         self.target: Target | None = None
         self.fire: Inbox | None = None
         self.taps: tuple[Tap, ...] = ()
+        self.output_taps: tuple[OutputTap, ...] = ()
         self.samples: Samples | None = None
         self.part_ids: PartIds | None = None
         self.refuse: Refuse | None = None
@@ -212,4 +216,4 @@ class DeadEnd(Inbox):
         return self._refuse
 
 
-__all__ = ("LISTENERS", "Nodes", "RunningNode", "Tap")
+__all__ = ("LISTENERS", "Nodes", "OutputTap", "RunningNode", "Tap")

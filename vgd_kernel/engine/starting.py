@@ -197,7 +197,7 @@ class Starter:
             node.refuse = self._world.custody.refuse
         node.connect(self._world.nodes, self._scheduler)
         self._share(node)
-        if self.hooked:
+        if self.hooked or node.output_taps:
             self._interception.connect(node)
 
     def share_anew(self, rewired: Iterable[RunningNode]) -> None:
@@ -319,7 +319,10 @@ class Starter:
         if not port.is_plain:
             for msg in msgs:
                 port.send(msg)
-            return
+                if port.is_plain:  # an output tap has seen enough
+                    break
+            else:
+                return
         new_ids = self._world.new_ids()
         self._scheduler.begin(Stream(msgs, port, self.fire(node), new_ids, self._scheduler.go_on))
 

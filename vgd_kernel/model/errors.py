@@ -54,6 +54,21 @@ ProblemCode = Literal[
 ]
 
 
+@dataclass(frozen=True, slots=True)
+class BadRows:
+    """The rows of a table that caused an error.
+
+    Attributes:
+        table: A DataFrame with the first of them. Its index is the row number minus one.
+        column: The column with the wrong values; empty if the whole row is wrong.
+        count: How many there are in all.
+    """
+
+    table: Any
+    column: str = ""
+    count: int = 1
+
+
 class VgdError(Exception):
     """Root of all errors that VGD raises on purpose.
 
@@ -63,6 +78,9 @@ class VgdError(Exception):
 
     http_status: ClassVar[int] = 500
     """The status with which the REST API answers when a route raises this error."""
+
+    bad_rows: BadRows | None = None
+    """The rows of a table that caused it, if they are known."""
 
     @cached_property
     def seen(self) -> str:
@@ -344,6 +362,7 @@ class FlowInvalidError(FlowError):
 
 
 __all__ = (
+    "BadRows",
     "CallError",
     "ExpressionError",
     "FlowError",
