@@ -11,7 +11,7 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.app import check_flow, start_run, under_policy
+from vgd_kernel.app import check_flow, job_history, start_run, under_policy
 from vgd_kernel.cli import durations
 from vgd_kernel.cli.ending import end_for_certain
 from vgd_kernel.cli.files import flow_file, read_flow
@@ -173,7 +173,10 @@ async def _run(
         folder=RunFolder.of_file(flow_file(arguments.file)),
     )
     document = under_policy(document, "imported")
-    flow_run = await start_run(document, installed(), options, state=arguments.state)
+    history = job_history(document, installed())
+    flow_run = await start_run(
+        document, installed(), options, state=arguments.state, history=history
+    )
     stopped = asyncio.Event()
     loop = asyncio.get_running_loop()
     for number in (signal.SIGINT, signal.SIGTERM):

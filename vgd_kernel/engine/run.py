@@ -89,6 +89,8 @@ class Run:
         debugger: Breakpoints and stepping.
         tracer: Records the ways of sampled messages.
         meter: Reads its counters for the metrics.
+        document: What runs; nobody may change it.
+        registry: The node types.
         on_deployed: Are called with each document that `deploy` has put in place.
         on_halt: Are called once when it begins to stop, while its nodes still run.
     """
@@ -112,6 +114,8 @@ class Run:
         self.id = uuid.UUID(int=rng.getrandbits(128), version=4).hex
         self.options = options
         self._folder = FolderUse(options.folder, self._warn)
+        self.document, self.registry = document, registry
+        self._has_started = False
         self.on_deployed: list[Callable[[FlowDocument], None]] = []
         self.on_halt: list[Callable[[], None]] = []
         self._stopping = False
@@ -228,6 +232,7 @@ class Run:
         self._deployer.tell_bad_configs()
         self.tracer.configure()
         self._folder.take(self._world.plan)
+        self._has_started = True
         self._folder.around(self._starter.start)(nodes=self._nodes.values())
         self.custody.resume()
 
@@ -277,6 +282,7 @@ class Run:
             if self.options.counts_by_deploy:
                 self.meter.mark()
             self.tracer.configure()
+            self.document = document
             for call in self.on_deployed:
                 call(document)
             return deployed
@@ -324,7 +330,8 @@ class Run:
             callback(msg)
 
         node.taps = (*node.taps, tapping)
-        self._starter.bind(node)
+        if self._has_started:  # until a node is bound, what is sent to it must be dropped
+            self._starter.bind(node)
 
         def forget() -> None:
             node.taps = tuple(tap for tap in node.taps if tap is not tapping)

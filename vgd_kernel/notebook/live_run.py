@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import json
+import os
 from collections.abc import Callable, Iterable, Mapping, Sized
 from functools import partial
 from pathlib import Path
@@ -13,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Self
 from uuid import uuid4
 from weakref import WeakValueDictionary
 
-from vgd_kernel.app import start_run
+from vgd_kernel.app import job_history, start_run
 from vgd_kernel.cli.progress import Progress
 from vgd_kernel.engine import Deployed, DeployKind, NodeCounters, Run, RunOptions
 from vgd_kernel.engine.folder import RunFolder
@@ -136,7 +137,11 @@ class LiveRun(ExtendedRun):
             before.stop()
         types = registry.copy()
         types.add(Pinned, replace=True)
-        starting = start_run(_runnable(frozen, types, pins=pins), types, options, state=path)
+        history = job_history(frozen, types)
+        if history is not None and file is not None:
+            history.facts["file"] = os.path.relpath(file, history.run_folder)
+        runnable = _runnable(frozen, types, pins=pins)
+        starting = start_run(runnable, types, options, state=path, history=history)
         run = cls(frozen, engine_loop().wait(starting), kept, looking)
         if path is not None:
             _KEEPING[path] = run

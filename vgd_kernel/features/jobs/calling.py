@@ -17,7 +17,7 @@ from vgd_kernel.features.jobs.checks import Checks
 from vgd_kernel.features.jobs.model import FileTrigger, Job, JobRun, Progress, TimeTrigger
 from vgd_kernel.features.jobs.running import JobRunner
 from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
-from vgd_kernel.features.jobs.running.folder import LOG, RUNS, files_of, new_folder
+from vgd_kernel.features.jobs.running.folder import LOG, RETRY_VARIABLE, RUNS, files_of, new_folder
 from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import notebook_results, read_results
@@ -152,6 +152,7 @@ class Calls:
                     resume=resumes if resumes and is_flow else None,
                     variables={
                         **variables,
+                        **({RETRY_VARIABLE: run.retry_of} if run.retry_of else {}),
                         DUE_TIME_VARIABLE: run.due_time,
                         DUE_PARAMETER_VARIABLE: run.due_parameter,
                     },
@@ -207,6 +208,11 @@ class Calls:
     def remove(self, dropped: Iterable[JobRun]) -> None:
         """Remove what runs left on disk that are not kept any more."""
         remove_copies(self._checks.root, dropped)
+
+    @property
+    def root(self) -> Path:
+        """The server's folder, resolved."""
+        return self._checks.root
 
     def _text(self, path: Path) -> str:
         below = path.is_relative_to(self._checks.root)

@@ -12,6 +12,7 @@ from typing import Any, Protocol, TypeVar
 
 from vgd_kernel.features.jobs.calling import Calls, reason_of
 from vgd_kernel.features.jobs.decisions import Limits, follows, new_run, next_try_s
+from vgd_kernel.features.jobs.histories import trim_histories
 from vgd_kernel.features.jobs.line import Line, Waiting
 from vgd_kernel.features.jobs.model import Job, JobRun, Progress, RunState
 from vgd_kernel.features.jobs.notifier import Notifier
@@ -316,6 +317,7 @@ class Execution:
             if told:
                 await self._notifier.look()
             await asyncio.to_thread(self._calls.remove, dropped)
+            await asyncio.to_thread(trim_histories, self._calls.root, job, self._store[RunTable])
         ended = self._ends.pop(run.id, None)
         if ended is not None:
             ended.set()

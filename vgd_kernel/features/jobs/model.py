@@ -294,6 +294,7 @@ class JobRun(_Part):
         finished: When it ended, None before.
         parameters: What the target gets.
         resumes: Id of the run whose work this one goes on with; empty: of none.
+        retry_of: Id of the run that this one continues from its failed node; empty: of none.
         within: Id of the run that has asked for it and waits; empty: none does.
         folder: Path of its own folder below the server's root, empty before.
         output: Path of the executed copy below the server's root, empty before.
@@ -317,6 +318,7 @@ class JobRun(_Part):
     finished: float | None = None
     parameters: dict[str, Any] = Field(default_factory=dict)
     resumes: str = ""
+    retry_of: str = ""
     within: str = ""
     traceparent: str = ""
     folder: str = ""
@@ -329,10 +331,11 @@ class JobRun(_Part):
 
     @model_serializer(mode="wrap")
     def _without_empty(self, dump: Callable[[JobRun], dict[str, Any]]) -> dict[str, Any]:
-        """Write a run whose notifications arrived so that the previous release can read it."""
+        """Leave out newer fields that are empty, so that the previous release can read the run."""
         fields = dump(self)
-        if not self.undelivered:
-            fields.pop("undelivered", None)
+        for name in ("undelivered", "retry_of"):
+            if not getattr(self, name):
+                fields.pop(name, None)
         return fields
 
 

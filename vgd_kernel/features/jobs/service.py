@@ -22,6 +22,7 @@ from vgd_kernel.features.jobs.due_times import DueTimes
 from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
 from vgd_kernel.features.jobs.execution import Execution, Leadership
 from vgd_kernel.features.jobs.files import Files
+from vgd_kernel.features.jobs.histories import prepare_retry, remove_histories
 from vgd_kernel.features.jobs.model import Job, JobRun, JobTrigger, TimeTrigger
 from vgd_kernel.features.jobs.moved_jobs import move_jobs
 from vgd_kernel.features.jobs.notifier import Notifier, SendToFlow
@@ -243,7 +244,9 @@ class Schedule:
         runs = await asyncio.to_thread(self._store[RunTable].of, id)
         unfinished = [run for run in runs if run.finished is None]
         await self._execution.cancel_all(unfinished, "its job was removed")
+        runs = await asyncio.to_thread(self._store[RunTable].of, id)
         await asyncio.to_thread(self._store[JobTable].remove, id)
+        await asyncio.to_thread(remove_histories, self._checks.root, [run.folder for run in runs])
         await self._jobs_changed()
 
     async def get(self, id: str) -> Job:
@@ -357,6 +360,25 @@ class Schedule:
             traceparent=traceparent,
             parameters={**job.parameters, **given},
         )
+        await asyncio.to_thread(self._store[RunTable].add, run)
+        self._execution.add(job, [run])
+        return run
+
+    async def retry(self, job: Job, failed: JobRun, history: Path, *, cause: str) -> JobRun:
+        """Queue a run that continues a failed one, for the same due time and parameters.
+
+        Args:
+            job: The job.
+            failed: Its run.
+            history: The folder with the stored run of its flow.
+            cause: Why, for people.
+        """
+        same = {"job", "due_time", "due_parameter", "parameters"}
+        run = JobRun(
+            id=_new_id(), scheduled=self._clock(), cause=cause, retry_of=failed.id,
+            folder=self._calls.new_folder(job), **failed.model_dump(include=same),
+        )  # fmt: skip
+        await asyncio.to_thread(prepare_retry, self._checks.root, failed, history, run.folder)
         await asyncio.to_thread(self._store[RunTable].add, run)
         self._execution.add(job, [run])
         return run

@@ -21,6 +21,7 @@ CAPABILITIES: tuple[str, ...] = (
     HTTP_TUNNEL,
     "backlogs",
     "faults",
+    "job-retries",
     "job-runs",
     "qualified-types",
     "send-to-button",

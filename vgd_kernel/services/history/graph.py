@@ -10,13 +10,13 @@ from typing import Any
 
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.expand import SUBFLOW_PREFIX, expand
-from vgd_kernel.model.node import Node, config_references
+from vgd_kernel.model.node import BUILTIN_MODULES, Node, config_references
 from vgd_kernel.model.pins import without_pin
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.secretless import without_secrets
 from vgd_kernel.model.wiring import wires_of
 
-_COSMETIC = frozenset({"x", "y", "w", "h", "g", "l", "z", "wires", "name", "info", "icon", "env"})
+_COSMETIC = frozenset({"x", "y", "w", "h", "g", "l", "z", "wires", "name", "info", "icon"})
 _RUNS_CODE = frozenset({"function", "python", "link call"})
 _MAX_FILES = 200
 
@@ -66,10 +66,14 @@ class Graph:
         """Return nodes and all that they lead to, the nearest first."""
         return _reach(ids, self._outgoing)
 
+    def kind(self, id: str) -> type[Node] | None:
+        """Return the class of a node; None if its type is unknown."""
+        return self._registry.get(self.nodes[id]["type"]) if id in self.nodes else None
+
     def config(self, id: str) -> Node | None:
         """Return the configuration of a node; None if its type is unknown or it is invalid."""
         if id not in self._configs:
-            kind = self._registry.get(self.nodes[id]["type"]) if id in self.nodes else None
+            kind = self.kind(id)
             try:
                 self._configs[id] = kind and kind.load(self.nodes[id])
             except VgdError:
@@ -78,25 +82,36 @@ class Graph:
 
     def knows_senders(self, id: str) -> bool:
         """Tell whether a node needs to know the sender of each message."""
-        return bool(getattr(self.config(id), "knows_senders", False))
+        return bool(getattr(self.kind(id), "knows_senders", False))
 
     def combines(self, id: str) -> bool:
         """Tell whether a node waits for several messages to make one result."""
-        config = self.config(id)
-        if config is None:
+        kind = self.kind(id)
+        if kind is None:
             return False
-        if config.spec.category == "sequence":
-            return config.spec.type != "split"
-        return (config.spec.step or self.knows_senders(id)) and len(self.incoming[id]) > 1
+        if kind.spec.category == "sequence":
+            return kind.spec.type != "split"
+        return (kind.spec.step or self.knows_senders(id)) and len(self.incoming[id]) > 1
+
+    def fires_alone(self, id: str) -> bool:
+        """Tell whether a node may send without a message or a press; True if that is unknown."""
+        kind, config, entry = self.kind(id), self.config(id), self.nodes[id]
+        if self.incoming[id] or entry["type"].startswith(SUBFLOW_PREFIX) or not entry.get("wires"):
+            return False
+        if kind is not None and (kind.spec.config or kind.spec.hears):
+            return False
+        if entry["type"] == "inject":
+            return any(entry.get(key) for key in ("once", "repeat", "crontab"))
+        return config is None or config.fires_on() != "input" or bool(entry.get("initialize"))
 
     def is_pure(self, id: str) -> bool:
         """Tell whether a node only computes its output from its input."""
-        config = self.config(id)
-        if config is None:
-            return self.nodes[id]["type"].startswith(SUBFLOW_PREFIX)
-        spec = config.spec
+        kind = self.kind(id)
+        if kind is None:
+            return str(self.nodes[id]["type"]).startswith(SUBFLOW_PREFIX)
+        spec = kind.spec
         runs_code = spec.type in _RUNS_CODE or spec.category in ("ai", "agents", "network")
-        is_builtin = type(config).__module__.startswith("vgd_kernel.")
+        is_builtin = kind.__module__.startswith(BUILTIN_MODULES)
         return is_builtin and spec.reaches == "nothing" and not runs_code
 
     def is_repeatable(self, id: str) -> bool:

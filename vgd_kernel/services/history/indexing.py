@@ -90,7 +90,8 @@ class Indexer:
         records = dict(self._record.nodes)
         for failure in (each for record in records.values() for each in record.failures[:MAX_TEXTS]):
             self._once("rows", failure, self._bad_rows)
-        ids = [id for id in {**state.counters, **records, **state.faults} if self._is_shown(id)]
+        ids = [id for id in {**state.counters, **records, **state.faults} if id in self._graph.nodes]
+        ids = [id for id in ids if id in state.faults or self._is_shown(id)]
         nodes = {id: self._facts(id, records.get(id, NodeRecord()), state) for id in ids}
         broken = [id for id, node in nodes.items() if node["state"] in ("failed", "interrupted")]
         if is_final and broken:
@@ -119,9 +120,9 @@ class Indexer:
         }
 
     def _is_shown(self, id: str) -> bool:
-        config = self._graph.config(id)
-        is_config = config is not None and config.spec.config
-        return id in self._graph.nodes and (id in self._record.nodes or not is_config)
+        kind = self._graph.kind(id)
+        is_config = kind is not None and kind.spec.config
+        return id in self._record.nodes or not is_config
 
     def _facts(self, id: str, record: NodeRecord, state: RunState) -> Json:
         entry, counters = self._graph.nodes[id], state.counters.get(id)

@@ -212,7 +212,7 @@ class Retry:
             return False
         if node is None or not any(node["sent"]):
             return True
-        if self._new.config(id).spec.step:  # type: ignore[union-attr]  # it combines
+        if (kind := self._new.kind(id)) is not None and kind.spec.step:
             return False  # it was complete, and has run
         senders = [each["sender"] for each in node["input"]["messages"]]
         if self._new.knows_senders(id) and len(set(senders)) == node["received"]:
@@ -242,7 +242,7 @@ class Retry:
         node = self._stored.nodes.get(id)
         wires = self._new.incoming[id]
         needed = [(sender, port) for sender, port in wires if sender not in regenerated]
-        if wires and not needed:
+        if (wires and not needed) or self._new.fires_alone(id):
             return
         if node is not None and node["received"] and not self._is_rewired(id):
             has_all_failed = node["failed"]["count"] >= node["received"]
@@ -288,16 +288,8 @@ class Retry:
 
     def silenced(self, document: FlowDocument) -> FlowDocument:
         """Return a flow in which the sources that must not fire again only keep their wires."""
-        fed = {replay.node for replay in self.plan.replays}
-        silent, firing = set(), set()
-        for id in self._new.nodes:
-            config = self._new.config(id)
-            if config is None or config.spec.config or config.spec.hears:
-                continue
-            is_source = config.spec.type == "inject" or config.fires_on() != "input"
-            if is_source and not self._new.incoming[id]:
-                is_fed_source = id in fed and config.spec.type != "inject"
-                (firing if id in self.plan.nodes or is_fed_source else silent).add(id)
+        sources = set(filter(self._new.fires_alone, self._new.nodes))
+        silent, firing = sources - self.plan.nodes, sources & self.plan.nodes
         entries = []
         for entry in document.entries():
             copies = {id for id in silent | firing if f"-{id}".endswith(f"-{entry['id']}")}

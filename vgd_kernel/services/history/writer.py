@@ -20,7 +20,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.engine import NodeCounters, Run
+from vgd_kernel.engine import NodeCounters, Run, RunOptions
 from vgd_kernel.engine.node_recorder import NodeRecorder, RunRecord
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.history import HistoryLimits, history_limits
@@ -48,28 +48,43 @@ class HistoryWriter:
     """Records the runs of one `Run`: one for each document that it is given.
 
     Attributes:
+        run_folder: The folder of the job's run.
         retried: The run that this one continues; the nodes that do not run again are taken from it.
         facts: Further keys of the index.
     """
 
     def __init__(self, run_folder: Path, document: FlowDocument, registry: Registry) -> None:
         """Take the folder of the job's run, and the flow as its author wrote it."""
-        self._root = run_folder / HISTORY
+        self.run_folder = run_folder
         self._document, self._registry = document, registry
         self._current: _Entry | None = None
         self._ended: list[_Entry] = []
         self.retried: StoredRun | None = None
         self.facts: dict[str, Any] = {}
 
-    def attach(self, run: Run) -> None:
-        """Begin to record; call it before the nodes start."""
+    def added_to(self, options: RunOptions) -> RunOptions:
+        """Return options with which a run is recorded, and stops when its history is on disk."""
 
+        def prepare(run: Run) -> None:
+            if options.prepare is not None:
+                options.prepare(run)
+            self._attach(run)
+
+        async def on_stopped() -> None:
+            atexit.unregister(self._end_at_exit)
+            await asyncio.to_thread(self._join)
+            if options.on_stopped is not None:
+                await options.on_stopped()
+
+        return replace(options, prepare=prepare, on_stopped=on_stopped)
+
+    def _attach(self, run: Run) -> None:
         def begin(document: FlowDocument) -> None:
             self._end(untap=True)
             limits = history_limits(document)
             if limits.enabled:
                 try:
-                    self._current = _Entry(self, self._root, run, document, self._registry, limits)
+                    self._current = _Entry(self, run, document, self._registry, limits)
                 except OSError as error:
                     logger.warning("The run history cannot be stored: %s", error)
 
@@ -92,11 +107,6 @@ class HistoryWriter:
         while self._ended:
             self._ended.pop().thread.join()
 
-    async def close(self) -> None:
-        """Wait until all is on disk; call it when the run has stopped."""
-        atexit.unregister(self._end_at_exit)
-        await asyncio.to_thread(self._join)
-
 
 class _Entry:
     """The history of one document."""
@@ -104,14 +114,13 @@ class _Entry:
     def __init__(
         self,
         writer: HistoryWriter,
-        root: Path,
         run: Run,
         document: FlowDocument,
         registry: Registry,
         limits: HistoryLimits,
     ) -> None:
         self._writer, self._run = writer, run
-        self._folder = _new_folder(root)
+        self._folder = _new_folder(writer.run_folder / HISTORY)
         self._before = run.counters()
         flow = storable(document, registry)
         self._graph = graph = Graph(flow, registry)

@@ -39,6 +39,7 @@ class Inspection:
         recordings: What is or was recorded.
         peeks: Single nodes that are looked at.
         steps: What its steps worked on last, for a run that goes on from the middle.
+        revision: Returns the number of the deployment's revision that runs; 0 elsewhere.
         questions: What may be asked.
     """
 
@@ -46,6 +47,7 @@ class Inspection:
         """Look at a flow that does not run yet."""
         self.run: Run | None = None
         self.steps = StepMemory()
+        self.revision: Callable[[], int] = int
         self.values = KeptValues()
         self.breakpoints = Breakpoints(lambda: self.run, self.values)
         self.recordings = Recordings(lambda: self.run, self.values)

@@ -65,6 +65,7 @@ class HostedFlow:
         self.document = FlowDocument(order.flow)
         self.run: Run
         self.inspection = Inspection()
+        self.inspection.revision = lambda: self.order.revision
         self.recording = Recording(order.first_number)
         self.state = HostedState(
             order.state,

@@ -1,0 +1,1 @@
+"""Run history on the command line."""
