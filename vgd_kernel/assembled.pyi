@@ -43,7 +43,9 @@ class ExtendedClient(
 ):
     """`BaseClient` with the methods of all features."""
 
-class ExtendedFlow(FlowSharing, FlowHistory, FlowJobs, FlowDeployments, FlowOffers, FlowAI, FlowScripts):
+class ExtendedFlow(
+    FlowSharing, FlowHistory, FlowJobs, FlowDeployments, FlowOffers, FlowAI, FlowScripts
+):
     """`BaseFlow` with the methods of all features."""
 
 class ExtendedRun(DeadLetters, Threads):

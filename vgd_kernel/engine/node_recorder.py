@@ -18,7 +18,7 @@ from typing import Any
 from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.run import Run
 from vgd_kernel.engine.sizes import estimated_bytes
-from vgd_kernel.model.errors import BadRows
+from vgd_kernel.model.errors import BadRows, VgdError
 from vgd_kernel.model.events import Displayed, Event, LogRecord
 from vgd_kernel.model.message import SENDER, SHARED_KEYS, Message, clone
 
@@ -289,9 +289,7 @@ class NodeRecorder:
         except Exception:
             logger.exception("The failed message of node %s could not be recorded.", id)
             sample = None
-        bad_rows = getattr(error, "bad_rows", None)
-        bad_rows = bad_rows if isinstance(bad_rows, BadRows) else None
-        failure = Failure(text, time.time(), sample, bad_rows, is_caught)
+        failure = Failure(text, time.time(), sample, _bad_rows(error), is_caught)
         if sample is not None and sample.rows and sample.content[1] and not node.failures:
             failure.table = msg.get("payload")
         node.failures.append(failure)
@@ -338,6 +336,15 @@ class NodeRecorder:
 
 
 _identity = id
+
+
+def _bad_rows(error: object) -> BadRows | None:
+    """Return the rows that an error carries, or one that it replaces with a better text."""
+    for _ in range(5):
+        if not isinstance(error, VgdError) or error.bad_rows is not None:
+            break
+        error = error.__context__
+    return error.bad_rows if isinstance(error, VgdError) else None
 
 
 def _sender(arriving: deque[tuple[Any, str, int]], msg: Message) -> tuple[str, int]:

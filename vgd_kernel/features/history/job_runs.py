@@ -111,7 +111,7 @@ class JobHistories:
         file = self._root / job.target
         if job.target.endswith(".ipynb") or not entry.isdecimal():
             folder = (await self._folder(job_id, run, entry))[1].parent.parent
-            file = Path(os.path.normpath(folder / str(stored.index.get("file", ""))))
+            file = folder / str(stored.index.get("file", ""))
         return await asyncio.to_thread(read_source, self._root, file, stored)
 
     async def plan_retry(self, job_id: str, run_id: str, entry: str, node: str = "") -> Retry:
@@ -121,9 +121,9 @@ class JobHistories:
             RetryError: It cannot be continued.
         """
         job, run = await self._schedule.get(job_id), await self._schedule.run(job_id, run_id)
-        if job.target.endswith(".ipynb") or not entry.isdecimal() and entry != LATEST:
+        if job.target.endswith(".ipynb") or (not entry.isdecimal() and entry != LATEST):
             raise RetryError(
-                "A notebook ran this flow, and its cells cannot continue halfway. Run the job again."
+                "A notebook ran this flow, and cells cannot continue halfway. Run the job again."
             )
         if run.state not in ("failed", "cancelled"):
             state = "has succeeded" if run.state in ENDED else "has not ended"
@@ -140,7 +140,9 @@ class JobHistories:
             raise RetryError("This is an earlier attempt of the run. Open its last attempt.")
         if node and stored.find(node) not in stored.broken():
             names = ", ".join(f'"{stored.nodes[id]["name"]}"' for id in stored.broken()) or "none"
-            raise RetryError(f"A retry starts at a node that failed. In this run, that is: {names}.")
+            raise RetryError(
+                f"A retry starts at a node that failed. In this run, that is: {names}."
+            )
         return await asyncio.to_thread(self._plan, job, stored)
 
     async def _has_worked(self, retry: JobRun) -> bool:
@@ -184,9 +186,12 @@ class JobHistories:
 
 def read_source(root: Path, file: Path, stored: StoredRun) -> tuple[str, FlowDocument]:
     """Return the path and the content of a flow file below a folder, or else the stored flow."""
+    file = Path(os.path.normpath(file))
     with contextlib.suppress(FlowError, OSError, ValueError):
         if file.suffix == ".json" and file.resolve().is_relative_to(root):
-            return file.relative_to(root).as_posix(), FlowDocument.from_json(file.read_text("utf-8"))
+            return file.relative_to(root).as_posix(), FlowDocument.from_json(
+                file.read_text("utf-8")
+            )
     return "", FlowDocument(stored.index["flow"])
 
 

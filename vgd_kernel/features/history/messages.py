@@ -91,7 +91,9 @@ class MessageHistory:
         with contextlib.suppress(VgdError, TimeoutError):
             async with asyncio.timeout(ANSWER_LIMIT_S):
                 if link is not None:
-                    return list(await link.request("ask", name=copy.id, question=question, args=args))
+                    return list(
+                        await link.request("ask", name=copy.id, question=question, args=args)
+                    )
         return []
 
     def _store(self, name: str, parts: list[Json], limits: HistoryLimits) -> None:
@@ -99,7 +101,9 @@ class MessageHistory:
         for part in parts:
             id = _address(part["id"])
             bodies[id] = _joined(bodies.get(id) or self._table.get(name, id), part)
-        rows = [(id, _opened(body, []).summary() | {"name": name}, body) for id, body in bodies.items()]
+        rows = [
+            (id, _opened(body, []).summary() | {"name": name}, body) for id, body in bodies.items()
+        ]
         self._table.put(name, rows, limits)
 
     async def entries(self, name: str) -> list[Json]:

@@ -149,7 +149,9 @@ class MessageTraces:
         return answer
 
     def _is_sample(self, trace: _Trace, at_work: set[str], now_s: float) -> bool:
-        if not trace.is_complete or (self._samples >= FIRST_SAMPLES and now_s < self._next_sample_s):
+        if not trace.is_complete or (
+            self._samples >= FIRST_SAMPLES and now_s < self._next_sample_s
+        ):
             return False
         nodes = trace.record.nodes
         if self._samples >= FIRST_SAMPLES and trace.record.started_s < now_s - SAMPLE_EVERY_S:

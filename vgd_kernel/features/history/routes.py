@@ -20,6 +20,7 @@ from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.history.comparison import compare
 from vgd_kernel.services.history.debugging import debug_pins
+from vgd_kernel.services.history.graph import storable
 from vgd_kernel.services.history.stored import StoredRun
 from vgd_kernel.services.history.values import HistoryError
 
@@ -52,7 +53,9 @@ class _Viewing(VGDHandler):
             case "pins":
                 path, document = await source()
                 pins = await asyncio.to_thread(debug_pins, stored, document, installed(), node)
-                self.answer({**pins, "path": path})
+                may_read = await has_permission(self, "flows:read")
+                flow = {"flow": storable(document, installed())} if may_read else {}
+                self.answer({**pins, **flow, "path": path if may_read else ""})
             case "comparison":
                 rows = await asyncio.to_thread(compare, await other(), stored, installed())
                 self.answer({"nodes": rows})

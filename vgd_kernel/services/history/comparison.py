@@ -20,7 +20,7 @@ def compare(before: StoredRun, after: StoredRun, registry: Registry) -> list[Jso
     old, new = (Graph(run.index["flow"], registry) for run in (before, after))
     nodes = {**before.nodes, **after.nodes}
     rows = []
-    for id in sorted(nodes, key=lambda id: (len((new if id in new.nodes else old).upstream([id])))):
+    for id in sorted(nodes, key=lambda id: len((new if id in new.nodes else old).upstream([id]))):
         one, other = _side(before.nodes.get(id)), _side(after.nodes.get(id))
         if all(side is None or side["state"] == "not run" for side in (one, other)):
             continue

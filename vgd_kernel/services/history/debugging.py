@@ -5,11 +5,11 @@ from __future__ import annotations
 import json
 from typing import Any
 
+from vgd_kernel.engine.node_recorder import shortened
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.engine.node_recorder import shortened
 from vgd_kernel.services.history.graph import Graph
 from vgd_kernel.services.history.stored import StoredRun, is_whole
 from vgd_kernel.services.pins import write_pin

@@ -71,9 +71,7 @@ class RunState:
 class Indexer:
     """Describes one record, again and again while it grows; each message is encoded once."""
 
-    def __init__(
-        self, record: RunRecord, graph: Graph, save: Callable[[str, bytes], None]
-    ) -> None:
+    def __init__(self, record: RunRecord, graph: Graph, save: Callable[[str, bytes], None]) -> None:
         """Take the record, its flow, and what stores a value under a name."""
         self._record = record
         self._graph = graph
@@ -88,9 +86,13 @@ class Indexer:
     def index(self, state: RunState, *, is_final: bool) -> Json:
         """Return the index. The final one of a failed run has all that a retry needs."""
         records = dict(self._record.nodes)
-        for failure in (each for record in records.values() for each in record.failures[:MAX_TEXTS]):
+        for failure in (
+            each for record in records.values() for each in record.failures[:MAX_TEXTS]
+        ):
             self._once("rows", failure, self._bad_rows)
-        ids = [id for id in {**state.counters, **records, **state.faults} if id in self._graph.nodes]
+        ids = [
+            id for id in {**state.counters, **records, **state.faults} if id in self._graph.nodes
+        ]
         ids = [id for id in ids if id in state.faults or self._is_shown(id)]
         nodes = {id: self._facts(id, records.get(id, NodeRecord()), state) for id in ids}
         broken = [id for id, node in nodes.items() if node["state"] in ("failed", "interrupted")]
@@ -229,7 +231,9 @@ class Indexer:
             self._whole_bytes += size * fits
             if not fits:
                 msg = shortened(msg)
-                omitted = f"Only the beginning was kept: the message has about {size / 1e6:,.1f} MB."
+                omitted = (
+                    f"Only the beginning was kept: the message has about {size / 1e6:,.1f} MB."
+                )
         if omitted and id(sample) in self._offending:
             msg = {**msg, "payload": with_rows(msg.get("payload"), self._offending[id(sample)])}
         text, lost = encode(msg, 3 * WHOLE_BYTES)

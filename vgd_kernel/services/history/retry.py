@@ -170,7 +170,9 @@ class Retry:
         hopeless = [
             id
             for id in self._broken
-            if not any(each in changes or self._is_edited(each) for each in self._new.upstream([id]))
+            if not any(
+                each in changes or self._is_edited(each) for each in self._new.upstream([id])
+            )
             and self._stored.nodes[id]["state"] == "failed"
             and (self._new.is_pure(id) or any("bad_rows" in e for e in self._errors(id)))
         ]
@@ -201,7 +203,9 @@ class Retry:
         if any(node["sent"]):
             return False
         failed = {each["number"] for each in node["failed"]["messages"]}
-        has_all_failed = max(len(failed), node["failed"]["count"] * (0 in failed)) >= node["received"]
+        has_all_failed = (
+            max(len(failed), node["failed"]["count"] * (0 in failed)) >= node["received"]
+        )
         is_single = node["received"] <= 1 or node["is_left_out"]
         return bool(has_all_failed or is_single or self._old.combines(id))
 
@@ -215,9 +219,9 @@ class Retry:
         if (kind := self._new.kind(id)) is not None and kind.spec.step:
             return False  # it was complete, and has run
         senders = [each["sender"] for each in node["input"]["messages"]]
-        if self._new.knows_senders(id) and len(set(senders)) == node["received"]:
-            if self._new.nodes[id]["type"] == "report" or self._new.is_pure(id):
-                return True  # it has sent an incomplete result
+        is_harmless = self._new.nodes[id]["type"] == "report" or self._new.is_pure(id)
+        if is_harmless and self._new.knows_senders(id) and len(set(senders)) == node["received"]:
+            return True  # it has sent an incomplete result
         raise RetryError(
             f"The node {self._name(id)} combines several messages and has already sent results, "
             f"which a retry would repeat or leave incomplete. {_AGAIN}"
@@ -250,7 +254,7 @@ class Retry:
             if is_whole(side) and (needed == wires or all(m["sender"] for m in side["messages"])):
                 self._add(plan, id, side, skipped=regenerated)
                 return
-            if not wires or needed == wires and not all(self._sent(*wire) for wire in needed):
+            if not wires or (needed == wires and not all(self._sent(*wire) for wire in needed)):
                 raise self._not_whole(id, side)
         for sender, port in needed:
             outputs = self._stored.nodes.get(sender, {}).get("outputs", ())

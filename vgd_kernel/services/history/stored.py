@@ -58,7 +58,7 @@ class StoredRun:
 
         def read(name: str) -> bytes:
             try:
-                with open(folder / name, "rb", opener=_without_links) as file:  # noqa: PTH123
+                with open(folder / name, "rb", opener=_without_links) as file:
                     return file.read()
             except OSError as error:
                 raise HistoryError(f"The history cannot be read: {error.strerror}.") from None

@@ -131,7 +131,9 @@ def digest_of(payload: Any) -> str:
 
             try:
                 hashes = pandas.util.hash_pandas_object(payload, index=False).to_numpy().tobytes()
-                return hashlib.sha256(repr(list(payload.columns)).encode() + hashes).hexdigest()[:16]
+                return hashlib.sha256(repr(list(payload.columns)).encode() + hashes).hexdigest()[
+                    :16
+                ]
             except TypeError:  # it has lists in its cells
                 pass
         text = json.dumps(lossless.write(payload), sort_keys=True)

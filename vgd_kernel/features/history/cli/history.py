@@ -92,7 +92,9 @@ def _messages(client: Client, arguments: argparse.Namespace) -> int:
     if arguments.id:
         return _show(read, arguments.id, arguments)
     if arguments.node:
-        raise FlowError("--node needs the id of a message. Run the command without it to list them.")
+        raise FlowError(
+            "--node needs the id of a message. Run the command without it to list them."
+        )
     entries = read()["entries"]
     for entry in () if arguments.json else entries:
         time = datetime.fromtimestamp(entry["started"]).astimezone()
@@ -131,8 +133,9 @@ def _print_data(data: Json, *, as_json: bool) -> None:
                     line = {**each, "side": side, "port": port["port"], "msg": to_jsonable(msg)}
                     say(json.dumps(line, ensure_ascii=False))
                     continue
+                place = f"{each['number']} of {port['count']}"
                 label = "Input" if side == "input" else f"Output {port['port'] + 1}"
-                say(f"{label}, message {each['number']} of {port['count']}. {each['omitted']}".strip())
+                say(f"{label}, message {place}. {each['omitted']}".strip())
                 payload = msg.get("payload")
                 say(str(payload) if hasattr(payload, "to_string") else to_line(msg))
 

@@ -40,8 +40,8 @@ from vgd_kernel.services.heavy.pool import make_sleep_interruptible
 from vgd_kernel.services.history.retry import Retry
 from vgd_kernel.services.history.stored import StoredRun
 from vgd_kernel.services.history.writer import HistoryWriter
-from vgd_kernel.services.run_record import HISTORY
 from vgd_kernel.services.interrupts import INTERRUPT, STOP_GRACE_S, interrupt_all
+from vgd_kernel.services.run_record import HISTORY
 from vgd_kernel.settings import read_settings
 
 FIRST = (

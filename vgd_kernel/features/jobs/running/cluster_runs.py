@@ -12,7 +12,13 @@ from typing import Any
 
 from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.running import Tell, old_workers
-from vgd_kernel.features.jobs.running.orders import CAPABILITY, RETRY_CAPABILITY, Delivery, Order, topic_of
+from vgd_kernel.features.jobs.running.orders import (
+    CAPABILITY,
+    RETRY_CAPABILITY,
+    Delivery,
+    Order,
+    topic_of,
+)
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.process import EXIT_S, despite_cancellation
 from vgd_kernel.model.placement import Placement

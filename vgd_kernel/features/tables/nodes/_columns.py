@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.tables.nodes._interpreter import work_out
 from vgd_kernel.features.tables.nodes._table import Table, counted, literal
 from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.model.errors import BadRows
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 _LOOKED_AT = 1000
 """Values by which a column of texts is judged to be meant as numbers."""
 
+_BAD_ROWS = 20
 _NAMED_CELLS = 3
 _NUMBER = re.compile(r"[-+]?(\d+\.?\d*|\.\d+|\d+,(\d{1,2}|\d{4,})|0,\d+)([eE][-+]?\d+)?", re.ASCII)
 """With a decimal comma only where it cannot be one between thousands."""
@@ -134,10 +136,12 @@ def converted(table: Table, name: str, code: str, noun: str, advice: str, field:
     is_lost[is_lost] = (column[is_lost].astype("string").str.strip() != "").to_numpy(bool)
     lost = int(is_lost.sum())
     if lost > is_read.sum():
-        raise FieldError(
+        error = FieldError(
             f'column "{name}" holds {cells(column, is_lost)}; expected {noun}s. {advice}',
             field=field,
         )
+        error.bad_rows = _bad_rows(table.frame, name, is_lost)
+        raise error
     if lost:
         table.warn(
             f'Column "{name}" has {counted(lost, "value")} that cannot be read as a {noun}: '
@@ -164,7 +168,18 @@ def _unsuited(table: Table, name: str, expected: str, advice: str, field: str) -
     assert table.frame is not None, "only a known table has a wrong type"
     column = table.frame[name]
     seen = cells(column, column.notna().to_numpy()) or f"values of the type {column.dtype}"
-    return FieldError(f'column "{name}" holds {seen}; expected {expected}. {advice}', field=field)
+    error = FieldError(f'column "{name}" holds {seen}; expected {expected}. {advice}', field=field)
+    error.bad_rows = _bad_rows(table.frame, name, column.notna().to_numpy())
+    return error
+
+
+def _bad_rows(frame: pd.DataFrame, name: str, mask: Any) -> BadRows | None:
+    """Return the rows that an array of flags marks, numbered as in `cells`."""
+    places = mask.nonzero()[0]
+    rows = frame.take(places[:_BAD_ROWS])
+    if frame.index.dtype.kind not in "iu":
+        rows = rows.set_axis(places[:_BAD_ROWS])
+    return BadRows(rows, name, len(places)) if len(places) else None
 
 
 def read_number(text: str) -> int | float | None:

@@ -6,6 +6,7 @@ import re
 import unicodedata
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Any
 
 import pandas as pd
@@ -26,7 +27,14 @@ from vgd_kernel.features.tables.nodes._formats.numbers import (
     read_numbers,
     whole_numbers,
 )
-from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading, Rule, quoted
+from vgd_kernel.features.tables.nodes._formats.terms import (
+    Options,
+    Reading,
+    Rule,
+    file_rows,
+    quoted,
+)
+from vgd_kernel.model.errors import BadRows
 
 NOTHING = frozenset({"na", "nan", "nat", "null", "none", "\\n", "<na>", "-", "–", "—", "."})
 """What programs and statisticians write for no value. Among texts it is a text: NA is Namibia."""
@@ -106,7 +114,7 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
                 f"column {quoted(column.name)} is read as numbers, which may be Excel's count of "
                 "days. Set its type to date, or to number."
             )
-        _report(column.name, typed[column.name], cells.rows, options, reading)
+        _report(column.name, typed[column.name], cells, options, reading)
     for key, values in (
         ("decimal", {each.rule.decimal for each in typed.values()}),
         ("dateOrder", {each.rule.order for each in typed.values()}),
@@ -116,14 +124,24 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
     return typed
 
 
-def _report(
-    name: str, typed: Typed, rows: Sequence[int], options: Options, reading: Reading
-) -> None:
+def _misfit_rows(name: str, typed: Typed, cells: Cells) -> BadRows:
+    def cell(column: Column, at: int) -> Any:
+        arrays = (array for array in (column.texts, column.values) if array is not None)
+        present = (value for array in arrays if (value := array[at].as_py()) is not None)
+        return next(present, column.objects[at] if column.objects else None)
+
+    rows = {cells.rows[at]: [cell(each, at) for each in cells.columns] for at, _ in typed.misfits}
+    names = [each.name for each in cells.columns]
+    return file_rows(rows, names, count=typed.misfit_count, column=name)
+
+
+def _report(name: str, typed: Typed, cells: Cells, options: Options, reading: Reading) -> None:
+    rows, bad_rows = cells.rows, partial(_misfit_rows, name, typed, cells)
     reading.rules[name] = typed.rule
     expected = {"boolean": "true or false"}.get(typed.rule.kind, f"a {typed.rule.kind}")
     for at, text in typed.misfits:
         seen = f"row {rows[at]}, column {quoted(name)}: {quoted(text)} is not {expected}"
-        reading.misfit(options, seen, "the cell is left empty")
+        reading.misfit(options, seen, "the cell is left empty", bad_rows)
     if more := typed.misfit_count - len(typed.misfits):
         reading.warnings.append(f"column {quoted(name)}: {more:,} more cells are not {expected}.")
     if typed.remark:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 
 from vgd_kernel.features.tables.nodes._formats.cells import Cells, column_of
 from vgd_kernel.features.tables.nodes._formats.layout import (
@@ -13,7 +14,8 @@ from vgd_kernel.features.tables.nodes._formats.layout import (
     filled,
     find_footer,
 )
-from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading, TableError
+from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading, TableError, file_rows
+from vgd_kernel.model.errors import BadRows
 
 _NAMED_ROWS = 5
 
@@ -43,17 +45,24 @@ def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Rea
                 short.append(number)
             numbers.append(number)
             data.append(row if len(row) == width else [*row, *[""] * width][:width])
+
+    def bad_rows(wrong: list[int]) -> BadRows:
+        first = {number: rows[number - 1] for number in wrong[:_NAMED_ROWS]}
+        return file_rows(first, header.names, count=len(wrong))
+
     if len(long) > max(1, len(data) / 4) or (long and not data):
-        raise TableError(
+        error = TableError(
             f"row {long[0]} has {len(rows[long[0] - 1])} cells, and {len(long) - 1:,} more rows "
             f"have too many; expected a table of {width} columns. Check the separator and the "
             "header row; a cell that holds the separator needs quotation marks.",
             field="separator",
         )
+        error.bad_rows = bad_rows(long)
+        raise error
     for wrong, outcome in ((long, "it is left out"), (short, "the last ones are left empty")):
         for number in wrong[:_NAMED_ROWS]:
             seen = f"row {number} has {len(rows[number - 1])} cells, not {width}"
-            reading.misfit(options, seen, outcome)
+            reading.misfit(options, seen, outcome, partial(bad_rows, wrong))
         if wrong[_NAMED_ROWS:]:
             reading.warnings.append(f"{len(wrong) - _NAMED_ROWS:,} more rows are like that.")
     if long:

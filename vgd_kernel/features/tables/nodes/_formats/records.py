@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import sqlite3
 from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +18,7 @@ from vgd_kernel.features.tables.nodes._formats.terms import (
     Options,
     Reading,
     TableError,
+    file_rows,
     listed,
     quoted,
 )
@@ -59,7 +61,8 @@ def read_json(path: Path, options: Options, reading: Reading) -> Cells:
 
 
 def _lines(text: str, options: Options, reading: Reading) -> Iterator[tuple[int, Any]]:
-    broken = []
+    broken: list[int] = []
+    first: dict[int, list[str]] = {}
     for number, line in enumerate(text.split("\n" if "\n" in text else "\r"), 1):
         if line.strip():
             try:
@@ -70,10 +73,12 @@ def _lines(text: str, options: Options, reading: Reading) -> Iterator[tuple[int,
                 yield number, row
             else:
                 broken.append(number)
+                first |= {number: [line]} if len(first) < 5 else {}
     if broken:
         more = f", nor are {len(broken) - 1:,} more" if broken[1:] else ""
         reading.irregularity = "some of its lines are broken"
-        reading.misfit(options, f"line {broken[0]} is not a JSON object{more}", "left out")
+        rows = partial(file_rows, first, ["line"], count=len(broken))
+        reading.misfit(options, f"line {broken[0]} is not a JSON object{more}", "left out", rows)
 
 
 def _cells(value: Any, options: Options, reading: Reading) -> Cells:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal
 
 from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.model.errors import BadRows
 from vgd_kernel.model.guard import NO_GUARD, Guard
 
 if TYPE_CHECKING:
@@ -135,15 +136,33 @@ class Reading:
     is_cut: bool = False
     files: list[str] = field(default_factory=list)
 
-    def misfit(self, options: Options, seen: str, outcome: str) -> None:
+    def misfit(
+        self, options: Options, seen: str, outcome: str, rows: Callable[[], BadRows]
+    ) -> None:
         """Warn of a cell or row that does not fit, and say what became of it.
+
+        ``rows`` returns the rows for the error of a strict reading.
 
         Raises:
             TableError: The reading is strict.
         """
         if options.is_strict:
-            raise TableError(f"{seen}. Mend the file, or let the node go on.", field="onMisfit")
+            error = TableError(f"{seen}. Mend the file, or let the node go on.", field="onMisfit")
+            error.bad_rows = rows()
+            raise error
         self.warnings.append(f"{seen}; {outcome}.")
+
+
+def file_rows(
+    rows: Mapping[int, Sequence[Any]], names: Sequence[str], *, count: int, column: str = ""
+) -> BadRows:
+    """Return the cells of rows, given by their numbers in the file, for an error."""
+    import pandas as pd
+
+    table = pd.DataFrame([list(row) for row in rows.values()], [n - 1 for n in rows], dtype=object)
+    headings = [*names, *[""] * table.shape[1]][: table.shape[1]]
+    table.columns = pd.Index([name or f"column {at}" for at, name in enumerate(headings, 1)])
+    return BadRows(table, column, count)
 
 
 def quoted(value: object) -> str:
@@ -166,6 +185,7 @@ __all__ = (
     "Reading",
     "Rule",
     "TableError",
+    "file_rows",
     "listed",
     "quoted",
 )
