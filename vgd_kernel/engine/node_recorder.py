@@ -10,7 +10,7 @@ from __future__ import annotations
 import logging
 import time
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from itertools import islice
 from typing import Any
@@ -183,6 +183,7 @@ class NodeRecorder:
         self._taps: dict[tuple[str, str], Callable[[], None]] = {}
         self._handling: dict[str, dict[int, tuple[Message, Sample]]] = {}
         self._arriving: dict[str, deque[tuple[Any, str, int]]] = {}
+        self._last_msgids: dict[str, str] = {}
         self._reported: tuple[str, str] | None = None
         self._is_on = True
         self._forget = run.observe(self)
@@ -221,7 +222,8 @@ class NodeRecorder:
 
         def take(msg: Message) -> None:
             nonlocal held_bytes
-            record = self._record_for(str(msg.get("_msgid", "")))
+            msgid = self._last_msgids[id] = str(msg.get("_msgid", ""))
+            record = self._record_for(msgid)
             if self.budget <= 0 and (not self._always or record.node(id).received >= self._always):
                 self._untap(id, "in")
                 return
@@ -243,23 +245,29 @@ class NodeRecorder:
         self._taps[id, "in"] = self._run.tap(id, take)
 
     def _tap_outputs(self, id: str) -> None:
-        def take(port: int, msg: Message) -> None:
+        def take(port: int, msgs: Sequence[Message]) -> None:
             try:
-                record = self._record_for(str(msg.get("_msgid", "")))
-                node = record.node(id)
-                if sum(node.sent.values()) >= MAX_MESSAGES or not (self._always or self.budget > 0):
+                if not all(self._take_output(id, port, msg) for msg in msgs):
                     self._untap(id, "out")
-                    return
-                number = node.sent[port] = node.sent.get(port, 0) + 1
-                record.keep(node.outputs.setdefault(port, []), self._sample(msg, number))
-                plan = self._run.plan_of(id)
-                for target in plan.wires[port] if plan and port < len(plan.wires) else ():
-                    if target in self._arriving:
-                        self._arriving[target].append((msg.get("_msgid"), id, port))
             except Exception:  # the node must not fail because of its history
                 logger.exception("The output of node %s could not be recorded.", id)
 
         self._taps[id, "out"] = self._run.tap_outputs(id, take)
+
+    def _take_output(self, id: str, port: int, msg: Message) -> bool:
+        """Record a message that a node has sent; return False if it has sent enough."""
+        # a message that leaves by no wire gets no id
+        record = self._record_for(str(msg.get("_msgid") or self._last_msgids.get(id, "")))
+        node = record.node(id)
+        if sum(node.sent.values()) >= MAX_MESSAGES or not (self._always or self.budget > 0):
+            return False
+        number = node.sent[port] = node.sent.get(port, 0) + 1
+        record.keep(node.outputs.setdefault(port, []), self._sample(msg, number))
+        plan = self._run.plan_of(id)
+        for target in plan.wires[port] if plan and port < len(plan.wires) else ():
+            if target in self._arriving:
+                self._arriving[target].append((msg.get("_msgid"), id, port))
+        return True
 
     def _sample(self, msg: Message, number: int) -> Sample:
         size, payload = estimated_bytes(msg), msg.get("payload")

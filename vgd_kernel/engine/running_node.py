@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence, Sequence
 from functools import lru_cache, partial
 from types import CellType
 from typing import Any
@@ -16,8 +16,8 @@ from vgd_kernel.model.message import SENDER, Message
 
 Tap = Callable[[Message], None]
 
-OutputTap = Callable[[int, Message], None]
-"""Takes the number of an output and a message that leaves it."""
+OutputTap = Callable[[int, Sequence[Message]], None]
+"""Takes the number of an output and messages that have just left it."""
 
 Refuse = Callable[[str, Message], None]
 """Takes a message for the node with an id, which does not run."""
@@ -38,8 +38,9 @@ class RunningNode:
     """A node of a run; it stays the same object, with the same input, when it is restarted."""
 
     __slots__ = (
-        "errors", "extra", "fire", "handler", "id", "inbox", "output_taps", "part_ids", "plan",
-        "ports", "refuse", "samples", "sent_before", "taps", "target",
+        "errors", "extra", "fire", "from_former_wires", "handler", "id", "inbox", "on_given",
+        "output_tap", "part_ids", "plan", "ports", "refuse", "samples", "sent_before", "taps",
+        "target",
     )  # fmt: skip
 
     def __init__(self, plan: NodePlan, inbox: Inbox) -> None:
@@ -50,7 +51,8 @@ class RunningNode:
         until it has started; ``ports`` are there when it is connected, which a node that starts
         late is not; ``sent_before`` counts what former ports sent; ``fire`` takes timers that are
         due; ``samples`` is None until something of it was measured; ``refuse``, if it is set,
-        takes what is sent to the plan's dead ends.
+        takes what is sent to the plan's dead ends; ``on_given``, if it is set, sees the messages
+        that come over no wire; ``from_former_wires`` is the rest of ``extra``.
         """
         self.plan = plan
         self.id = plan.id
@@ -58,12 +60,13 @@ class RunningNode:
         self.ports: tuple[Port, ...] = ()
         self.sent_before: tuple[int, ...] = ()
         self.errors = 0
-        self.extra = 0
+        self.extra = self.from_former_wires = 0
+        self.on_given: Callable[[Sequence[Message]], None] | None = None
         self.handler: Target | None = None
         self.target: Target | None = None
         self.fire: Inbox | None = None
         self.taps: tuple[Tap, ...] = ()
-        self.output_taps: tuple[OutputTap, ...] = ()
+        self.output_tap: OutputTap | None = None
         self.samples: Samples | None = None
         self.part_ids: PartIds | None = None
         self.refuse: Refuse | None = None
@@ -89,6 +92,14 @@ class RunningNode:
             scheduler.port(self._inboxes(self.plan, index, nodes), count)
             for index, count in enumerate(self.sent[: len(self.plan.wires)])
         )
+        if self.output_tap is not None:
+            self.tap_outputs(self.output_tap)
+
+    def tap_outputs(self, tap: OutputTap | None) -> None:
+        """Set or remove the tap of its present and future ports."""
+        self.output_tap = tap
+        for number, port in enumerate(self.ports):
+            port.set_tap(None if tap is None else partial(tap, number))
 
     @property
     def sent(self) -> tuple[int, ...]:
@@ -119,6 +130,7 @@ class RunningNode:
             for id in self.plan.wires[index] if index < len(self.plan.wires) else ():
                 if id in before:
                     before[id].extra += port.sent_since_wired
+                    before[id].from_former_wires += port.sent_since_wired
             port.wire(self._inboxes(plan, index, nodes) if plan and index < len(plan.wires) else ())
 
     def _inboxes(self, plan: NodePlan, port: int, nodes: Nodes) -> tuple[Inbox, ...]:
@@ -135,6 +147,8 @@ class RunningNode:
     def receive(self, item: Any) -> None:
         """Handle a message that came over no wire, at once, as Node-RED's ``node.receive`` does."""
         self.extra += 1
+        if self.on_given is not None:
+            self.on_given((item,))
         self.inbox.target(item)
 
     def measured(self) -> Samples:

@@ -249,7 +249,7 @@ async def test_a_long_stream_is_sampled_and_keeps_its_failed_message(run, monkey
     )  # fmt: skip
     stored = await run(entries)
     assert stored.broken() == ["check"], "more messages than the queue holds were streamed"
-    (wire,) = (each for each in stored.node_data("check").inputs if each.messages[-1].omitted)
+    (wire,) = stored.node_data("check").inputs
     assert wire.messages[-1].msg["payload"] == 49_000
     assert (stored.nodes["check"]["received"], stored.nodes["check"]["sent"]) == (50_000, [49_999])
     assert len(stored.nodes["check"]["input"]["messages"]) == 20

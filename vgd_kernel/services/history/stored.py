@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.engine.node_recorder import MAX_MESSAGES
 from vgd_kernel.engine.recording import Delivery, Recording
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.expand import expand
@@ -174,10 +175,18 @@ class _EngineNodes:
         if node is None or node["state"] == "not run":
             return None
         wires: dict[tuple[str, int], list[RetainedMessage]] = {}
+        wire = "", 0
         for facts, msg in run.inputs(id):
-            wires.setdefault((facts["sender"], facts["port"]), []).append(_retained(facts, msg))
+            # the sender of a late message in a long stream is not recorded
+            is_late = not facts["sender"] and not 0 < facts["number"] <= MAX_MESSAGES
+            wire = wire if is_late and len(wires) == 1 else (facts["sender"], facts["port"])
+            wires.setdefault(wire, []).append(_retained(facts, msg))
         inputs = []
-        for (sender, port), messages in wires.items():
+        failed = {each["time"] for each in node["failed"]["messages"]}
+        # the panel shows the first wire
+        for (sender, port), messages in sorted(
+            wires.items(), key=lambda w: w[1][-1].time_s not in failed
+        ):
             sent = run.nodes.get(sender, {}).get("sent", ())
             count = sent[port] if len(wires) > 1 and port < len(sent) else len(messages)
             inputs.append(

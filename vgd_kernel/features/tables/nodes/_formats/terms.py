@@ -147,7 +147,10 @@ class Reading:
             TableError: The reading is strict.
         """
         if options.is_strict:
-            error = TableError(f"{seen}. Mend the file, or let the node go on.", field="onMisfit")
+            error = TableError(
+                f'{seen}. Fix the file, or set "On invalid cell or row" to "Warn and continue".',
+                field="onMisfit",
+            )
             error.bad_rows = rows()
             raise error
         self.warnings.append(f"{seen}; {outcome}.")
