@@ -87,7 +87,7 @@ def open_revisions(settings: Settings | None = None) -> RevisionStore:
 def job_history(document: FlowDocument, registry: Registry) -> HistoryWriter | None:
     """Return what stores the history of a flow, if this process works for the run of a job."""
     folder = whole_environment().get(FOLDER_VARIABLE)
-    if not folder:
+    if not folder or not Path(folder).is_dir():
         return None
     from vgd_kernel.services.history.writer import HistoryWriter
 

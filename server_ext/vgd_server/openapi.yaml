@@ -3459,7 +3459,7 @@ components:
         error: {type: string}
     History:
       type: object
-      required: [id, name, revision, state, started, finished, failed_node, failed_name, error, note, flow, nodes]
+      required: [id, name, revision, state, started, finished, failed_node, failed_name, error, note, path, flow, nodes]
       additionalProperties: false
       properties:
         id: {type: string}
@@ -3472,6 +3472,7 @@ components:
         failed_name: {type: string}
         error: {type: string}
         note: {type: string}
+        path: {type: string, description: "The file of the flow now; empty if it has none, or without flows:read."}
         flow: {type: array, items: {type: object}, description: "Without secrets. For a job, only the layout without flows:read."}
         nodes: {type: object, additionalProperties: {$ref: "#/components/schemas/NodeHistory"}}
         retry:

@@ -11,7 +11,7 @@ import logging
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import islice
 from typing import Any
 
@@ -181,7 +181,7 @@ class NodeRecorder:
         self._always = always
         self.on_first_input: Callable[[str], None] = lambda id: None
         self._taps: dict[tuple[str, str], Callable[[], None]] = {}
-        self._handling: dict[str, dict[int, tuple[Message, Sample]]] = {}
+        self._handling: dict[str, dict[int, Sample]] = {}
         self._arriving: dict[str, deque[tuple[Any, str, int]]] = {}
         self._last_msgids: dict[str, str] = {}
         self._reported: tuple[str, str] | None = None
@@ -234,12 +234,12 @@ class NodeRecorder:
             sample = self._sample(msg, node.received)
             sample.sender, sample.port = _sender(arriving, msg)
             record.keep(node.inputs, sample)
-            # the message is held so that its identity is not reused
-            _, replaced = handling.pop(_identity(msg), (None, None))
-            handling[_identity(msg)] = msg, sample
+            # holding the message itself would keep every large table of the run alive
+            replaced = handling.pop(_identity(msg), None)
+            handling[_identity(msg)] = sample
             held_bytes += sample.size_bytes - (replaced.size_bytes if replaced else 0)
             while len(handling) > MAX_MESSAGES or (len(handling) > 1 and held_bytes > limit):
-                held_bytes -= handling.pop(next(iter(handling)))[1].size_bytes
+                held_bytes -= handling.pop(next(iter(handling))).size_bytes
 
         limit = self._max_bytes / 10
         self._taps[id, "in"] = self._run.tap(id, take)
@@ -308,17 +308,13 @@ class NodeRecorder:
         if handling is not None:
             if not handling:
                 return None  # a source has made it
-            if (entry := handling.get(_identity(msg))) is not None:
-                samples = [entry[1]]
-            else:  # the node has made a copy, as JavaScript does
-                candidates = (sample for _, sample in handling.values())
-                samples = [s for s in candidates if s.content[0].get("_msgid") == msg.get("_msgid")]
+            msgid, own = msg.get("_msgid"), handling.get(_identity(msg))
+            if own is not None and own.content[0].get("_msgid") == msgid:
+                return replace(own)
+            # the node has made a copy, as JavaScript does
+            samples = [each for each in handling.values() if each.content[0].get("_msgid") == msgid]
             if len(samples) == 1:
-                original = samples[0]
-                return Sample(
-                    original.content, original.size_bytes, original.number, original.time_s,
-                    original.rows, original.sender, original.port,
-                )  # fmt: skip
+                return replace(samples[0])
         sample = self._sample(msg, 0)
         plan = self._run.plan_of(id)
         if not (sample.content[1] or (plan and plan.config and plan.config.only_reads)):

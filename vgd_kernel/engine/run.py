@@ -337,7 +337,8 @@ class Run:
 
         def forget() -> None:
             node.taps = tuple(tap for tap in node.taps if tap is not tapping)
-            self._starter.bind(node)
+            if self._nodes.get(node_id) is node:
+                self._starter.bind(node)
 
         return forget
 
@@ -349,6 +350,11 @@ class Run:
         node = self._node(node_id)
         node.tap_outputs(callback)
         return lambda: node.tap_outputs(None)
+
+    @property
+    def is_changing(self) -> bool:
+        """Whether nodes are being restarted or stopped; a new tap would open their closed inputs."""
+        return self._stopping or self._deployer.lock.locked()
 
     def at_work(self) -> set[str]:
         """Return the ids of the nodes whose handlers are running or waiting for something."""

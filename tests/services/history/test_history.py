@@ -245,7 +245,8 @@ async def test_a_long_stream_is_sampled_and_keeps_its_failed_message(run, monkey
     monkeypatch.setattr(writer_module, "BUDGET", 5000)
     entries = flow(
         node("go", "inject", "make"), code("make", "return {'payload': [*range(50_000)]}", "split"),
-        node("split", "split", "check"), code("check", "assert msg['payload'] != 49_000\nreturn msg"),
+        node("split", "split", "check"),
+        code("check", "assert msg['payload'] != 49_000\nreturn msg"),
     )  # fmt: skip
     stored = await run(entries)
     assert stored.broken() == ["check"], "more messages than the queue holds were streamed"

@@ -60,16 +60,10 @@ class JobHistories:
             "or an older version ran it."
         )
 
-    async def _folder(self, job: str, run: JobRun, entry: str) -> tuple[str, Path]:
+    async def _folder(self, run: JobRun, entry: str) -> tuple[str, Path]:
         folders = await asyncio.to_thread(histories_of, self._root, run.folder)
-        if entry == LATEST and len(folders) > 1:
-            entries = await asyncio.to_thread(self._summaries, run)
-            if not (await self._schedule.get(job)).target.endswith(".ipynb"):
-                entries = [each for each in entries if each["id"].isdecimal()][-1:]  # the last try
-            failed = [each for each in entries if each["state"] != "succeeded"]
-            entry = (failed or entries or [{"id": LATEST}])[-1]["id"]
-        elif entry == LATEST and folders:
-            entry = next(iter(folders))
+        if entry == LATEST and folders:
+            entry = await asyncio.to_thread(_latest, folders)
         if entry not in folders:
             known = f"This run has no flow {entry[:60]!r}. It has: {', '.join(folders)}."
             raise HistoryError(known if folders else await self._absence(run))
@@ -82,7 +76,7 @@ class JobHistories:
             VgdError: There is no such job, run or flow, or its history is damaged.
         """
         run = await self._schedule.run(job, run_id)
-        entry, folder = await self._folder(job, run, entry)
+        entry, folder = await self._folder(run, entry)
         stored = await asyncio.to_thread(self._read, folder, run)
         if self._expiry is not None:
             self._expiry.cancel()
@@ -109,8 +103,8 @@ class JobHistories:
         """
         job, run = await self._schedule.get(job_id), await self._schedule.run(job_id, run_id)
         file = self._root / job.target
-        if job.target.endswith(".ipynb") or not entry.isdecimal():
-            folder = (await self._folder(job_id, run, entry))[1].parent.parent
+        if not stored.index.get("is_job"):
+            folder = (await self._folder(run, entry))[1].parent.parent
             file = folder / str(stored.index.get("file", ""))
         return await asyncio.to_thread(read_source, self._root, file, stored)
 
@@ -121,7 +115,8 @@ class JobHistories:
             RetryError: It cannot be continued.
         """
         job, run = await self._schedule.get(job_id), await self._schedule.run(job_id, run_id)
-        if job.target.endswith(".ipynb") or (not entry.isdecimal() and entry != LATEST):
+        entry, stored = await self.open(job_id, run_id, entry)
+        if not stored.index.get("is_job"):
             raise RetryError(
                 "A notebook ran this flow, and cells cannot continue halfway. Run the job again."
             )
@@ -135,8 +130,7 @@ class JobHistories:
                     f"This run was already retried, and the retry {other.id} {state}. Retrying it "
                     "twice would repeat work. Open that run instead."
                 )
-        latest, stored = await self.open(job_id, run_id)
-        if entry not in (LATEST, latest):
+        if entry != (await self._folder(run, LATEST))[0]:
             raise RetryError("This is an earlier attempt of the run. Open its last attempt.")
         if node and stored.find(node) not in stored.broken():
             names = ", ".join(f'"{stored.nodes[id]["name"]}"' for id in stored.broken()) or "none"
@@ -179,7 +173,7 @@ class JobHistories:
             except HistoryError as error:
                 raise RetryError(f"{error} Run the job again instead.") from None
             job, run = await self._schedule.get(job_id), await self._schedule.run(job_id, run_id)
-            _, folder = await self._folder(job_id, run, LATEST)
+            _, folder = await self._folder(run, LATEST)
             queued = await self._schedule.retry(job, run, folder, cause=cause)
         return {**queued.model_dump(mode="json"), "note": retry.plan.note}
 
@@ -193,6 +187,16 @@ def read_source(root: Path, file: Path, stored: StoredRun) -> tuple[str, FlowDoc
                 file.read_text("utf-8")
             )
     return "", FlowDocument(stored.index["flow"])
+
+
+def _latest(folders: dict[str, Path]) -> str:
+    """Return the id of the last attempt of a job's own flow, or else that of `LATEST`."""
+    ranks = dict.fromkeys(folders, 0)
+    for id, folder in folders.items() if len(folders) > 1 else ():
+        with contextlib.suppress(HistoryError, LookupError):
+            index = StoredRun.open(folder).index
+            ranks[id] = 3 if index.get("is_job") else 1 if index["state"] == "succeeded" else 2
+    return max(reversed(ranks), key=ranks.__getitem__)
 
 
 def _with_state(stored: StoredRun, run: JobRun) -> StoredRun:

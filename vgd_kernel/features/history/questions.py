@@ -168,7 +168,7 @@ class MessageTraces:
         return True
 
     def _renew(self, recorder: NodeRecorder, now_s: float) -> None:
-        if recorder is not self._recorder:
+        if recorder is not self._recorder or self._run.is_changing:
             return
         if recorder.budget > 0:
             recorder.budget = BUDGET

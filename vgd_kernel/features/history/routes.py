@@ -72,9 +72,11 @@ class _Viewing(VGDHandler):
             raise BodyError(text, [{"field": "args", "text": "is not a JSON object"}])
         return arguments
 
-    async def described(self, stored: StoredRun) -> dict[str, Any]:
-        """Return a run as this user may see it."""
-        return views.describe(stored, may_read_flows=await has_permission(self, "flows:read"))
+    async def deployed_source(self, name: str, stored: StoredRun) -> tuple[str, FlowDocument]:
+        """Return the file and the flow from which a deployment was made; see `read_source`."""
+        platform = await self.platform()
+        file = platform.root / str(platform[Deployments].describe(name).get("source") or "")
+        return await asyncio.to_thread(read_source, platform.root, file, stored)
 
 
 class RunHistoryHandler(VGDHandler):
@@ -99,7 +101,10 @@ class RunEntryHandler(_Viewing):
             retry = {"is_possible": True, "note": plan.note}
         except VgdError as error:
             retry = {"is_possible": False, "note": str(error)}
-        self.answer({"id": entry, **await self.described(stored), "retry": retry})
+        may_read = await has_permission(self, "flows:read")
+        path = (await histories.source(id, run, entry, stored))[0] if may_read else ""
+        described = views.describe(stored, may_read_flows=may_read)
+        self.answer({"id": entry, **described, "path": path, "retry": retry})
 
 
 class RunViewHandler(_Viewing):
@@ -156,7 +161,10 @@ class MessageEntryHandler(_Viewing):
         """Return the flow with what each node did with one message."""
         stored = await (await self.platform())[MessageHistory].open(name, entry)
         # whoever may view a deployment sees its revisions
-        self.answer({"id": entry, **views.describe(stored, may_read_flows=True)})
+        described = views.describe(stored, may_read_flows=True)
+        may_read = await has_permission(self, "flows:read")
+        path = (await self.deployed_source(name, stored))[0] if may_read else ""
+        self.answer({"id": entry, **described, "path": path})
 
 
 class MessageViewHandler(_Viewing):
@@ -165,14 +173,9 @@ class MessageViewHandler(_Viewing):
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str, entry: str, view: str) -> None:
         """Return a node's data, the pins for debugging, or a comparison with another message."""
-        platform = await self.platform()
-        history = platform[MessageHistory]
+        history = (await self.platform())[MessageHistory]
         stored = await history.open(name, entry)
-
-        async def source() -> tuple[str, FlowDocument]:
-            file = platform.root / str(platform[Deployments].describe(name).get("source") or "")
-            return await asyncio.to_thread(read_source, platform.root, file, stored)
-
+        source = partial(self.deployed_source, name, stored)
         other = partial(history.open, name, self.get_query_argument("before", ""))
         await self.show(view, stored, source=source, other=other)
 

@@ -76,6 +76,7 @@ def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
     written = read_flow(Path(task.get("source", file)))
     document = FlowDocument(with_values(written.entries(), values))
     history = HistoryWriter(folder, written, installed())
+    history.facts["is_job"] = True  # its nodes may run further flows
     retry = _plan_retry(folder, written, history) if task.get("is_retry") else None
     for problem in check_flow(document, installed()):
         if problem.severity == "error":

@@ -221,7 +221,7 @@ function Header(props: HeaderProps): JSX.Element {
   };
   const isBroken = ['failed', 'interrupted'].includes(history.nodes[node]?.state ?? '');
   const hasRetry = history.retry && history.failed_node && run?.state !== 'succeeded';
-  const state = run && run.state !== 'queued' && entries.length <= 1 ? run.state : history.state;
+  const state = run && history.state !== 'failed' && entries.length <= 1 ? run.state : history.state;
   return (
     <>
       <header data-testid="history-bar" data-state={state}>

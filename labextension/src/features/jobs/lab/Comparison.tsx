@@ -4,9 +4,12 @@ import { useState, type JSX } from 'react';
 import type { Job, JobRun } from '../model/jobs.js';
 import { momentOfDay } from '../../../model/moment.js';
 import { compareRuns } from '../model/comparison.js';
+import { NodeComparison } from '../../history/lab/api.js';
+import { useJobsStore } from './store.js';
 import { useRuns } from './useRuns.js';
 
 export function Comparison({ job }: { readonly job: Job }): JSX.Element {
+  const { api } = useJobsStore();
   const { runs, failure } = useRuns(job);
   const [chosen, setChosen] = useState<readonly [string, string]>(['', '']);
   if (failure) return <p className="vgd-side-reason">{failure}</p>;
@@ -17,7 +20,9 @@ export function Comparison({ job }: { readonly job: Job }): JSX.Element {
   if (!one || !other) {
     return <p className="vgd-side-empty">You can compare two runs; there are not enough yet.</p>;
   }
+  const place = { space: api.space ?? '', name: job.name, job: job.id, run: other.id };
   return (
+    <>
     <table className="vgd-compared-runs" data-testid="comparison">
       <thead>
         <tr>
@@ -58,6 +63,8 @@ export function Comparison({ job }: { readonly job: Job }): JSX.Element {
         ))}
       </tbody>
     </table>
+    <NodeComparison api={api} place={{ ...place, entry: 'latest' }} before={one.id} isOptional />
+    </>
   );
 }
 
