@@ -353,7 +353,7 @@ class Run:
 
     @property
     def is_changing(self) -> bool:
-        """Whether nodes are being restarted or stopped; a new tap would open their closed inputs."""
+        """Whether nodes are being restarted or stopped; a new tap would reopen their inputs."""
         return self._stopping or self._deployer.lock.locked()
 
     def at_work(self) -> set[str]:

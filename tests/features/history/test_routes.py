@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from functools import partial
 
 import pytest
 from history_flows import code, edited, effect, flow, node
@@ -134,9 +135,9 @@ async def test_a_deployment_keeps_failed_messages_and_samples_until_it_is_switch
     entries = edited(DIVIDE, "bill", code="return {'payload': msg['payload'] - 1}")
 
     async def deploy(entries, expect):
-        query = {"wait_s": 30}
-        await call("PUT", "/deployments/{name}", name="d", body={"flow": entries}, query=query,
-                   expect=expect)  # fmt: skip
+        await call("PUT", "/deployments/{name}", name="d", body={"flow": entries}, expect=expect)
+        status = partial(call, "GET", "/deployments/{name}", name="d")
+        await until_value(status, lambda found: found["state"] == "running")
 
     async def listed():
         return (await call("GET", MESSAGES, name="d"))["entries"]
