@@ -8,7 +8,11 @@ import pytest
 from history_flows import code, edited, effect, flow, node
 from waiting import until_value
 
+from vgd_kernel.cli.main import main
+from vgd_kernel.features.history.cli import history as history_command
+from vgd_kernel.features.jobs.notebook.job import Job
 from vgd_kernel.features.jobs.service import Schedule
+from vgd_kernel.services.client import Client
 from vgd_kernel.services.moves import Move
 
 RUN = "/jobs/{id}/runs/{run}"
@@ -87,6 +91,41 @@ async def test_a_failed_run_is_opened_after_a_move_and_retried_once(jobs, jp_roo
 
     await jobs.call("DELETE", "/jobs/{id}", id=jobs.id, expect=204)
     assert not list(jp_root_dir.rglob(".history"))
+
+
+async def test_python_and_the_command_line_read_and_retry_a_sandboxed_run(
+    jobs, jp_root_dir, jp_serverapp, jp_http_port, jp_base_url, monkeypatch, capsys
+):
+    url = f"http://127.0.0.1:{jp_http_port}{jp_base_url}"
+    client = partial(Client, url, jp_serverapp.identity_provider.token)
+    monkeypatch.setattr(Job, "_server", lambda _: client())
+    monkeypatch.setattr(history_command, "server", client)
+    entries = flow(
+        {"id": "box", "type": "sandbox", "z": "tab"},
+        node("go", "inject", "sum", payload='[{"n": "1"}, {"n": "x"}]', payloadType="json"),
+        code("sum", "return {'payload': sum(int(row['n']) for row in msg['payload'])}"),
+    )
+    await jobs.add("a.flow.json", entries)
+    failed = await jobs.run()
+
+    def use():
+        past = Job(jobs.id).history()
+        assert past.nodes()["state"].to_dict() == {"go": "succeeded", "sum": "failed"}
+        assert past.bad_rows()["n"].to_dict() == {2: "x"}
+        assert past.input() == past.output("go") == [{"n": "1"}, {"n": "x"}]
+        assert "pin" in past.debug().entry("go")["vgd"]
+        assert main(["history", "show", "a"]) == 0
+        assert 'Rows that caused the error of "sum"' in capsys.readouterr().out
+        assert main(["history", "show", "a", "--node", "sum", "--json"]) == 0
+        assert json.loads(capsys.readouterr().out)["msg"]["payload"][1] == {"n": "x"}
+        fixed = edited(entries, "sum", code="return {'payload': len(msg['payload'])}")
+        (jp_root_dir / "a.flow.json").write_text(json.dumps(fixed))
+        assert Job(jobs.id).retry()["state"] == "succeeded"
+        assert Job(jobs.id).history().compare(past).loc["sum", "value_after"] == "2"
+        assert main(["history", "compare", "a", failed["id"]]) == 0
+        assert "failed → succeeded" in capsys.readouterr().out
+
+    await asyncio.to_thread(use)
 
 
 async def test_a_killed_run_names_its_node_and_only_the_newest_histories_stay(jobs):

@@ -11,8 +11,11 @@ from vgd_kernel.app import start_run
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.model import FlowDocument, installed
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.history import HistoryLimits, history_limits
 from vgd_kernel.model.pins import pins_of
 from vgd_kernel.model.secrecy import conceal
+from vgd_kernel.notebook.flow import Flow
 from vgd_kernel.services.history import writer as writer_module
 from vgd_kernel.services.history.comparison import compare
 from vgd_kernel.services.history.debugging import debug_pins
@@ -275,6 +278,16 @@ async def test_no_secret_is_stored_and_a_message_that_had_one_is_not_retried(run
     assert (msg["payload"].to_dict("list"), msg["b"]) == ({"k": ["[secret]"], "n": [1]}, "[secret]")
     with pytest.raises(RetryError, match="contains a secret"):
         run.plan(stored, entries)
+
+
+async def test_a_flow_saves_its_history_setting_and_refuses_an_invalid_one():
+    own = Flow("own", flow(node("go", "inject")))
+    own.set_history(runs=3)
+    assert history_limits(own) == HistoryLimits(runs=3)
+    with pytest.raises(FlowError, match="max_mb"):
+        own.set_history(max_mb=0)
+    own.update("tab", {"vgd": {"history": {"keep": 3}}})
+    assert "vgd.history" in [problem.field for problem in own.check()]
 
 
 @pytest.mark.parametrize("setting", [False, {"enabled": False}, {"runs": "many"}])
