@@ -39,6 +39,7 @@ PROCESS_VARIABLES = {
     "by itself where a server started the process.",
     "VGD_SERVER_TOKEN": "Its token.",
     "VGD_WRITTEN": "File that lists what a job's run writes; set by jobs that wait for files.",
+    "VGD_RETRY_OF": "In a retry from a node, the id of the run that it continues.",
     "VGD_RUN_FOLDER": "Folder of a job's run, where its notebook leaves files; set by the job.",
     "VGD_NOTEBOOK": "Absolute path of the notebook that a job executes; set by the job.",
     "VGD_DUE_TIME": "The time that a job's run is for, as ISO 8601 in its zone; set by the job.",

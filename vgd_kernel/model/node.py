@@ -214,6 +214,7 @@ class Node(BaseModel):
     """What Node-RED takes for a field that an entry does not have, where a new node differs."""
 
     merges_sent_properties: ClassVar[bool] = False
+    is_repeatable: ClassVar[bool] = False  # a retry may run it again, although it reaches outside
     matches_ids: ClassVar[bool] = False  # it recognizes the branches of a message by `_msgid`
     """The node builds its own message, and finds properties sent from outside under `GIVEN_KEY`."""
 

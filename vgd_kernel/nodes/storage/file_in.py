@@ -78,6 +78,7 @@ class FileIn(Node):
         ),
     )
     defers_done: ClassVar[bool] = True
+    is_repeatable: ClassVar[bool] = True
 
     filename: Text = typed_field(
         "", title="File", type_field="filenameType", types=_files.FILENAME_TYPES

@@ -115,8 +115,8 @@ class Graph:
         return is_builtin and spec.reaches == "nothing" and not runs_code
 
     def is_repeatable(self, id: str) -> bool:
-        """Tell whether a node can run twice without harm: it is pure, or only reads files."""
-        return self.is_pure(id) or self.nodes[id]["type"] in ("read table", "file in")
+        """Tell whether a node can run twice without harm: it is pure, or says so."""
+        return self.is_pure(id) or bool(getattr(self.kind(id), "is_repeatable", False))
 
     def file_stamps(self, id: str, folder: Path) -> dict[str, list[int]]:
         """Return the size and the time of each existing file that a node's fields name to read."""

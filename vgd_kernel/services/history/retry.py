@@ -219,7 +219,7 @@ class Retry:
         if (kind := self._new.kind(id)) is not None and kind.spec.step:
             return False  # it was complete, and has run
         senders = [each["sender"] for each in node["input"]["messages"]]
-        is_harmless = self._new.nodes[id]["type"] == "report" or self._new.is_pure(id)
+        is_harmless = self._new.is_repeatable(id)
         if is_harmless and self._new.knows_senders(id) and len(set(senders)) == node["received"]:
             return True  # it has sent an incomplete result
         raise RetryError(

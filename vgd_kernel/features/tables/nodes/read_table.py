@@ -144,6 +144,7 @@ class ReadTable(TableFileNode):
         ),
     )
     always_returns: ClassVar[bool] = True
+    is_repeatable: ClassVar[bool] = True
 
     path: Text = text_field(title="File", description="A file, folder, glob pattern or URL.")
     format: Format = Field(default="", title="Format")

@@ -91,6 +91,7 @@ class Report(Node):
         },
         tags=("page", "html", "pdf", "dashboard", "mail", "export", "print", "document"),
     )
+    is_repeatable: ClassVar[bool] = True
     matches_ids: ClassVar[bool] = True
     knows_senders: ClassVar[bool] = True
 
