@@ -1124,7 +1124,7 @@ paths:
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
         "409": {$ref: "#/components/responses/Refused"}
-  /deployments/{name}/history:
+  /deployments/{name}/recordings:
     parameters:
       - {$ref: "#/components/parameters/name"}
     get:
@@ -1135,7 +1135,7 @@ paths:
         "200": {$ref: "#/components/responses/HistoryEntries"}
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
-  /deployments/{name}/history/{entry}:
+  /deployments/{name}/recordings/{entry}:
     parameters:
       - {$ref: "#/components/parameters/name"}
       - {$ref: "#/components/parameters/entry"}
@@ -1144,10 +1144,10 @@ paths:
       operationId: getMessageHistory
       x-permission: deployments:read
       responses:
-        "200": {$ref: "#/components/responses/History"}
+        "200": {$ref: "#/components/responses/RunHistory"}
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
-  /deployments/{name}/history/{entry}/{view}:
+  /deployments/{name}/recordings/{entry}/{view}:
     parameters:
       - {$ref: "#/components/parameters/name"}
       - {$ref: "#/components/parameters/entry"}
@@ -2360,7 +2360,7 @@ paths:
       operationId: getRunHistory
       x-permission: jobs:read
       responses:
-        "200": {$ref: "#/components/responses/History"}
+        "200": {$ref: "#/components/responses/RunHistory"}
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
   /jobs/{id}/runs/{run}/history/{entry}/{view}:
@@ -2551,9 +2551,9 @@ components:
             properties:
               entries: {type: array, items: {$ref: "#/components/schemas/HistoryEntry"}}
               reason: {type: string, description: Why there are none.}
-    History:
+    RunHistory:
       description: The flow and its nodes.
-      content: {application/json: {schema: {$ref: "#/components/schemas/History"}}}
+      content: {application/json: {schema: {$ref: "#/components/schemas/RunHistory"}}}
     HistoryView:
       description: The view; each has its own properties.
       content:
@@ -3457,7 +3457,7 @@ components:
         failed_node: {type: string, description: The id of the first node that failed or was interrupted.}
         failed_name: {type: string}
         error: {type: string}
-    History:
+    RunHistory:
       type: object
       required: [id, name, revision, state, started, finished, failed_node, failed_name, error, note, path, flow, nodes]
       additionalProperties: false

@@ -17,7 +17,7 @@ from vgd_kernel.services.moves import Move
 
 RUN = "/jobs/{id}/runs/{run}"
 ENTRY = RUN + "/history/{entry}"
-MESSAGES = "/deployments/{name}/history"
+MESSAGES = "/deployments/{name}/recordings"
 
 DIVIDE = flow(
     node("go", "inject", "bill", payload="0", payloadType="num"), effect("bill", "divide"),
@@ -98,7 +98,8 @@ async def test_python_and_the_command_line_read_and_retry_a_sandboxed_run(
 ):
     url = f"http://127.0.0.1:{jp_http_port}{jp_base_url}"
     client = partial(Client, url, jp_serverapp.identity_provider.token)
-    monkeypatch.setattr(Job, "_server", lambda _: client())
+    shared = client()
+    monkeypatch.setattr(Job, "_server", lambda _: shared)
     monkeypatch.setattr(history_command, "server", client)
     entries = flow(
         {"id": "box", "type": "sandbox", "z": "tab"},
@@ -125,7 +126,8 @@ async def test_python_and_the_command_line_read_and_retry_a_sandboxed_run(
         assert main(["history", "compare", "a", failed["id"]]) == 0
         assert "failed → succeeded" in capsys.readouterr().out
 
-    await asyncio.to_thread(use)
+    with shared:
+        await asyncio.to_thread(use)
 
 
 async def test_a_killed_run_names_its_node_and_only_the_newest_histories_stay(jobs):

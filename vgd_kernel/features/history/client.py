@@ -22,7 +22,7 @@ class HistoryCalls(BaseClient):
 
     def message_history(self, name: str, *path: str, **query: str) -> Json:
         """Return the stored messages of a deployment; with a path, one of them or a view of it."""
-        address = url_path("deployments", name, "history", *path)
+        address = url_path("deployments", name, "recordings", *path)
         return self._call("GET", address, params=query, wait_s=READING_S)
 
     def retry_run(self, job: str, run: str, *, node: str = "") -> Json:

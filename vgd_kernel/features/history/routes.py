@@ -143,7 +143,7 @@ class RetryHandler(VGDHandler):
 
 
 class MessageHistoryHandler(VGDHandler):
-    """``/deployments/{name}/history``."""
+    """``/deployments/{name}/recordings``."""
 
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
@@ -154,7 +154,7 @@ class MessageHistoryHandler(VGDHandler):
 
 
 class MessageEntryHandler(_Viewing):
-    """``/deployments/{name}/history/{entry}``."""
+    """``/deployments/{name}/recordings/{entry}``."""
 
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str, entry: str) -> None:
@@ -168,7 +168,7 @@ class MessageEntryHandler(_Viewing):
 
 
 class MessageViewHandler(_Viewing):
-    """``/deployments/{name}/history/{entry}/{view}``."""
+    """``/deployments/{name}/recordings/{entry}/{view}``."""
 
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str, entry: str, view: str) -> None:
@@ -185,7 +185,7 @@ ROUTES = [
     ("/jobs/{id}/runs/{run}/history/{entry}", RunEntryHandler),
     ("/jobs/{id}/runs/{run}/history/{entry}/{view}", RunViewHandler),
     ("/jobs/{id}/runs/{run}/retry", RetryHandler),
-    ("/deployments/{name}/history", MessageHistoryHandler),
-    ("/deployments/{name}/history/{entry}", MessageEntryHandler),
-    ("/deployments/{name}/history/{entry}/{view}", MessageViewHandler),
+    ("/deployments/{name}/recordings", MessageHistoryHandler),
+    ("/deployments/{name}/recordings/{entry}", MessageEntryHandler),
+    ("/deployments/{name}/recordings/{entry}/{view}", MessageViewHandler),
 ]

@@ -63,7 +63,7 @@ export function DeploymentItem({ deployment }: { readonly deployment: Deployment
         pages={[
           ['parts', 'Parts', () => <Parts deployment={deployment} change={change} />],
           ['log', 'Log', () => <LogLines deployment={deployment} change={change} />],
-          ['history', 'History', () => <MessageHistory store={store} name={name} />],
+          ['messages', 'Messages', () => <MessageHistory store={store} name={name} />],
           ['revisions', 'Revisions', () => <Revisions deployment={deployment} change={change} />],
           ...(sandbox ? [['access', 'Access', () => <Access sandbox={sandbox} />] as const] : []),
           ...(permissions.has('deployments:promote')

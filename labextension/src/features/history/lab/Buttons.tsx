@@ -73,7 +73,7 @@ export function MessageHistory(props: {
   const { store, name } = props;
   const [answer, setAnswer] = useState<Entries | null>(null);
   const look = useCallback(async () => {
-    const path = ['deployments', name, 'history'];
+    const path = ['deployments', name, 'recordings'];
     const found = await store.api.request('GET', path, undefined, { no_track_activity: '1' });
     return () => {
       setAnswer(found as Entries);

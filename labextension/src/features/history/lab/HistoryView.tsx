@@ -115,7 +115,7 @@ function Run(props: RunProps): JSX.Element {
           key={route}
           {...{ store, palette, host, dark }}
           live={store.live}
-          initial={{ paletteOpen: false, tab: drawn ? tabOf(drawn) : '' }}
+          initial={{ paletteOpen: false, dataPanel: 'open', tab: drawn ? tabOf(drawn) : '' }}
           selected={first}
           onSelect={setSelected}
         />

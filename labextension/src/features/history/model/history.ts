@@ -4,7 +4,7 @@ import type * as Rest from '../../../generated/rest.js';
 import type { Entry, JsonObject } from '../../../model/entry.js';
 import { spanText } from '../../../model/moment.js';
 
-export type History = Rest.History;
+export type History = Rest.RunHistory;
 
 /** A run of a job, or a message of a deployment. */
 export type Place = {
@@ -19,7 +19,7 @@ export type Place = {
 /** The route that lists the entries around a place. */
 export function listPath(place: Place): string[] {
   return place.job === undefined
-    ? ['deployments', place.name, 'history']
+    ? ['deployments', place.name, 'recordings']
     : ['jobs', place.job, 'runs', place.run, 'history'];
 }
 
