@@ -1,6 +1,9 @@
 import { fireEvent, render, screen } from '@testing-library/react';
 import { describe, expect, it, vi } from 'vitest';
-import { FailureButton, NodeComparison } from '../../../../labextension/src/features/history/lab/api.js';
+import {
+  FailureButton,
+  NodeComparison
+} from '../../../../labextension/src/features/history/lab/api.js';
 import { OPEN_HISTORY } from '../../../../labextension/src/features/history/lab/opening.js';
 import {
   badRowsText,
@@ -58,7 +61,9 @@ describe('a stored run', () => {
     window.addEventListener(OPEN_HISTORY, heard, { once: true });
     const job = { id: 'j', name: 'daily', target: 'a.flow.json' };
     const run = { id: 'r', state: 'failed', attempt: 1 };
-    render(<FailureButton api={answering({ entries: [{ failed_node: 'n' }] })} {...{ job, run }} />);
+    render(
+      <FailureButton api={answering({ entries: [{ failed_node: 'n' }] })} {...{ job, run }} />
+    );
     fireEvent.click(await screen.findByText('Show failed node'));
     const place = { space: '@plant', name: 'daily', job: 'j', run: 'r', entry: 'latest' };
     expect(heard).toHaveReturnedWith(place);

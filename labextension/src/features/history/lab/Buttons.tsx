@@ -18,14 +18,20 @@ interface RunProps {
 }
 
 function useEntries({ api, job, run }: RunProps): readonly [Place, Entries | null] {
-  const place = { space: api.space ?? '', name: job.name, job: job.id, run: run.id, entry: 'latest' };
+  const place = {
+    space: api.space ?? '',
+    name: job.name,
+    job: job.id,
+    run: run.id,
+    entry: 'latest'
+  };
   return [place, useGet<Entries>(api, listPath(place), {}, `${run.state} ${run.attempt}`).answer];
 }
 
 /** Opens a failed run at its failed node; absent if no node failed. */
 export function FailureButton(props: RunProps): JSX.Element | null {
   const [place, answer] = useEntries(props);
-  if (!answer?.entries?.some(entry => entry.failed_node)) return null;
+  if (!answer?.entries.some(entry => entry.failed_node)) return null;
   return (
     <div className="vgd-side-actions vgd-history-failure">
       <button
@@ -44,7 +50,7 @@ export function FailureButton(props: RunProps): JSX.Element | null {
 /** Opens a run on the canvas, or says why a flow's run cannot be opened. */
 export function RunHistoryButtons(props: RunProps): JSX.Element | null {
   const [place, answer] = useEntries(props);
-  const count = answer?.entries?.length ?? 0;
+  const count = answer?.entries.length ?? 0;
   const isNotebook = props.job.target.endsWith('.ipynb');
   const isRunning = props.run.state === 'running' && !isNotebook;
   if (count === 0 && !isRunning) {

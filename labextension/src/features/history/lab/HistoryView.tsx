@@ -103,7 +103,7 @@ function Run(props: RunProps): JSX.Element {
         <div className="vgd-history-strip">
           <NodeComparison api={api} place={{ ...place, entry: history.id }} before={before} />
         </div>
-      ) : rows && node ? (
+      ) : rows ? (
         <BadRows rows={rows} node={node.name} />
       ) : node?.warnings.length ? (
         <p className="vgd-history-note" data-testid="history-warnings">
@@ -209,7 +209,7 @@ function Header(props: HeaderProps): JSX.Element {
     const answer = await api.request('GET', route, undefined, { node });
     const { pins = {}, flow, note = '', is_sample } = answer as Rest.Responses['getRunHistoryView'];
     const file = path || (await documents.create(history.name, flow ?? history.flow));
-    const document = await documents.pin(file, pins as Record<string, JsonObject>);
+    const document = await documents.pin(file, pins);
     document.content.say(is_sample ? 'warn' : 'info', note);
   };
   const retry = async (): Promise<void> => {
@@ -221,7 +221,8 @@ function Header(props: HeaderProps): JSX.Element {
   };
   const isBroken = ['failed', 'interrupted'].includes(history.nodes[node]?.state ?? '');
   const hasRetry = history.retry && history.failed_node && run?.state !== 'succeeded';
-  const state = run && history.state !== 'failed' && entries.length <= 1 ? run.state : history.state;
+  const state =
+    run && history.state !== 'failed' && entries.length <= 1 ? run.state : history.state;
   return (
     <>
       <header data-testid="history-bar" data-state={state}>
@@ -265,7 +266,11 @@ function Header(props: HeaderProps): JSX.Element {
           </select>
         ) : null}
         {path ? (
-          <button type="button" data-testid="history-open-flow" onClick={act(() => documents.open(path))}>
+          <button
+            type="button"
+            data-testid="history-open-flow"
+            onClick={act(() => documents.open(path))}
+          >
             Open flow
           </button>
         ) : null}
@@ -308,7 +313,12 @@ function useOthers(
   entries: readonly Rest.HistoryEntry[]
 ): (readonly [string, number, string])[] {
   const path = place.job === undefined ? null : ['jobs', place.job, 'runs'];
-  const { answer } = useGet<{ readonly runs: readonly Rest.JobRun[] }>(api, path, {}, history.state);
+  const { answer } = useGet<{ readonly runs: readonly Rest.JobRun[] }>(
+    api,
+    path,
+    {},
+    history.state
+  );
   if (place.job === undefined) {
     return entries.filter(({ id }) => id !== history.id).map(e => [e.id, e.started, e.state]);
   }

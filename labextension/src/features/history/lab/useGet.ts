@@ -25,8 +25,12 @@ export function useGet<Answer>(
     if (!route) return undefined;
     let isCurrent = true;
     api.request('GET', route, undefined, parameters).then(
-      answer => isCurrent && setGot({ key, answer: answer as Answer, failure: '' }),
-      (error: unknown) => isCurrent && setGot({ key, answer: null, failure: reasonOf(error) })
+      answer => {
+        if (isCurrent) setGot({ key, answer: answer as Answer, failure: '' });
+      },
+      (error: unknown) => {
+        if (isCurrent) setGot({ key, answer: null, failure: reasonOf(error) });
+      }
     );
     return () => {
       isCurrent = false;

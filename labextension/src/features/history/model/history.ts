@@ -29,7 +29,9 @@ export const pathOf = (place: Place): string[] => [...listPath(place), place.ent
 export function drawnNode(flow: readonly Entry[], id: string): string {
   const ids = flow.map(entry => entry.id);
   if (ids.includes(id)) return id;
-  return ids.filter(each => id.endsWith(`-${each}`)).toSorted((a, b) => b.length - a.length)[0] ?? '';
+  return (
+    ids.filter(each => id.endsWith(`-${each}`)).toSorted((a, b) => b.length - a.length)[0] ?? ''
+  );
 }
 
 export function durationText(seconds: number): string {
@@ -72,7 +74,8 @@ function statusOf(node: Rest.NodeHistory): JsonObject {
       return { fill: 'blue', shape: 'ring', text: 'running' };
     case 'succeeded': {
       const { rows } = node.result;
-      const counted = rows === undefined ? '' : `${rows.toLocaleString('en-US')} row${rows === 1 ? '' : 's'}`;
+      const counted =
+        rows === undefined ? '' : `${rows.toLocaleString('en-US')} row${rows === 1 ? '' : 's'}`;
       const isWarned = node.warnings.length > 0 || node.error_count > 0;
       return {
         fill: isWarned ? 'yellow' : node.status?.fill || 'green',

@@ -23,47 +23,47 @@ export function Comparison({ job }: { readonly job: Job }): JSX.Element {
   const place = { space: api.space ?? '', name: job.name, job: job.id, run: other.id };
   return (
     <>
-    <table className="vgd-compared-runs" data-testid="comparison">
-      <thead>
-        <tr>
-          <td />
-          <th scope="col">
-            <Choice
-              label="First run"
-              runs={runs}
-              run={one}
-              onRun={id => {
-                setChosen([id, other.id]);
-              }}
-            />
-          </th>
-          <th scope="col">
-            <Choice
-              label="Second run"
-              runs={runs}
-              run={other}
-              onRun={id => {
-                setChosen([one.id, id]);
-              }}
-            />
-          </th>
-        </tr>
-      </thead>
-      <tbody>
-        {compareRuns(one, other).map(row => (
-          <tr key={`${row.kind} ${row.name}`} data-kind={row.kind} data-same={row.same}>
-            <th scope="row" title={row.kind === 'run' ? undefined : row.kind}>
-              {row.name}
+      <table className="vgd-compared-runs" data-testid="comparison">
+        <thead>
+          <tr>
+            <td />
+            <th scope="col">
+              <Choice
+                label="First run"
+                runs={runs}
+                run={one}
+                onRun={id => {
+                  setChosen([id, other.id]);
+                }}
+              />
             </th>
-            <td>{row.one || '–'}</td>
-            <td>
-              {row.other || '–'} {row.change ? <small>{row.change}</small> : null}
-            </td>
+            <th scope="col">
+              <Choice
+                label="Second run"
+                runs={runs}
+                run={other}
+                onRun={id => {
+                  setChosen([one.id, id]);
+                }}
+              />
+            </th>
           </tr>
-        ))}
-      </tbody>
-    </table>
-    <NodeComparison api={api} place={{ ...place, entry: 'latest' }} before={one.id} isOptional />
+        </thead>
+        <tbody>
+          {compareRuns(one, other).map(row => (
+            <tr key={`${row.kind} ${row.name}`} data-kind={row.kind} data-same={row.same}>
+              <th scope="row" title={row.kind === 'run' ? undefined : row.kind}>
+                {row.name}
+              </th>
+              <td>{row.one || '–'}</td>
+              <td>
+                {row.other || '–'} {row.change ? <small>{row.change}</small> : null}
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      <NodeComparison api={api} place={{ ...place, entry: 'latest' }} before={one.id} isOptional />
     </>
   );
 }
