@@ -1,6 +1,6 @@
 /** The panel at the right: a form, or one of the panels of `panels/`. Its left edge can be dragged. */
 
-import { useState, type CSSProperties, type JSX } from 'react';
+import { useLayoutEffect, useRef, useState, type CSSProperties, type JSX } from 'react';
 import { commandOf } from './commands/index.js';
 import type { MenuSection } from './commands/menus.js';
 import { useEditor, useSnapshot } from './context.js';
@@ -17,22 +17,53 @@ export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
   const { ui, store, palette } = useEditor();
   const { byId } = useSnapshot(store);
   const usual = useSidebarWidth('sidebar-width', 370);
-  const forTables = useSidebarWidth('table-form-width', 500);
+  const wide = useSidebarWidth('wide-form-width', 860);
+  const box = useRef<HTMLElement>(null);
+  const form = ui.panel === 'form' ? ui.editing : null;
+  const [tallForm, setTallForm] = useState<string | null>(null);
+  useLayoutEffect(() => {
+    const sidebar = box.current;
+    setTallForm(null);
+    if (form === null || !sidebar) return undefined;
+    const measure = (): void => {
+      if (hidesMainFields(sidebar)) setTallForm(form);
+    };
+    measure();
+    // code editors load late; once the user works in the form, its layout stays
+    const sizes = new ResizeObserver(measure);
+    for (const field of sidebar.querySelectorAll('.vgd-field')) sizes.observe(field);
+    const ended = new AbortController();
+    const end = (): void => {
+      sizes.disconnect();
+      ended.abort();
+    };
+    for (const name of ['pointerdown', 'keydown', 'input']) {
+      sidebar.addEventListener(name, end, { capture: true, signal: ended.signal });
+    }
+    return end;
+  }, [form]);
   useStoredDrafts();
   if (!ui.panel) return null;
   const editing = ui.editing ? byId.get(ui.editing) : undefined;
   const panel = PANELS.find(({ id }) => id === ui.panel);
   const Body = panel && BODIES[panel.id];
   const type = palette.get(editing?.type ?? '');
-  const [width, setWidth] = !panel && type?.previews ? forTables : usual;
+  const isTall = form !== null && form === tallForm;
+  const previews = !panel && type?.previews === true;
+  const isWide = isTall || previews;
+  const [width, setWidth] = isWide ? wide : usual;
   const kind =
     type?.label ?? (editing?.type.startsWith('subflow:') ? 'subflow node' : editing?.type);
   const title = panel?.label ?? (kind ? `Edit ${kind}` : 'Edit');
   return (
     <aside
+      ref={box}
       className="vgd-sidebar"
       aria-label={title}
       data-testid="sidebar"
+      data-wide={isWide}
+      data-previews={previews}
+      data-tall={isTall}
       style={{ '--vgd-sidebar-width': `${width}px` } as CSSProperties}
     >
       <SidebarEdge width={width} onWidth={setWidth} />
@@ -70,6 +101,14 @@ export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
       {!panel && !editing ? <p className="vgd-quiet">This node no longer exists.</p> : null}
     </aside>
   );
+}
+
+/** Whether a form has to be scrolled to reach a field outside its sections. */
+function hidesMainFields(sidebar: HTMLElement): boolean {
+  const body = sidebar.querySelector('.vgd-form > .vgd-panel-body');
+  const last = [...sidebar.querySelectorAll('.vgd-form-fields > .vgd-field')].at(-1);
+  if (!body || !last) return false;
+  return last.getBoundingClientRect().bottom + body.scrollTop > body.getBoundingClientRect().bottom;
 }
 
 /** The main panels as tabs, and a menu of the others that names the one that is open. */
@@ -116,7 +155,7 @@ function otherPanels(): MenuSection[] {
 // The left edge of the side panel: dragged, or moved by the arrow keys, it changes the width.
 
 const LEAST = 260;
-const MOST = 900;
+const MOST = 1400;
 const STEP = 20;
 
 /** A width that is remembered under a key. */

@@ -17,7 +17,8 @@ out.
 - `histories`: the folders in which runs keep what each node did, and their retention.
 - `run_report`: the report of a run. `job_secrets`: keeps secrets out of stored jobs.
 - `exporting`: a workflow as code for Apache Airflow or Argo Workflows.
-- `nodes`: *notebook* and *job*.
+- `nodes`: *notebook*, *job*, *send email* and *notify*. The last two share `mail` and
+  `apprise_urls` with notifications, and reach the platform's mail server through `mailer`.
 """
 
 from vgd_kernel.feature import Feature
@@ -25,6 +26,7 @@ from vgd_kernel.feature import Feature
 FEATURE = Feature(
     requires=("audit", "deployments", "tables"),
     exports=(
+        "apprise_urls",
         "cli.watching",
         "client",
         "courier",

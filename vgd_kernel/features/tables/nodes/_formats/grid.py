@@ -14,7 +14,13 @@ from vgd_kernel.features.tables.nodes._formats.layout import (
     filled,
     find_footer,
 )
-from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading, TableError, file_rows
+from vgd_kernel.features.tables.nodes._formats.terms import (
+    Options,
+    Reading,
+    TableError,
+    file_rows,
+    row_numbers,
+)
 from vgd_kernel.model.errors import BadRows
 
 _NAMED_ROWS = 5
@@ -59,17 +65,16 @@ def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Rea
         )
         error.bad_rows = bad_rows(long)
         raise error
-    for wrong, outcome in (
-        (long, "the row was skipped"),
-        (short, "the remaining cells were left empty"),
+    for wrong, amount, outcome, outcomes in (
+        (long, "more", "the row was skipped", "they were skipped"),
+        (short, "fewer", "the remaining cells were left empty", "the rest were left empty"),
     ):
-        for number in wrong[:_NAMED_ROWS]:
-            seen = f"Row {number} has {len(rows[number - 1])} cells instead of {width}"
+        if len(wrong) == 1 or (wrong and options.is_strict):
+            seen = f"Row {wrong[0]} has {len(rows[wrong[0] - 1])} cells instead of {width}"
             reading.misfit(options, seen, outcome, partial(bad_rows, wrong))
-        if wrong[_NAMED_ROWS:]:
-            reading.warnings.append(
-                f"{len(wrong) - _NAMED_ROWS:,} more rows have the same problem."
-            )
+        elif wrong:
+            places = row_numbers(wrong[:_NAMED_ROWS], len(wrong)).capitalize()
+            reading.warnings.append(f"{places} have {amount} than {width} cells; {outcomes}.")
     if long:
         reading.irregularity = "some of its rows have too many cells"
     names = column_names(header, reading)
