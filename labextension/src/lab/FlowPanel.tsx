@@ -106,11 +106,6 @@ export class FlowPanel extends ReactWidget {
     });
   }
 
-  /** Shows a notice on the canvas. */
-  say(level: 'info' | 'warn', text: string): void {
-    this.live.say(level, text);
-  }
-
   override dispose(): void {
     if (this.isDisposed) return;
     this.options.themes?.themeChanged.disconnect(this.update, this);

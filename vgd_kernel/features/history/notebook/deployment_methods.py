@@ -19,7 +19,7 @@ class DeploymentHistory(BaseDeployment):
     """Adds these methods to `Deployment`."""
 
     def recorded_messages(self) -> pd.DataFrame:
-        """Return the failed messages and a sample of the others, newest first; see `history`."""
+        """Return the failed messages and a sample of the others, newest first."""
         import pandas as pd
 
         entries = self._server().message_history(self.name)["entries"]
@@ -27,7 +27,7 @@ class DeploymentHistory(BaseDeployment):
         table["started"] = pd.to_datetime(table["started"], unit="s", utc=True)
         return table.rename(columns={"failed_name": "failed_node"})
 
-    def history(self, message: str = "") -> RunHistory:
+    def message_history(self, message: str = "") -> RunHistory:
         """Return what each node did with a message.
 
         Args:

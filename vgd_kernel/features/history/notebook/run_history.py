@@ -35,7 +35,7 @@ class RunHistory:
     """
 
     def __init__(self, key: str, entry: str, read: Callable[..., Json]) -> None:
-        """Load it; use ``job.history()`` or ``deployment.history()`` instead."""
+        """Load it; use ``job.history()`` or ``deployment.message_history()``."""
         self.key, self._read = key, read
         self._facts = facts = read(entry)
         self.state: str = facts["state"]

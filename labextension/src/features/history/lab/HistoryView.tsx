@@ -209,8 +209,7 @@ function Header(props: HeaderProps): JSX.Element {
     const answer = await api.request('GET', route, undefined, { node });
     const { pins = {}, flow, note = '', is_sample } = answer as Rest.Responses['getRunHistoryView'];
     const file = path || (await documents.create(history.name, flow ?? history.flow));
-    const document = await documents.pin(file, pins);
-    document.content.say(is_sample ? 'warn' : 'info', note);
+    await documents.pin(file, pins, note, is_sample === true);
   };
   const retry = async (): Promise<void> => {
     if (place.job === undefined) return;
@@ -229,7 +228,7 @@ function Header(props: HeaderProps): JSX.Element {
         <i className="vgd-history-dot" />
         <span title={`Revision ${history.revision}`}>
           <b data-testid="history-state">{state}</b> · {momentOfDay(history.started * 1000)} ·
-          revision {String(history.revision).slice(0, 8)}
+          rev. {String(history.revision).slice(0, 7)}
         </span>
         {place.job !== undefined && entries.length > 1 ? (
           <select

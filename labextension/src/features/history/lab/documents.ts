@@ -1,6 +1,7 @@
 /** Opens the current flow of a stored run in JupyterLab. */
 
 import type { JupyterFrontEnd } from '@jupyterlab/application';
+import { Notification } from '@jupyterlab/apputils';
 import { FlowDocument } from '../../../lab/flowDocument.js';
 import type { JsonObject } from '../../../model/entry.js';
 import { setPin } from '../../../model/pins.js';
@@ -41,11 +42,19 @@ export class Documents {
   }
 
   /** Opens a flow and pins outputs in it, as one step that can be undone. */
-  async pin(path: string, pins: Readonly<Record<string, JsonObject>>): Promise<FlowDocument> {
+  async pin(
+    path: string,
+    pins: Readonly<Record<string, JsonObject>>,
+    note: string,
+    isSample: boolean
+  ): Promise<void> {
     const document = await this.open(path);
     document.context.model.sharedModel.flow.change(writer => {
       for (const [id, pin] of Object.entries(pins)) setPin(writer, id, pin);
     });
-    return document;
+    // JupyterLab cuts a notification at 140 characters
+    for (const sentence of note.split(/(?<=\.) (?=The pin)/)) {
+      Notification.emit(sentence, isSample ? 'warning' : 'info', { autoClose: !isSample && 8000 });
+    }
   }
 }

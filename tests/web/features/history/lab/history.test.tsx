@@ -3,13 +3,13 @@ import { describe, expect, it, vi } from 'vitest';
 import {
   FailureButton,
   NodeComparison
-} from '../../../../labextension/src/features/history/lab/api.js';
-import { OPEN_HISTORY } from '../../../../labextension/src/features/history/lab/opening.js';
+} from '../../../../../labextension/src/features/history/lab/api.js';
+import { OPEN_HISTORY } from '../../../../../labextension/src/features/history/lab/opening.js';
 import {
   badRowsText,
   liveNodes,
   type History
-} from '../../../../labextension/src/features/history/model/history.js';
+} from '../../../../../labextension/src/features/history/model/history.js';
 
 const NODE = {
   name: 'n',
