@@ -23,6 +23,7 @@ import {
   textOf,
   type Entry,
   type Json,
+  type JsonObject,
   type WireEnds
 } from '../model/entry.js';
 import type { FlowWriter } from '../model/flow.js';
@@ -38,6 +39,7 @@ import { checkWire } from '../model/wiring.js';
 import { arrangedPlaces } from './arranging.js';
 import { copySecrets } from './copiedSecrets.js';
 import { sizing, wireId, type CanvasNode, type Wire } from './drawn.js';
+import { untouchedNodes } from './form/untouched.js';
 import { wantsStillness } from './gliding.js';
 import { noteUsed } from './palette/preferences.js';
 import { releaseNode } from './keptFocus.js';
@@ -59,6 +61,8 @@ interface Joined {
   readonly from?: { readonly node: string; readonly port: number } | null;
   /** The node that it speaks to. */
   readonly before?: string;
+  /** Values in place of its defaults. */
+  readonly fields?: JsonObject | undefined;
 }
 
 /** In place of an entry that is not there. */
@@ -123,7 +127,11 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
     change,
     view,
 
-    add: (typeName: string, at?: Point, { into, from, before }: Joined = {}): string | null => {
+    add: (
+      typeName: string,
+      at?: Point,
+      { into, from, before, fields }: Joined = {}
+    ): string | null => {
       const { palette, graph } = now();
       const type = palette.get(typeName);
       if (!type) return null;
@@ -147,7 +155,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       change(writer => {
         const tab = tabFor(writer);
         view.stay(tab);
-        const entry = newEntry(type, tab, place);
+        const entry: Entry = { ...newEntry(type, tab, place), ...fields };
         id = entry.id;
         writer.add(entry);
         const speaks = (entry['wires'] as readonly Json[]).length > 0;
@@ -161,6 +169,11 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       });
       graph.select([id]);
       noteUsed(typeName);
+      // a junction has no settings, and a comment is written on the canvas
+      if (id && type.type !== 'junction' && type.type !== 'comment') {
+        if (!fields) untouchedNodes(now().store).add(id);
+        actions.open(id);
+      }
       return id;
     },
 

@@ -45,7 +45,7 @@ def histories_of(root: Path, folder: str) -> dict[str, Path]:
 
     The id is a number. For a flow in a notebook node, it is ``NOTEBOOK-NUMBER``.
     """
-    found = {}
+    found: dict[str, Path] = {}
     for place in _roots(root, folder):
         prefix = "" if place.parent == root / folder else f"{place.parent.name}-"
         entries = [p for p in place.iterdir() if p.name.isdecimal() and not p.is_symlink()]

@@ -163,12 +163,12 @@ def send_by_smtp(settings: ScheduleSettings, mail: Mail) -> list[Rejection]:
     """Hand an email to the mail server; see `send_mail`."""
     if settings.mail_server is None:
         raise PlatformError(
-            "No mail server is configured. Set VGD_MAIL_SERVER, as in "
+            "No mail server is configured. Set VGD_MAIL_SERVER, for example to "
             "smtp://USER:PASSWORD@mail.plant.example:587."
         )
     if not mail.recipients():
         raise PlatformError(
-            f"{mail.to!r} is not a list of email addresses. Separate them by commas."
+            f"{mail.to!r} is not a list of email addresses. Separate them with commas."
         )
     try:
         server = urlsplit(settings.mail_server.get_secret_value())

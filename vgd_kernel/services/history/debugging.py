@@ -100,7 +100,7 @@ class _Pins:
                 if facts["sender"] == sender or (not facts["sender"] and len(wires) == 1)
             ]
             if own:
-                outputs = [[] for _ in range(port)] + [[msg for _, msg in own]]
+                outputs = [[msg for _, msg in own if n == port] for n in range(port + 1)]
                 is_sample = any(facts["omitted"] for facts, _ in own)
                 is_sample |= len(own) < self._node(id)["received"] and len(wires) == 1
                 self._write(sender, outputs, is_sample=is_sample, allow_sample=True)

@@ -75,7 +75,7 @@ class Graph:
         if id not in self._configs:
             kind = self.kind(id)
             try:
-                self._configs[id] = kind and kind.load(self.nodes[id])
+                self._configs[id] = kind.load(self.nodes[id]) if kind else None
             except VgdError:
                 self._configs[id] = None
         return self._configs[id]

@@ -17,6 +17,7 @@ from vgd_kernel.model.secrecy import SHOWN, redact
 from vgd_kernel.model.serialise import MAX_DEPTH, to_jsonable
 from vgd_kernel.model.trace_context import TRACE_KEY
 from vgd_kernel.services import lossless
+from vgd_kernel.services.exact import MARK
 
 MAX_UNPACKED_BYTES = 1_500_000_000
 """The most that one stored value may unpack to."""
@@ -73,7 +74,7 @@ def _approximate(value: Any, depth: int) -> Any:
         pass
     if isinstance(value, Mapping):
         items = [[_approximate(part, depth + 1) for part in item] for item in value.items()]
-        return {lossless.MARK: "dict", "items": [[redact(str(k)), v] for k, v in items]}
+        return {MARK: "dict", "items": [[redact(str(k)), v] for k, v in items]}
     if isinstance(value, (list, tuple, set)):
         return [_approximate(item, depth + 1) for item in value]
     try:

@@ -74,7 +74,7 @@ class Table(Node):
     columns: Text = text_field(
         "value: number", title="Columns", description="Such as count: integer, note: text."
     )
-    key: Text = text_field("id", title="Key", description="Columns that tell rows apart.")
+    key: Text = text_field("id", title="Key", description="Columns that uniquely identify a row.")
     action: Literal["write", "read", "delete", "sql", "conflicts"] = Field(
         default="write", title="Action"
     )
@@ -102,7 +102,7 @@ class Table(Node):
             try:
                 await asyncio.to_thread(lambda: tables.declare(schema))
             except VgdError as error:
-                ctx.status("red", "ring", "cannot be used")
+                ctx.status("red", "ring", "unavailable")
                 ctx.error(str(error))
 
         async def work(msg: Message) -> Message:

@@ -154,7 +154,7 @@ class CleanTable(TableStep):
 
     spec = step_spec(
         "clean table",
-        label="fill and clean",
+        aliases=("fill and clean",),
         icon="heal",
         tags=(
             *("missing", "empty", "null", "nan", "blank", "fillna", "dropna", "impute", "replace"),
@@ -186,7 +186,7 @@ class CleanTable(TableStep):
             yield rule.write(table, f"rules.{at}")
 
 
-# The rules of "fill and clean".
+# The rules of "clean table".
 
 
 def _columns(table: Table) -> list[str]:
