@@ -227,8 +227,8 @@ function Header(props: HeaderProps): JSX.Element {
       <header data-testid="history-bar" data-state={state}>
         <i className="vgd-history-dot" />
         <span title={`Revision ${history.revision}`}>
-          <b data-testid="history-state">{state}</b> · {momentOfDay(history.started * 1000)} ·
-          rev. {String(history.revision).slice(0, 7)}
+          <b data-testid="history-state">{state}</b> · {momentOfDay(history.started * 1000)} · rev.{' '}
+          {String(history.revision).slice(0, 7)}
         </span>
         {place.job !== undefined && entries.length > 1 ? (
           <select
