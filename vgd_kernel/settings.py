@@ -41,6 +41,7 @@ PROCESS_VARIABLES = {
     ),
     "VGD_SERVER_TOKEN": "API token for that server.",
     "VGD_WRITTEN": "File that lists the files that a job's run writes. Set by file-triggered jobs.",
+    "VGD_RETRY_OF": "ID of the run that a retry from a node continues. Set by the job.",
     "VGD_RUN_FOLDER": "Folder of a job's run, for its notebook's output files. Set by the job.",
     "VGD_NOTEBOOK": "Absolute path of the notebook that a job executes. Set by the job.",
     "VGD_DUE_TIME": "Due time of a job's run, in ISO 8601 in the job's time zone. Set by the job.",

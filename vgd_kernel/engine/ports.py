@@ -127,11 +127,12 @@ class Port:
     same function when the port is wired anew. ``inboxes`` is where the wires end, in order.
     ``route`` takes the messages in place of the wires while it is set (`intercept`).
     ``observer`` sees the messages while ``is_observed``; paused, it costs nothing (`observe`).
+    ``tap`` sees them too, beside the observer (`set_tap`).
     """
 
     __slots__ = (
-        "_count", "_extend", "_target", "_unrouted", "_wired_at", "inboxes", "is_observed",
-        "observer", "route", "send",
+        "_count", "_extend", "_is_paused", "_target", "_unrouted", "_wired_at", "inboxes",
+        "is_observed", "observer", "route", "send", "tap",
     )  # fmt: skip
 
     def __init__(self, inboxes: tuple[Inbox, ...], sent: int, **shared: CellType) -> None:
@@ -147,7 +148,8 @@ class Port:
         self._target = inboxes[0].cell if inboxes else CellType()
         self.route: Route | None = None
         self.observer: PortObserver | None = None
-        self.is_observed = False
+        self.tap: Callable[[Sequence[Message]], None] | None = None
+        self.is_observed = self._is_paused = False
         self.send = with_cells(drop, count=self._count, target=self._target, **shared)
         self.wire(inboxes)
 
@@ -220,19 +222,28 @@ class Port:
 
     def observe(self, observer: PortObserver | None, *, is_paused: bool = False) -> None:
         """Set or remove the observer, or pause it."""
-        self.observer, self.is_observed = observer, observer is not None and not is_paused
+        self.observer, self._is_paused = observer, is_paused
+        self.set_tap(self.tap)
+
+    def set_tap(self, tap: Callable[[Sequence[Message]], None] | None) -> None:
+        """Set or remove the tap."""
+        self.tap = tap
+        self.is_observed = tap is not None or (self.observer is not None and not self._is_paused)
         self._become(self._unrouted)
 
     def show(self, msgs: Sequence[Message]) -> None:
         """Show the observer messages that were counted, and did not pass through ``send``."""
-        if self.is_observed and self.observer is not None:
+        if self.tap is not None:
+            self.tap(msgs)
+        if self.observer is not None and not self._is_paused:
             self.observer.sent(msgs)
 
     def _become(self, sender: Sender) -> None:
         self._unrouted = sender
         become(self.send, *(sender if self.route is None else (routed, self.route)))
-        if self.is_observed and self.observer is not None:
-            become(self.send, observed, twin(self.send), self.observer.sent)
+        if self.is_observed:
+            sent = self.show if self.tap or self.observer is None else self.observer.sent
+            become(self.send, observed, twin(self.send), sent)
 
     def pass_on(self) -> Target:
         """Return the target of a node that only passes on: its messages have ids already."""

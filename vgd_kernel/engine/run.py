@@ -45,7 +45,7 @@ from vgd_kernel.engine.recorder import Recorder
 from vgd_kernel.engine.repairs import Repairs
 from vgd_kernel.engine.reports import Observer, OnFailure, Reports
 from vgd_kernel.engine.routing import Routing
-from vgd_kernel.engine.running_node import RunningNode, Tap
+from vgd_kernel.engine.running_node import OutputTap, RunningNode, Tap
 from vgd_kernel.engine.sampling import Sampler
 from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.starting import Starter
@@ -92,6 +92,10 @@ class Run:
         tracer: Records the ways of sampled messages.
         burst_end: Finds the last messages of a burst.
         meter: Reads its counters for the metrics.
+        document: What runs; nobody may change it.
+        registry: The node types.
+        on_deployed: Are called with each document that `deploy` has put in place.
+        on_halt: Are called once when it begins to stop, while its nodes still run.
     """
 
     hooks: Hooks
@@ -113,6 +117,10 @@ class Run:
         self.id = uuid.UUID(int=rng.getrandbits(128), version=4).hex
         self.options = options
         self._folder = FolderUse(options.folder, self._warn)
+        self.document, self.registry = document, registry
+        self._has_started = False
+        self.on_deployed: list[Callable[[FlowDocument], None]] = []
+        self.on_halt: list[Callable[[], None]] = []
         self._stopping = False
         self._stopped = asyncio.Event()
         self._watch = Watch(options.node_time_limit_s, most_entries=2 * options.most_queued)
@@ -228,6 +236,7 @@ class Run:
         self._deployer.tell_bad_configs()
         self.tracer.configure()
         self._folder.take(self._world.plan)
+        self._has_started = True
         self._folder.around(self._starter.start)(nodes=self._nodes.values())
         self.custody.resume()
 
@@ -275,6 +284,9 @@ class Run:
             if self.options.counts_by_deploy:
                 self.meter.mark()
             self.tracer.configure()
+            self.document = document
+            for call in self.on_deployed:
+                call(document)
             return deployed
 
     def _hooks_changed(self) -> None:
@@ -320,13 +332,40 @@ class Run:
             callback(msg)
 
         node.taps = (*node.taps, tapping)
-        self._starter.bind(node)
+        if self._has_started:  # until a node is bound, what is sent to it must be dropped
+            self._starter.bind(node)
 
         def forget() -> None:
             node.taps = tuple(tap for tap in node.taps if tap is not tapping)
-            self._starter.bind(node)
+            if self._nodes.get(node_id) is node:
+                self._starter.bind(node)
 
         return forget
+
+    def tap_outputs(self, node_id: str, callback: OutputTap) -> Callable[[], None]:
+        """Call back with the port and the messages that a node sends, wired or not; see `tap`.
+
+        A node has one such callback, which must not raise.
+        """
+        node = self._node(node_id)
+        node.tap_outputs(callback)
+        return lambda: node.tap_outputs(None)
+
+    @property
+    def is_changing(self) -> bool:
+        """Whether nodes are being restarted or stopped; a new tap would reopen their inputs."""
+        return self._stopping or self._deployer.lock.locked()
+
+    def at_work(self) -> set[str]:
+        """Return the ids of the nodes whose handlers are running or waiting for something."""
+        current = self._scheduler.current()
+        node = current and self._starter.owner(current[0])
+        return self.repairs.in_progress() | ({node.id} if node else set())
+
+    def handler_times(self) -> dict[str, float]:
+        """Return the mean seconds per message of the nodes that were timed, by id."""
+        times = {id: node.samples.times for id, node in self._nodes.items() if node.samples}
+        return {id: each.sum_s / each.total for id, each in times.items() if each.total}
 
     def observe_nodes(
         self, connected: Callable[[RunningNode], None], failed: OnFailure
@@ -619,6 +658,9 @@ class Run:
 
     def halt(self) -> None:
         """Deliver no more messages; `stop` must follow."""
+        calls, self.on_halt = self.on_halt, []
+        for call in calls:
+            call()
         self.custody.stop()
         self._scheduler.close()
 

@@ -17,6 +17,9 @@ from vgd_kernel.model.node_names import display_name, name_and_type
 
 Tap = Callable[[Message], None]
 
+OutputTap = Callable[[int, Sequence[Message]], None]
+"""Takes the number of an output and messages that have just left it."""
+
 Refuse = Callable[[str, Message], None]
 """Takes a message for the node with an id, which does not run."""
 
@@ -37,7 +40,8 @@ class RunningNode:
 
     __slots__ = (
         "errors", "extra", "fire", "from_former_wires", "handler", "id", "inbox", "on_given",
-        "part_ids", "plan", "ports", "refuse", "samples", "sent_before", "taps", "target",
+        "output_tap", "part_ids", "plan", "ports", "refuse", "samples", "sent_before", "taps",
+        "target",
     )  # fmt: skip
 
     def __init__(self, plan: NodePlan, inbox: Inbox) -> None:
@@ -63,6 +67,7 @@ class RunningNode:
         self.target: Target | None = None
         self.fire: Inbox | None = None
         self.taps: tuple[Tap, ...] = ()
+        self.output_tap: OutputTap | None = None
         self.samples: Samples | None = None
         self.part_ids: PartIds | None = None
         self.refuse: Refuse | None = None
@@ -93,6 +98,14 @@ class RunningNode:
             scheduler.port(self._inboxes(self.plan, index, nodes), count)
             for index, count in enumerate(self.sent[: len(self.plan.wires)])
         )
+        if self.output_tap is not None:
+            self.tap_outputs(self.output_tap)
+
+    def tap_outputs(self, tap: OutputTap | None) -> None:
+        """Set or remove the tap of its present and future ports."""
+        self.output_tap = tap
+        for number, port in enumerate(self.ports):
+            port.set_tap(None if tap is None else partial(tap, number))
 
     @property
     def sent(self) -> tuple[int, ...]:
@@ -223,4 +236,4 @@ class DeadEnd(Inbox):
         return self._refuse
 
 
-__all__ = ("LISTENERS", "Nodes", "RunningNode", "Tap")
+__all__ = ("LISTENERS", "Nodes", "OutputTap", "RunningNode", "Tap")

@@ -73,6 +73,8 @@ class Stream:
                 port.observer.streaming(msgs, None if has_more else entries)
             else:
                 port.show(msgs)
+        if port.tap is not None and (port.observer is None or self._is_long):
+            port.tap(msgs)
         if has_more:
             entries += self._fire.target, self
         return entries

@@ -79,6 +79,7 @@ class FileIn(Node):
         browse={"filename": Browse()},
     )
     defers_done: ClassVar[bool] = True
+    is_repeatable: ClassVar[bool] = True
 
     filename: Text = typed_field(
         "", title="File", type_field="filenameType", types=_files.FILENAME_TYPES

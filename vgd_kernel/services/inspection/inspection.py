@@ -42,6 +42,7 @@ class Inspection:
         retention: The last inputs and outputs of its nodes.
         data: Answers questions about these.
         steps: What its steps worked on last, for a run that goes on from the middle.
+        revision: Returns the number of the deployment's revision that runs; 0 elsewhere.
         questions: What may be asked.
     """
 
@@ -49,6 +50,7 @@ class Inspection:
         """Look at a flow that does not run yet."""
         self.run: Run | None = None
         self.steps = StepMemory()
+        self.revision: Callable[[], int] = int
         self.values = KeptValues()
         self.breakpoints = Breakpoints(lambda: self.run, self.values)
         self.recordings = Recordings(lambda: self.run, self.values)

@@ -94,6 +94,7 @@ class Report(Node):
         best_for=("pdf",),
         browse={"path": Browse("new")},
     )
+    is_repeatable: ClassVar[bool] = True
     matches_ids: ClassVar[bool] = True
     knows_senders: ClassVar[bool] = True
 

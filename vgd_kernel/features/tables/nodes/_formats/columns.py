@@ -6,6 +6,7 @@ import re
 import unicodedata
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Any
 
 import pandas as pd
@@ -30,10 +31,12 @@ from vgd_kernel.features.tables.nodes._formats.terms import (
     Options,
     Reading,
     Rule,
+    file_rows,
     listed,
     quoted,
     row_numbers,
 )
+from vgd_kernel.model.errors import BadRows
 
 NOTHING = frozenset({"na", "nan", "nat", "null", "none", "\\n", "<na>", "-", "–", "—", "."})
 """What programs and statisticians write for no value. Among texts it is a text: NA is Namibia."""
@@ -118,7 +121,7 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
                 "dates. Set its type to date or number."
             )
         _report(column.name, typed[column.name], reading)
-    _report_misfits(typed, cells.rows, options, reading)
+    _report_misfits(typed, cells, options, reading)
     for key, values in (
         ("decimal", {each.rule.decimal for each in typed.values()}),
         ("dateOrder", {each.rule.order for each in typed.values()}),
@@ -128,10 +131,22 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
     return typed
 
 
+def _misfit_rows(name: str, typed: Typed, cells: Cells) -> BadRows:
+    def cell(column: Column, at: int) -> Any:
+        arrays = (array for array in (column.texts, column.values) if array is not None)
+        present = (value for array in arrays if (value := array[at].as_py()) is not None)
+        return next(present, column.objects[at] if column.objects else None)
+
+    rows = {cells.rows[at]: [cell(each, at) for each in cells.columns] for at, _ in typed.misfits}
+    names = [each.name for each in cells.columns]
+    return file_rows(rows, names, count=typed.misfit_count, column=name)
+
+
 def _report_misfits(
-    typed: dict[str, Typed], rows: Sequence[int], options: Options, reading: Reading
+    typed: dict[str, Typed], cells: Cells, options: Options, reading: Reading
 ) -> None:
     """Warn in one line of all cells that do not fit the type of their column."""
+    rows = cells.rows
     columns = [(name, each) for name, each in typed.items() if each.misfit_count]
     total = sum(each.misfit_count for _, each in columns)
     if total == 1 or (total and options.is_strict):
@@ -139,7 +154,8 @@ def _report_misfits(
         at, text = first.misfits[0]
         expected = {"boolean": "true or false"}.get(first.rule.kind, f"a {first.rule.kind}")
         seen = f"Row {rows[at]}, column {quoted(name)}: {quoted(text)} is not {expected}"
-        reading.misfit(options, seen, "the cell was left empty")
+        bad_rows = partial(_misfit_rows, name, first, cells)
+        reading.misfit(options, seen, "the cell was left empty", bad_rows)
     elif total:
         parts = [_misfits_text(name, each, rows) for name, each in columns[:_NAMED_COLUMNS]]
         if others := [name for name, _ in columns[_NAMED_COLUMNS:]]:

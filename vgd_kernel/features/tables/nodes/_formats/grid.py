@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 
 from vgd_kernel.features.tables.nodes._formats.cells import Cells, column_of
 from vgd_kernel.features.tables.nodes._formats.layout import (
@@ -17,8 +18,10 @@ from vgd_kernel.features.tables.nodes._formats.terms import (
     Options,
     Reading,
     TableError,
+    file_rows,
     row_numbers,
 )
+from vgd_kernel.model.errors import BadRows
 
 _NAMED_ROWS = 5
 
@@ -48,20 +51,27 @@ def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Rea
                 short.append(number)
             numbers.append(number)
             data.append(row if len(row) == width else [*row, *[""] * width][:width])
+
+    def bad_rows(wrong: list[int]) -> BadRows:
+        first = {number: rows[number - 1] for number in wrong[:_NAMED_ROWS]}
+        return file_rows(first, header.names, count=len(wrong))
+
     if len(long) > max(1, len(data) / 4) or (long and not data):
-        raise TableError(
+        error = TableError(
             f"row {long[0]} has {len(rows[long[0] - 1])} cells, and {len(long) - 1:,} more rows "
             f"also have too many; expected {width} columns. Check the separator and the header "
             "row. Cells that contain the separator must be quoted.",
             field="separator",
         )
+        error.bad_rows = bad_rows(long)
+        raise error
     for wrong, amount, outcome, outcomes in (
         (long, "more", "the row was skipped", "they were skipped"),
         (short, "fewer", "the remaining cells were left empty", "the rest were left empty"),
     ):
         if len(wrong) == 1 or (wrong and options.is_strict):
             seen = f"Row {wrong[0]} has {len(rows[wrong[0] - 1])} cells instead of {width}"
-            reading.misfit(options, seen, outcome)
+            reading.misfit(options, seen, outcome, partial(bad_rows, wrong))
         elif wrong:
             places = row_numbers(wrong[:_NAMED_ROWS], len(wrong)).capitalize()
             reading.warnings.append(f"{places} have {amount} than {width} cells; {outcomes}.")
