@@ -17,7 +17,6 @@ from lab_driver import (
     picture,
     run_cell,
     stand_still,
-    use_tool,
     write_json,
     write_notebook,
 )
@@ -240,8 +239,8 @@ def test_the_document_has_code_editors_and_secrets(lab: Lab, page: Page) -> None
     form.get_by_test_id("form-cancel").click()
 
     # 2. A secret of a config node, from the panel of config nodes; the file holds the mark.
-    use_tool(editor, "outline")
-    use_tool(editor, "config")
+    editor.get_by_test_id("tool-outline").click()
+    editor.get_by_test_id("panel-config").click()
     editor.get_by_test_id("config-ask").click()
     form = editor.get_by_test_id("node-form")
     form.get_by_test_id("secret-password").fill(SECRET)

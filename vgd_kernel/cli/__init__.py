@@ -1,8 +1,1 @@
-"""The command line ``vgd``: one file per subcommand, found by name."""
-
-TASKS = {
-    "common": ("run", "check"),
-    "flows": ("nodes", "test", "draw", "diff", "merge", "flows"),
-    "admin": ("secret", "sandbox", "state"),
-    "extend": ("new", "publish", "completion"),
-}
+"""The command line ``vgd``: one file per subcommand, found by name, listed nowhere."""

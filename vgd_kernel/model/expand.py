@@ -39,7 +39,6 @@ class Container:
         parent: Id of the container that an instance stands in; None for a tab.
         environment: Entries of its environment (``name``, ``type``, ``value``).
         disabled: Nothing in it runs.
-        outputs: For each output of an instance, the id and port of the nodes that send to it.
     """
 
     id: str
@@ -47,7 +46,6 @@ class Container:
     parent: str | None
     environment: tuple[Mapping[str, Any], ...]
     disabled: bool = False
-    outputs: tuple[tuple[tuple[str, int], ...], ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -161,16 +159,8 @@ class _Expansion:
         ids = {child["id"]: f"{prefix}-{child['id']}" for child in originals}
         copies = {child["id"]: _copy(child, prefix, ids) for child in originals}
         outer = _wires(instance)
-        senders = {**ids, definition["id"]: prefix}
         self.containers[prefix] = Container(
-            prefix,
-            dict(instance),
-            str(instance.get("z", "")),
-            _environment(definition, instance),
-            outputs=tuple(
-                tuple((senders[inner], number) for inner, number in _ends(port) if inner in senders)
-                for port in _ports(definition, "out")
-            ),
+            prefix, dict(instance), str(instance.get("z", "")), _environment(definition, instance)
         )
         instance["wires"] = [
             [ids[inner] for inner, _ in _ends(port) if inner in ids]
@@ -279,15 +269,13 @@ def bad_instance(entry: Mapping[str, Any], id: str, *, known: bool) -> Problem:
         node=entry["id"],
         type=entry["type"],
         field="type",
-        seen=f'The subflow "{id}" contains itself'
+        seen=f'the subflow "{id}" contains itself' if known else f'no subflow "{id}" in the flow',
+        expected="a subflow that does not contain itself"
         if known
-        else f'The subflow "{id}" is not in the flow',
-        expected="",
+        else "the id of a subflow of this flow",
         action="Remove the instance from its own subflow."
         if known
-        else (
-            "The node is skipped and the rest of the flow runs; add the subflow or remove the node."
-        ),
+        else "It is left out while the rest runs; add the subflow or remove the node.",
         code="config" if known else "unknown-type",
     )
 

@@ -11,6 +11,7 @@ import { Icon } from './icons.js';
 import { KeptLine } from './kept/KeptLine.js';
 import { leaveInput } from './keptFocus.js';
 import { openMenu } from './menu/openMenu.js';
+import { OverlaySwitches } from './overlay/OverlaySwitches.js';
 import { RunState } from './RunState.js';
 
 const TAB_MIME = 'application/x-vgd-tab';
@@ -71,6 +72,7 @@ export function FlowTabs(): JSX.Element {
       </button>
       <span className="vgd-spring" />
       <KeptLine />
+      <OverlaySwitches />
       <RunState />
     </div>
   );

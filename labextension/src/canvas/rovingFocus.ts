@@ -11,8 +11,7 @@ export interface Roving {
 }
 
 function buttonsOf(toolbar: HTMLElement | null): HTMLButtonElement[] {
-  const enabled = toolbar?.querySelectorAll<HTMLButtonElement>('button:not(:disabled)') ?? [];
-  return [...enabled].filter(button => getComputedStyle(button).display !== 'none');
+  return [...(toolbar?.querySelectorAll<HTMLButtonElement>('button:not(:disabled)') ?? [])];
 }
 
 /** Makes one button of the toolbar the stop: the given one, the last one, or the first that can be. */

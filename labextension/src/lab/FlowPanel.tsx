@@ -13,7 +13,6 @@ import { Live } from '../model/live.js';
 import { SharedPresence } from '../model/presence.js';
 import type { Palette } from '../model/palette.js';
 import type { Api } from './api.js';
-import type { RunInConsole } from './console.js';
 import { DocumentHost } from './documentHost.js';
 import { EditWatch } from './editWatch.js';
 import { FileWatch } from './fileWatch.js';
@@ -37,7 +36,6 @@ export interface PanelOptions {
   readonly settings: PanelSettings;
   palette(): Promise<Palette>;
   openAsText(): void;
-  readonly runInConsole: RunInConsole;
   /** Opens the form of a job for a file. */
   schedule(path: string): void;
 }
@@ -88,7 +86,6 @@ export class FlowPanel extends ReactWidget {
       schedule: path => {
         options.schedule(path);
       },
-      runInConsole: options.runInConsole,
       history: this.history,
       presence: this.presence,
       onChange: () => {

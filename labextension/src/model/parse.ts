@@ -20,7 +20,8 @@ export function parseEntries(text: string): Entry[] {
   } catch (error) {
     const reason = reasonOf(error);
     throw new FlowSyntaxError(
-      `Invalid JSON: ${reason}. Fix the file, or export the flow again from the editor.`
+      `not JSON: ${reason}; expected an array of node objects. ` +
+        'Fix the file or export it again from the editor.'
     );
   }
   if (isObject(data) && Array.isArray(data['flows'])) data = data['flows'];
@@ -32,30 +33,31 @@ export function checkEntries(data: unknown): Entry[] {
   if (!Array.isArray(data)) {
     const [seen, action] = foreignFormat(data) ?? [
       `a JSON ${jsonName(data)}`,
-      "Flow files use Node-RED's export format: [{...}, {...}]."
+      'A flow file is what Node-RED exports: [{...}, {...}].'
     ];
-    throw new FlowSyntaxError(`Got ${seen}; expected an array of node objects. ${action}`);
+    throw new FlowSyntaxError(`saw ${seen}; expected an array of node objects. ${action}`);
   }
   const seen = new Set<string>();
   return data.map((entry: unknown, index) => {
     if (!isObject(entry)) {
       throw new FlowSyntaxError(
-        `Entry ${index} is a JSON ${jsonName(entry)}; expected an object with id and type. ` +
+        `entry ${index} is a JSON ${jsonName(entry)}; expected an object with id and type. ` +
           'Remove it from the array.'
       );
     }
     for (const key of ['id', 'type']) {
       if (typeof entry[key] !== 'string' || entry[key] === '') {
         throw new FlowSyntaxError(
-          `Entry ${index} has ${key} = ${key in entry ? JSON.stringify(entry[key]) : 'nothing'}; ` +
-            `expected a string. Set the entry's "${key}".`
+          `entry ${index} has ${key} = ${key in entry ? JSON.stringify(entry[key]) : 'nothing'}; ` +
+            `expected text. Give the entry a "${key}".`
         );
       }
     }
     const id = String(entry['id']);
     if (seen.has(id)) {
       throw new FlowSyntaxError(
-        `Entry ${index} has the duplicate ID "${id}". Give each entry a unique ID.`
+        `entry ${index} repeats the id "${id}"; expected each id only once. ` +
+          'Give one of the two a different id.'
       );
     }
     seen.add(id);

@@ -51,7 +51,7 @@ class _Handler(VGDHandler):
         path = self.get_query_argument("path", "")
         if not path:
             raise BodyError(
-                "The query parameter path is required. Add ?path=FILE.",
+                "the query has no path; expected ?path=FILE. Correct the request.",
                 [{"field": "path", "text": "is missing"}],
             )
         return self.key(path)

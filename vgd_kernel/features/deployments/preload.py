@@ -48,9 +48,7 @@ _open: dict[str, AsyncExitStack] = {}
 
 
 @click.command()
-@click.option(
-    "--label", multiple=True, metavar="KEY=VALUE", help="Label that deployments can require."
-)
+@click.option("--label", multiple=True, metavar="KEY=VALUE", help="What deployments can ask for.")
 async def dask_setup(worker: Any, label: tuple[str, ...]) -> None:
     """Host flows in a Dask worker; called by Dask before it registers with the scheduler.
 
@@ -104,10 +102,7 @@ async def _close(worker: Any) -> None:
 
 
 def _stay(scheduler: str) -> None:
-    logger.warning(
-        "The server now uses %s, but a worker started with `dask worker` cannot switch to it",
-        scheduler,
-    )
+    logger.warning("the server uses %s now; a worker of `dask worker` cannot move there", scheduler)
 
 
 __all__ = ("dask_setup", "dask_teardown")

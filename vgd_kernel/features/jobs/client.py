@@ -22,9 +22,6 @@ ASK_AGAIN, ASK_AGAIN_S = 10, 0.5
 """How often, and after how long, a run is asked for again while another server takes over."""
 
 
-MAILING_S = 600.0
-"""Further time for an email, which may wait for others at a hub's relay."""
-
 PRINTING_S = 120.0
 """Further time for a report, which may have to be printed first."""
 
@@ -36,12 +33,8 @@ class JobCalls(BaseClient):
         """Copy a job's files into a group's space; the feature that has spaces overrides this."""
         raise FlowError(
             f'{target} cannot be copied to a group\'s space: the feature "hub" is not installed. '
-            "Reinstall the visualgriddev package."
+            "Reinstall the package visualgriddev."
         )
-
-    def _send_mail(self, mail: Json) -> list[Json]:
-        """Send an email through the server's mail server; return the refused recipients."""
-        return list(self._call("POST", "mail", json=mail, wait_s=MAILING_S)["rejections"])
 
     def create_job(self, target: str, **fields: Any) -> Json:
         """Add a job; without a trigger it runs only on demand.
@@ -80,9 +73,13 @@ class JobCalls(BaseClient):
             return found[0]
         if found:
             ids = ", ".join(each["id"] for each in found)
-            raise FlowError(f"{len(found)} jobs are named {job!r}. Use one of their IDs: {ids}.")
+            raise FlowError(
+                f"{len(found)} jobs are called {job!r}; expected one. Say which: {ids}."
+            )
         names = ", ".join(sorted({each["name"] for each in jobs})) or "none"
-        raise FlowError(f"Job {job!r} was not found. Available jobs: {names}.")
+        raise FlowError(
+            f"no job {job!r}; expected the name or the id of one. The server has: {names}."
+        )
 
     def review_job(self, id: str) -> Json:
         """Return the ``files`` that changed since a job's approval, a ``diff`` and a ``digest``."""
@@ -154,7 +151,7 @@ class JobCalls(BaseClient):
         for status in self.backfills(job):
             if status["id"] == backfill:
                 return status
-        raise FlowError(f"Backfill {backfill} is no longer in the job's run history.")
+        raise FlowError(f"the backfill {backfill} is no longer in the run history of its job.")
 
     def cancel_backfill(self, job: str, backfill: str) -> Json:
         """Cancel the queued and running runs of a backfill and return it."""
@@ -236,9 +233,8 @@ def job_target(
         return client.bring(file, files)
     if files:
         raise FlowError(
-            "Additional files can be included only when a local file is copied to a group's "
-            f"space, and {target} is not being copied. Specify a local file and a space such as "
-            "@plant."
+            f"further files go along when a file of yours is copied to a group's space, and "
+            f"{target} is not; expected a file that is here, and a space such as @plant."
         )
     return file.as_posix() if space else str(file.resolve())
 

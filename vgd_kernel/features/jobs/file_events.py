@@ -141,9 +141,7 @@ class _Listener:
         try:
             remote = _remote(folders)
             if remote:
-                logger.info(
-                    "%s: other machines may change these files, so they are polled.", remote
-                )
+                logger.info("%s: others may change its files; they are looked at.", remote)
                 return
             changes = watch(
                 *folders,
@@ -163,7 +161,7 @@ class _Listener:
                 if news and not self.stop.is_set():
                     self._loop.call_soon_threadsafe(self._on_news, news)
         except (OSError, RuntimeError) as error:  # such as no watches left
-            logger.info("File change notifications are unavailable: %s. Polling instead.", error)
+            logger.info("the system tells of no changes: %s. Files are looked at instead.", error)
         finally:
             self.listens = False
 

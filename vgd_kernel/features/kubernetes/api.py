@@ -74,20 +74,22 @@ def connection_info() -> Any:
         import kopf
     except ModuleNotFoundError:
         raise PlatformError(
-            'Kubernetes support requires kopf. Run: pip install "visualgriddev[kubernetes]"'
+            "kopf is not installed; expected it for Kubernetes. Install it: "
+            'pip install "visualgriddev[kubernetes]"'
         ) from None
     settings = kopf.OperatorSettings()
     try:
         info = kopf.login_with_kubeconfig(settings=settings)
     except (OSError, KeyError, kopf.LoginError) as error:
         raise PlatformError(
-            f"Cannot use the kubeconfig: {error}. Set KUBECONFIG to one with a current context."
+            f"the kubeconfig cannot be used: {error}; expected one with a current context. "
+            "Correct KUBECONFIG."
         ) from None
     info = info or kopf.login_with_service_account(settings=settings)
     if info is None:
         raise PlatformError(
-            "No Kubernetes service account or kubeconfig was found. Install the Helm chart, or "
-            "set KUBECONFIG."
+            "no Kubernetes cluster is known; expected a pod's service account, or a kubeconfig. "
+            "Install the Helm chart, or set KUBECONFIG."
         )
     return info
 

@@ -15,31 +15,29 @@ class SeriesSettings(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     series_sample_days: Days = Field(default=1, ge=0.05, le=3650)
-    """Days to retain every metric sample."""
+    """Days for which every sample of the metrics is kept."""
     series_minute_days: Days = Field(default=30, ge=1, le=3650)
-    """Days to retain the per-minute mean, minimum and maximum."""
+    """Days for which mean, least and greatest value of each minute are kept."""
     series_days: Days = Field(default=400, ge=1, le=36500)
-    """Days to retain the 15-minute mean, minimum and maximum."""
+    """Days for which those of each quarter of an hour are kept."""
     series_size_mib: int = Field(default=1024, ge=1)
-    """Size limit of the time series file, checked hourly; above it, the oldest data is deleted."""
+    """Size of the file of time series; above it the oldest go early, checked once an hour."""
     influx_url: str = Field(default="", pattern=r"^(https?://[^\s@?#]+)?$")
-    """URL of an InfluxDB or VictoriaMetrics that receives all metrics, such as
-    ``http://db:8086``."""
+    """Address of an InfluxDB or VictoriaMetrics that gets all metrics, as ``http://db:8086``."""
     influx_version: Literal["1", "2", "3", "victoria"] = "1"
-    """Its InfluxDB version, or ``victoria``."""
+    """Which version of InfluxDB that is, or ``victoria``."""
     influx_database: str = "vgd"
-    """Its database (the bucket in version 2), which must already exist in versions 1 and 2."""
+    """Its database, in version 2 the bucket; versions 1 and 2 need it to be there."""
     influx_org: str = ""
-    """The organization, in version 2."""
+    """The organisation, in version 2."""
     influx_user: str = ""
-    """The user name, if no token is used."""
+    """The user, where there is no token."""
     influx_password: SecretStr | None = None
-    """That user's password; the variable is hidden from flows."""
+    """That user's password; flows do not see the variable."""
     influx_token: SecretStr | None = None
-    """Its API token; the variable is hidden from flows."""
+    """The token of its API; flows do not see the variable."""
     influx_outbox_mib: float = Field(default=256, gt=0)
-    """Buffer size for compressed metrics while that database is unavailable; when it is full, the
-    oldest are dropped."""
+    """Room for compressed metrics while that database is away; then the oldest are dropped."""
 
     @field_validator("influx_version", mode="before")
     @classmethod

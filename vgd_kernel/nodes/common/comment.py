@@ -20,8 +20,7 @@ class Comment(Node):
         reaches="nothing",
         inputs=0,
         outputs=0,
-        tags=("note", "text", "documentation", "annotation"),
-        best_for=("sticky note", "sticky", "note"),
+        tags=("note", "text", "documentation"),
     )
 
     info: Text = code_field("", title="Text", language="markdown", description="Markdown.")

@@ -90,7 +90,7 @@ class ChangeRule(Item):
         ),
     )
     tot: str | None = hidden_field(None)
-    dc: bool | None = Field(default=None, title="Deep copy", description="Deep copy the value.")
+    dc: bool | None = Field(default=None, title="Deep copy", description="Set a copy of the value.")
 
     @model_validator(mode="before")
     @classmethod
@@ -160,8 +160,7 @@ class Change(Node):
         reaches="nothing",
         shares="nothing",
         forwards=True,
-        tags=("set", "replace", "delete", "move", "property", "flow variable"),
-        best_for=("set", "edit fields"),
+        tags=("set", "replace", "delete", "move", "property"),
         form={
             "rules": hint(description=""),
             "rules.t": hint(
@@ -457,7 +456,7 @@ def _move_steps(rule: ChangeRule, ctx: Context) -> list[Step]:
     """Return set and delete; a move inside of one object goes by a property in between."""
     to = to_text(rule.to or "")
     if rule.tot not in TARGETS:
-        raise ExpressionError(f"Invalid target type {rule.tot!r}; expected msg, flow or global.")
+        raise ExpressionError(f"saw the target type {rule.tot!r}; expected msg, flow or global.")
     kind = cast("Target", rule.tot)
     if kind != rule.pt or (to in rule.p and to != rule.p):
         return [

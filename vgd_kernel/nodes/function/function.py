@@ -80,8 +80,7 @@ class Function(Node):
         reaches="nothing",
         shares="nothing",
         outputs=OutputsFrom("outputs"),
-        tags=("code", "javascript", "typescript", "python", "script", "js", "snippet"),
-        best_for=("code",),
+        tags=("code", "javascript", "typescript", "python", "script"),
         form={
             "language": hint(
                 labels={"javascript": "JavaScript", "typescript": "TypeScript", "python": "Python"}

@@ -97,12 +97,10 @@ class SwitchRule(Item):
         title="And",
         type_field="v2t",
         types=("msg", "flow", "global", "str", "num", "jsonata", "env", "prev"),
-        description='The second value for "is between" and "index between".',
+        description="The second bound of between and index.",
     )
     v2t: str | None = hidden_field(None)
-    case: bool | None = Field(
-        default=None, title="Ignore case", description="Applies to regular expressions."
-    )
+    case: bool | None = Field(default=None, title="Ignore case", description="Of a pattern.")
 
     @model_validator(mode="before")
     @classmethod
@@ -150,8 +148,7 @@ class Switch(Node):
         shares="nothing",
         outputs=OutputsFrom("rules", by="length"),
         keeps=True,
-        tags=("if", "case", "route", "condition", "branch", "router", "if switch"),
-        best_for=("if",),
+        tags=("if", "case", "route", "condition"),
         form={
             "property": hint(),
             "rules": hint(description=""),

@@ -61,7 +61,7 @@ class Template(Node):
         keeps=True,
         tags=("mustache", "text", "format", "html"),
         form={
-            "field": hint("Output property"),
+            "field": hint("Set the result in"),
             "format": hint(
                 "Highlight",
                 "",

@@ -95,19 +95,7 @@ class HttpRequestNode(NodeWithCredentials):
         guarded=True,
         shares="nothing",
         gives={"payload": ByField("ret", {"txt": ("string",), "bin": ("buffer",)})},
-        tags=(
-            "client",
-            "rest",
-            "api",
-            "fetch",
-            "curl",
-            "get",
-            "post",
-            "graphql",
-            "download",
-            "get request",
-        ),
-        best_for=("http", "api"),
+        tags=("client", "rest", "api", "fetch", "curl", "get", "post"),
         form={
             "method": hint(description="", labels={"use": "- set by msg.method -"}),
             "url": hint(),
@@ -124,7 +112,7 @@ class HttpRequestNode(NodeWithCredentials):
             "ret": hint(
                 "Return",
                 "",
-                labels={"txt": "a string", "bin": "a buffer", "obj": "a parsed JSON object"},
+                labels={"txt": "a text", "bin": "a buffer", "obj": "a parsed JSON object"},
             ),
             "headers": hint(),
             "authType": hint(
@@ -140,21 +128,19 @@ class HttpRequestNode(NodeWithCredentials):
     )
 
     method: Literal["GET", "POST", "PUT", "DELETE", "PATCH", "HEAD", "OPTIONS", "use"] = Field(
-        default="GET", title="Method", description='"use" takes the method from msg.method.'
+        default="GET", title="Method", description="use: that of msg.method."
     )
     ret: Literal["txt", "bin", "obj"] = Field(
-        default="txt", title="Return", description="A string, a buffer, or a parsed JSON object."
+        default="txt", title="Return", description="Text, buffer, or object read from JSON."
     )
-    paytoqs: Literal["ignore", "query", "body"] = Field(
-        default="ignore", title="Payload for GET requests"
-    )
-    url: Text = text_field("", title="URL", description="Leave empty to use msg.url.")
+    paytoqs: Literal["ignore", "query", "body"] = Field(default="ignore", title="Payload of a GET")
+    url: Text = text_field("", title="URL", description="Empty: msg.url.")
     tls: Text = config_field("tls-config", title="TLS configuration")
-    persist: Flag = Field(default=False, title="Enable keep-alive")
+    persist: Flag = Field(default=False, title="Keep connections open")
     proxy: Text = config_field("http proxy", title="Proxy")
     insecureHTTPParser: Flag = Field(  # noqa: N815 - Node-RED's name
         default=False,
-        title="Accept invalid headers",
+        title="Accept bad headers",
         description="Headers that violate the HTTP standard are always accepted.",
     )
     authType: Literal["", "basic", "digest", "bearer"] = Field(  # noqa: N815 - Node-RED's name

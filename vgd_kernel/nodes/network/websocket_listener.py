@@ -36,9 +36,7 @@ class WebsocketListener(Node):
 
     path: Text = text_field("", title="Path")
     wholemsg: Literal["false", "true"] = Field(
-        default="false",
-        title="Entire message",
-        description="If true, the entire message is sent as JSON.",
+        default="false", title="Whole message", description="true: as JSON."
     )
 
     _sockets: Sockets | None = PrivateAttr(default=None)

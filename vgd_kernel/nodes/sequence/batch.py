@@ -53,13 +53,12 @@ class Batch(Node):
         icon="batch",
         reaches="nothing",
         shares="nothing",
-        tags=("group", "window", "interval", "concatenate", "sequence", "loop", "chunk loop"),
-        best_for=("split in batches",),
+        tags=("group", "window", "interval", "concatenate", "sequence"),
         form={
             "mode": hint(
                 labels={
                     "count": "Group by number of messages",
-                    "interval": "Group by time interval",
+                    "interval": "Group by time",
                     "concat": "Join sequences",
                 }
             ),
@@ -104,8 +103,7 @@ class Batch(Node):
             and number(self.count, 1) <= number(self.overlap)
         ):
             raise ValueError(
-                f"an overlap less than the count, but count is {self.count} and overlap is "
-                f"{self.overlap}"
+                f"count is {self.count} and overlap {self.overlap}; an overlap below the count"
             )
         return self
 

@@ -21,18 +21,17 @@ class ContextStoreSettings(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     module: Literal["memory", "localfilesystem", "sqlite"]
-    """Storage backend for its values."""
+    """Where its values are kept."""
     dir: Path | None = None
-    """Folder for its data; defaults to the state folder."""
+    """Folder of what it keeps; the state folder when absent."""
     base: str = Field(default="context", min_length=1)
-    """Folder (``localfilesystem``) or file name (``sqlite``) inside ``dir``."""
+    """Folder (``localfilesystem``) or name of the file (``sqlite``) inside of ``dir``."""
     cache: bool = True
-    """``localfilesystem``: if false, every access checks whether the file was changed
-    externally."""
+    """``localfilesystem``: false looks at every access whether a file was changed by others."""
     flush_interval_s: Seconds = Field(
         default=30.0, ge=0, validation_alias=AliasChoices("flush_interval_s", "flushInterval")
     )
-    """Seconds between a change and its write, which is the most that a killed process loses."""
+    """Seconds from a change to its write; what a killed process loses at most."""
 
     @model_validator(mode="before")
     @classmethod
@@ -51,12 +50,11 @@ class ContextSettings(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     context_stores: dict[str, ContextStoreSettings] = Field(default_factory=dict)
-    """Named stores; in a variable, JSON or ``file=localfilesystem,fast=memory``."""
+    """The named stores; as a variable JSON, or ``file=localfilesystem,fast=memory``."""
     default_store: str = ""
-    """Store to use when none is specified; defaults to ``default`` or the first store."""
+    """Name of the store that is used where none is named; ``default`` or the first when empty."""
     state_interval_s: Seconds = Field(default=5.0, ge=0.05)
-    """How often changes to a deployment's state are saved, which is the most that a killed worker
-    loses."""
+    """How often what changed of a deployment's state is kept; what a killed worker loses."""
 
     @model_validator(mode="before")
     @classmethod
@@ -79,7 +77,7 @@ class ContextSettings(BaseModel):
         for name in stores:
             if not _NAME.match(name) or name == "_":
                 raise ValueError(
-                    f'the store name "{name}" is invalid; use only letters, digits and underscores'
+                    f'the store name "{name}" cannot be used; letters, digits and underscores'
                 )
         return stores
 
@@ -107,7 +105,7 @@ class ContextSettings(BaseModel):
         known = tuple(self.context_stores) or ("memory",)
         if self.default_store and self.default_store not in known:
             names = ", ".join(known)
-            raise ValueError(f'the default store "{self.default_store}" is not one of: {names}')
+            raise ValueError(f'the default store "{self.default_store}" is none of: {names}')
         return self
 
 

@@ -241,7 +241,7 @@ class ReconnectingClient:
         try:
             self._listener.received(message)
         except Exception:
-            logger.exception("An MQTT message listener raised an exception")
+            logger.exception("a listener raised on an MQTT message")
 
 
 def _log_refusal(error: BaseException | None) -> None:

@@ -38,7 +38,8 @@ def compile_route(url: str) -> Match:
         compiled = re.compile(pattern + "/?", re.IGNORECASE)
     except re.error as error:
         raise FlowError(
-            f'The URL "{url}" is not a valid path pattern: {error}. Use a path such as /a/:name.'
+            f'the URL "{url}" is no path pattern: {error}; expected a path such as /a/:name. '
+            "Correct the URL of the node."
         ) from None
     names.extend(str(number) for number in range(compiled.groups - len(names)))
 

@@ -15,21 +15,20 @@ class SecretSettings(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     secret_variables: str = ""
-    """Variables that `${env:NAME}` can refer to: `DB_PASSWORD, PLANT_*`."""
+    """Variables that `${env:NAME}` may name: `DB_PASSWORD, PLANT_*`."""
     secret_folders: str = ""
-    """Comma-separated folders whose files `${file:PATH}` can refer to: `/run/secrets`."""
+    """Folders whose files `${file:PATH}` may name, with commas: `/run/secrets`."""
     vault_address: str = ""
-    """Vault server for `${vault:PATH#KEY}`: `https://vault.example.org:8200`. Plain `http` is
-    allowed only on this machine, for example for a Vault Agent."""
+    """The Vault that `${vault:PATH#KEY}` asks: `https://vault.example.org:8200`. Plain `http` is
+    for this machine alone, where a Vault Agent may listen."""
     vault_paths: str = "*"
-    """Paths that references can use, within what Vault's own policy allows:
-    `secret/data/plant/*`."""
+    """Paths that it may name, within what Vault's own policy allows: `secret/data/plant/*`."""
     vault_token_file: Path | None = None
-    """File with a Vault token; reread each time, so an agent can renew it."""
+    """File with a token of Vault; read anew each time, so an agent can renew it."""
     vault_role_id: str = ""
-    """Role ID for an AppRole login, instead of a token."""
+    """Role of a log-in by AppRole, in place of a token."""
     vault_secret_id_file: Path | None = None
-    """File with that role's secret ID."""
+    """File with the secret id of that role."""
     vault_kubernetes_role: str = ""
     """Vault role for a login with the pod's service account, in place of a token."""
     vault_kubernetes_token_file: Path | None = None
@@ -38,13 +37,13 @@ class SecretSettings(BaseModel):
     """Path at which the AppRole or Kubernetes auth method is enabled, such as `k8s/plant`; by
     default `approle` or `kubernetes`."""
     vault_namespace: str = ""
-    """Vault namespace, if the server uses namespaces."""
+    """Namespace of Vault, where it has several."""
     vault_ca_file: Path | None = None
-    """CA certificates for verifying Vault; defaults to the system's."""
+    """Certificates by which Vault is trusted; those of the system when absent."""
     vault_relay: str = Field(default="", repr=False)
     """Where a hub's service reads Vault for this space; set by the service."""
     vault_timeout_s: Seconds = Field(default=10.0, gt=0, le=300)
-    """Timeout for Vault requests."""
+    """Time for an answer of Vault."""
 
     @field_validator("secret_variables", "secret_folders", "vault_paths", mode="before")
     @classmethod

@@ -89,9 +89,7 @@ class Receiver:
         try:
             messages = self._unpacker.unpack(more[0], more[1:], partial(self._borrow, take))
         except Exception as error:
-            logger.exception(
-                "Cannot read messages from another worker. Check that both run the same version"
-            )
+            logger.exception("messages of another worker cannot be read; expected one like this")
             if self.on_unreadable is None:
                 done()
             else:

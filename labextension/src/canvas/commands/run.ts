@@ -1,24 +1,18 @@
 /** Commands that run and stop the flow. */
 
 import { afterForms } from '../form/openForms.js';
-import type { EditorCommand, Scope } from './command.js';
-
-export function runAll(scope: Scope): void {
-  afterForms(scope, () => {
-    scope.host.run({ full: true });
-  });
-}
+import type { EditorCommand } from './command.js';
 
 export const RUN: readonly EditorCommand[] = [
   {
     id: 'run',
     label: ({ live }) => {
       const { running, where } = live.state();
-      return running && where === 'kernel' ? 'Restart with the changes' : 'Run the flow';
+      return running && where === 'kernel' ? 'Restart with the changes' : 'Run the flow here';
     },
     group: 'Run',
     icon: 'run',
-    button: { text: 'Run', tone: 'accent', essential: true, appliesEditsTo: 'kernel' },
+    button: { text: 'Run', tone: 'accent', priority: Infinity, appliesEditsTo: 'kernel' },
     keys: ['Mod+Enter'],
     offered: ({ host }) => host.capabilities.run,
     run: scope => {
@@ -28,22 +22,12 @@ export const RUN: readonly EditorCommand[] = [
     }
   },
   {
-    id: 'run-all',
-    label: 'Run all, without reusing results',
-    group: 'Run',
-    icon: 'refresh',
-    keys: ['Mod+Shift+Enter'],
-    menus: ['toolbar'],
-    offered: ({ host }) => host.capabilities.run,
-    run: runAll
-  },
-  {
     id: 'stop',
     label: ({ live }) =>
       live.state().where === 'deployment' ? 'Stop the deployment' : 'Stop the run',
     group: 'Run',
     icon: 'stop',
-    button: { text: 'Stop', tone: 'danger', essential: true },
+    button: { tone: 'danger', priority: Infinity },
     offered: ({ host }) => host.capabilities.stop,
     enabled: ({ live }) => live.state().running,
     run: ({ host }) => {

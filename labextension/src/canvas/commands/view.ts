@@ -5,7 +5,7 @@ import type { EditorCommand } from './command.js';
 export const VIEW: readonly EditorCommand[] = [
   {
     id: 'list-commands',
-    label: 'All commands …',
+    label: 'List all commands',
     group: 'View',
     icon: 'command',
     keys: ['Mod+Shift+P', 'F1'],
@@ -15,8 +15,7 @@ export const VIEW: readonly EditorCommand[] = [
   },
   {
     id: 'palette',
-    label: 'Nodes: show or hide the palette',
-    button: { text: 'Nodes', essential: true },
+    label: 'Palette',
     group: 'View',
     icon: 'palette',
     toggled: ({ ui }) => ui.paletteOpen,
@@ -46,7 +45,7 @@ export const VIEW: readonly EditorCommand[] = [
   },
   {
     id: 'fit',
-    label: 'Fit to view',
+    label: 'Show all',
     group: 'View',
     icon: 'fit',
     keys: ['Mod+0'],
@@ -57,7 +56,7 @@ export const VIEW: readonly EditorCommand[] = [
   },
   {
     id: 'fill-window',
-    label: ({ ui }) => (ui.large ? 'Exit full window' : 'Full window'),
+    label: ({ ui }) => (ui.large ? 'Back into the notebook' : 'Fill the window'),
     group: 'View',
     icon: 'large',
     keys: ['F'],
@@ -70,7 +69,7 @@ export const VIEW: readonly EditorCommand[] = [
   },
   {
     id: 'minimap',
-    label: 'Minimap',
+    label: 'Map',
     group: 'View',
     icon: 'map',
     toggled: ({ ui }) => ui.minimap,
@@ -80,7 +79,7 @@ export const VIEW: readonly EditorCommand[] = [
   },
   {
     id: 'snap',
-    label: 'Snap to grid',
+    label: 'Snap to the grid',
     group: 'View',
     icon: 'grid',
     menus: ['pane'],
@@ -91,7 +90,7 @@ export const VIEW: readonly EditorCommand[] = [
   },
   {
     id: 'guides',
-    label: 'Alignment guides',
+    label: 'Guides while dragging',
     group: 'View',
     icon: 'align-centre',
     menus: ['pane'],

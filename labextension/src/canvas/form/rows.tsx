@@ -14,9 +14,7 @@ interface RowProps {
   readonly onChange: (value: string) => void;
 }
 
-export function TextRow(
-  props: RowProps & { readonly type?: string; readonly autoFocus?: boolean }
-): JSX.Element {
+export function TextRow(props: RowProps & { readonly type?: string }): JSX.Element {
   const id = useId();
   return (
     <div className="vgd-field" data-invalid={props.finding !== undefined}>
@@ -26,7 +24,6 @@ export function TextRow(
         type={props.type ?? 'text'}
         value={props.value}
         spellCheck={false}
-        autoFocus={props.autoFocus}
         data-testid={props.testId}
         onChange={event => {
           props.onChange(event.target.value);

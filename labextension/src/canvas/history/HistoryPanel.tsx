@@ -107,11 +107,7 @@ function Body({ history }: { history: History }): JSX.Element {
               Restore
             </button>
           </div>
-          {before && after && found ? (
-            <DifferenceList before={before} after={after} differences={found} />
-          ) : (
-            <p className="vgd-quiet">Loading…</p>
-          )}
+          {found ? <DifferenceList differences={found} /> : <p className="vgd-quiet">Loading…</p>}
         </section>
       ) : null}
     </div>

@@ -3,8 +3,6 @@
 import type { CSSProperties, JSX } from 'react';
 import { packageOf } from '../../model/packages.js';
 import { useEditor, useLive } from '../context.js';
-import { untouchedNodes } from '../form/untouched.js';
-import { FreshnessBadge } from './Freshness.js';
 import { countText, percentText } from './figures.js';
 
 export function NodeBadges(props: {
@@ -13,11 +11,10 @@ export function NodeBadges(props: {
   readonly typeName: string;
 }): JSX.Element {
   const { id } = props;
-  const { live, store: flow } = useEditor();
+  const { live } = useEditor();
   const topic = `node:${id}` as const;
   const node = useLive(live, store => store.node(id), topic);
-  const known = useLive(live, store => store.problemsOf(id), topic);
-  const problems = untouchedNodes(flow).has(id) ? [] : known;
+  const problems = useLive(live, store => store.problemsOf(id), topic);
   const count = Math.max(
     node.received,
     node.sent.reduce((sum, sent) => sum + sent, 0)
@@ -38,7 +35,6 @@ export function NodeBadges(props: {
     <>
       <Heat id={id} />
       <span className="vgd-badges">
-        <FreshnessBadge id={id} />
         {count > 0 ? (
           <span className="vgd-badge" title={detail} data-testid={`count-${id}`}>
             {countText(count)}

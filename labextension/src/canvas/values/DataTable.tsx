@@ -1,13 +1,7 @@
 /** A DataFrame: column names with their types, and its rows by the page. */
 
 import { useState, type JSX } from 'react';
-import {
-  glance,
-  itemsOfPage,
-  questionFor,
-  type Shown,
-  type ValueSource
-} from '../../model/value.js';
+import { itemsOfPage, type Shown, type ValueSource } from '../../model/value.js';
 import { useEditor } from '../context.js';
 import { reasonOf } from '../../model/reason.js';
 
@@ -29,8 +23,8 @@ export function DataTable(props: {
     if (!source) return;
     setWaiting(true);
     try {
-      const range = { start: rows.length, count: PAGE };
-      const page = itemsOfPage(await host.ask(...questionFor('get', source, range)));
+      const args = { ref: source.ref, path: [...source.path], start: rows.length, count: PAGE };
+      const page = itemsOfPage(await host.ask('value.get', args));
       setMore([...more, ...page.map(([, row]) => row as readonly unknown[])]);
     } catch (error) {
       live.say('error', reasonOf(error));
@@ -55,7 +49,7 @@ export function DataTable(props: {
             <tr key={index}>
               {row.map((cell, column) => (
                 <td key={column} data-kind={typeof cell}>
-                  {source?.node === undefined ? cellText(cell) : exactText(cell)}
+                  {cellText(cell)}
                 </td>
               ))}
             </tr>
@@ -79,10 +73,6 @@ export function DataTable(props: {
       </footer>
     </div>
   );
-}
-
-function exactText(cell: unknown): string {
-  return typeof cell === 'string' ? cell : glance(cell, 400);
 }
 
 function cellText(cell: unknown): string {

@@ -43,23 +43,22 @@ _FINAL = ("ETASK", "ENOTASK", "ETOOLARGE")
 
 
 class A2aSend(CallingNode):
-    """Sends `payload` to an A2A agent and passes on its response, even if that takes days.
+    """Sends `payload` to an A2A agent and hands on its answer, whether that takes seconds or days.
 
-    **Input**: a string, an object (sent as data) or bytes (sent as a file). Messages with the same
+    **Input**: a text, an object (sent as data) or bytes (sent as a file). Messages with the same
     `msg.session` are one conversation.
 
     **Output 1**, when the task is completed: `payload` is its text, data or file, or a list of
-    them; `msg.task` has `id`, `contextId`, `state` and `artifacts`. Responses are sent as they
-    arrive.
+    them; `msg.task` has `id`, `contextId`, `state` and `artifacts`. Answers leave as they come.
 
     **Output 2**, when the agent needs input: `payload` is its question. Send the message back in
-    with the answer in `payload`, for example through *ask a person*, and the task continues.
+    with the answer in `payload`, for example through *ask a person*, and the task goes on.
 
-    Open tasks survive edits of the node. They survive restarts in a deployment, also on another
-    worker, and with `flow.run(state="FILE")`. While the agent is unreachable, they wait.
+    Open tasks outlive edits of the node. They outlive the process in a deployment, also on another
+    worker, and with `flow.run(state="FILE")`. While the agent is away, they wait.
     `run.ask(NODE, "tasks")` lists them, and `run.cancel(msgid)` cancels one at the agent.
 
-    A task that fails or is rejected is an error (`ETASK`); errors, retries and dead letters work as
+    A task that fails or is rejected is an error (`ETASK`); errors, retries and dead letters are as
     in *call*. A message is never sent twice once the agent has named its task.
     """
 
@@ -78,13 +77,10 @@ class A2aSend(CallingNode):
     )
 
     agent: str = config_field(
-        "a2a agent", title="Agent", required=True, description="The agent's URL and credentials."
+        "a2a agent", title="Agent", required=True, description="Its URL and credentials."
     )
     days: float = Field(
-        default=30,
-        gt=0,
-        title="Task timeout (days)",
-        description="The task is canceled after this time.",
+        default=30, gt=0, title="Give up after (days)", description="Then the task is cancelled."
     )
 
     def start(self, ctx: Context) -> Receive:
@@ -225,7 +221,7 @@ class OpenTasks:
                 if not task.id or error.code in _FINAL:
                     raise
                 if complaint != error.code:
-                    self._ctx.log(f"{error} The task remains open.", level="warn", msg=task.msg)
+                    self._ctx.log(f"{error} The task is kept.", level="warn", msg=task.msg)
                 complaint, follows = error.code, False
             else:
                 task.state = reply.properties["task"]["state"]
@@ -237,8 +233,8 @@ class OpenTasks:
             left_s = task.time + self._limit_s - self._ctx.time()
             if left_s <= 0:
                 raise CallFailedError(
-                    f"Task {task.id} is still {task.state} after {self._limit_s / 86400:g} days "
-                    'and was canceled. Increase "Task timeout" if needed.',
+                    f"the task {task.id} is still {task.state} after {self._limit_s / 86400:g} "
+                    "days; expected it to end. It is cancelled; raise Give up after if need be.",
                     "ETIMEDOUT",
                 )
             if not (follows and pieces.is_heard):
@@ -272,7 +268,7 @@ class OpenTasks:
         try:
             await self._agent.link.call(self._agent.call_of(f"cancel:{task.id}"))
         except CallFailedError as error:
-            self._ctx.log(f"Could not cancel the task: {error}", level="warn", msg=task.msg)
+            self._ctx.log(f"the task could not be cancelled: {error}", level="warn", msg=task.msg)
 
     def _show(self) -> None:
         count = len(self._open)

@@ -79,7 +79,8 @@ class History:
         state = await program.graph.aget_state(config_of(chosen, checkpoint))
         if state.created_at is None:
             raise FlowError(
-                f"Checkpoint {checkpoint!r:.80} was not found in the history of thread {thread!r}."
+                f"no checkpoint {checkpoint!r:.80} of the thread {thread!r}; expected one of its "
+                "history."
             )
         return to_jsonable(program.shown(state.values))
 

@@ -1,3 +1,1 @@
 """``vgd mcp``."""
-
-TASKS = {"extend": ("mcp",)}

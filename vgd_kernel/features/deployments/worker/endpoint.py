@@ -281,10 +281,7 @@ class Endpoint:
             case "shutdown":
                 return self._on_shutdown()
             case other:
-                raise VgdError(
-                    f"Unknown operation {other!r}. The server and the worker run different "
-                    "versions."
-                )
+                raise VgdError(f"no operation {other!r}; the server and the worker differ in age")
 
     def _beat(self, since: float | None, free: list[str]) -> dict[str, Any]:
         """Renew the lease and tell how this worker is."""
@@ -302,7 +299,7 @@ class Endpoint:
 
     def _trusted(self) -> Identity:
         if self._identity is None:
-            raise VgdError("This worker has no identity.")
+            raise VgdError("this worker has no identity; expected a server that knows it")
         return self._identity
 
     async def _trust(self, identity: Identity, request: dict[str, Any]) -> None:

@@ -1,3 +1,1 @@
 """The commands of this feature."""
-
-TASKS = {"team": ("hub", "space", "share", "files", "usage", "limit")}

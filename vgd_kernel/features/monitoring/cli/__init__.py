@@ -1,3 +1,1 @@
 """The commands of this feature."""
-
-TASKS = {"monitor": ("top", "alerts", "grafana")}

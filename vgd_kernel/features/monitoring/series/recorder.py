@@ -61,9 +61,7 @@ class Recorder:
 
     def _alert(self, problem: str) -> None:
         if self._alerts is not None and problem:
-            self._alerts.note(
-                _ALERT, "Metrics are not reaching their database.", description=problem
-            )
+            self._alerts.note(_ALERT, "Metrics do not reach their database.", description=problem)
         elif self._alerts is not None:
             self._alerts.resolve(_ALERT)
 
@@ -79,8 +77,8 @@ class Recorder:
             self._problem = ""
         except PlatformError as error:
             if not self._problem:
-                logger.warning("Metrics are not being recorded: %s", error)
-            self._problem = f"Metrics are not being recorded: {error}"
+                logger.warning("metrics are not recorded: %s", error)
+            self._problem = f"Metrics are not recorded: {error}"
         if self.export is not None:
             await self.export.take(snapshot)
 
@@ -96,7 +94,7 @@ class Recorder:
         try:
             await asyncio.to_thread(self.store.close)
         except PlatformError as error:
-            logger.warning("The latest metrics were not recorded: %s", error)
+            logger.warning("the last metrics are not recorded: %s", error)
 
 
 def _open_store(path: Path, retention: Retention) -> SeriesStore:
@@ -109,9 +107,7 @@ def _open_store(path: Path, retention: Retention) -> SeriesStore:
         for suffix in ("", "-wal", "-shm"):
             with contextlib.suppress(FileNotFoundError):
                 Path(f"{path}{suffix}").replace(f"{path}.unreadable{suffix}")
-        logger.warning(
-            "%s It was renamed to %s.unreadable; metrics start from scratch.", error, path.name
-        )
+        logger.warning("%s It was renamed to %s.unreadable; metrics start anew.", error, path.name)
         return SeriesStore(path, retention)
 
 

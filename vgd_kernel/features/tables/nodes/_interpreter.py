@@ -87,9 +87,7 @@ def _value(node: ast.expr, names: Mapping[str, Any]) -> Any:
         case ast.Dict(keys, items):
             pairs = zip(keys, items, strict=True)
             return {_value(key, names): _value(item, names) for key, item in pairs if key}
-    raise PlatformError(
-        f"A table step generated {ast.unparse(node)}, which is not allowed in steps."
-    )
+    raise PlatformError(f"a table step wrote {ast.unparse(node)}, which steps may not use.")
 
 
 __all__ = ("work_out",)

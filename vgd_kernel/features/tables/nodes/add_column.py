@@ -47,21 +47,7 @@ class AddColumn(TableStep):
     spec = step_spec(
         "add column",
         icon="plus",
-        tags=(
-            "formula",
-            "calculate",
-            "compute",
-            "mutate",
-            "assign",
-            "derive",
-            "expression",
-            "new",
-            "math formula",
-            "rule engine",
-            "calculated field",
-            "constant value",
-        ),
-        best_for=("formula",),
+        tags=("formula", "calculate", "compute", "mutate", "assign", "derive", "expression", "new"),
         labels=(Label("add {column}"),),
         form={
             "column": hint(half=True),
@@ -74,10 +60,10 @@ class AddColumn(TableStep):
                 when=_CALCULATES,
                 half=True,
             ),
-            "right": hint(widget="column", empty="a constant", when=_CALCULATES),
+            "right": hint(widget="column", empty="a fixed number", when=_CALCULATES),
             "number": hint(when={**_CALCULATES, "right": [""]}),
             "expression": hint(
-                description="For example, round(price * quantity, 2).",
+                description="Such as round(price * quantity, 2).",
                 widget="expression",
                 when={"mode": ["expression"]},
             ),
@@ -86,7 +72,7 @@ class AddColumn(TableStep):
     terms: ClassVar[Sequence[Term]] = TERMS
 
     column: Text = text_field("result", title="New column")
-    mode: Literal["calculate", "expression"] = Field(default="calculate", title="Define with")
+    mode: Literal["calculate", "expression"] = Field(default="calculate", title="Made by")
     left: Text = text_field("", title="Column")
     operator: Literal["+", "-", "*", "/"] = Field(default="*", title="Operator")
     right: Text = text_field("", title="Second column")
@@ -111,7 +97,7 @@ class AddColumn(TableStep):
 
             if (is_infinite := np.isinf(table.frame[name].to_numpy())).any():
                 places = cells(table.frame[name], is_infinite)
-                table.warn(f'Division by zero in column "{name}": {places}.')
+                table.warn(f'Column "{name}" has divisions by zero: {places}.')
 
     def _calculated(self, table: Table) -> Value | None:
         if not self.left or not (self.right or self.number.strip()):
@@ -122,6 +108,6 @@ class AddColumn(TableStep):
         elif (number := read_number(self.number)) is not None:
             right = constant(number)
         else:
-            seen = f'"{self.number}" is not a number. Use a format such as 1234.5.'
+            seen = f'saw "{self.number}"; expected a number. Write it as 1234.5.'
             raise FieldError(seen, field="number")
         return operate(Scope(table, "operator"), self.operator, [left, right])

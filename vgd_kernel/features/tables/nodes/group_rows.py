@@ -25,11 +25,9 @@ from vgd_kernel.model.form import hint
 class Figure(Item):
     """One column of the result."""
 
-    function: Summary = Field(default="sum", title="Aggregation")
+    function: Summary = Field(default="sum", title="Summary")
     column: Text = Field(default="", title="Of column")
-    name: Text = Field(
-        default="", title="Name", description="Leave empty for a default such as price_sum."
-    )
+    name: Text = Field(default="", title="Name", description="Empty: such as price_sum.")
 
 
 class GroupRows(TableStep):
@@ -46,16 +44,15 @@ class GroupRows(TableStep):
 
     spec = step_spec(
         "group rows",
-        aliases=("group and summarise", "group and summarize"),
+        label="group and summarise",
         icon="group",
         tags=(
             *("groupby", "group by", "aggregate", "summarize", "summary", "sum", "total", "count"),
             *("average", "mean", "statistics"),
         ),
-        best_for=("aggregate", "group by"),
         labels=(Label("group by {by.0}, {by.1}"), Label("group by {by.0}")),
         form={
-            "by": hint(widget="columns", empty="entire table"),
+            "by": hint(widget="columns", empty="the whole table"),
             "summaries": hint(),
             "summaries.function": hint(labels=SUMMARY_LABELS, half=True),
             "summaries.column": hint(
@@ -67,7 +64,7 @@ class GroupRows(TableStep):
     )
 
     by: ColumnNames = Field(default=[], title="Group by")
-    summaries: list[Figure] = Field(default=[Figure()], title="Aggregations")
+    summaries: list[Figure] = Field(default=[Figure()], title="Summaries")
 
     def write(self, table: Table) -> Iterator[str]:
         """Yield the table with converted columns where needed, then the groups."""
@@ -115,7 +112,8 @@ class GroupRows(TableStep):
                 continue
             if name in figures or name in keys:
                 raise FieldError(
-                    f'Two columns would be named "{name}". Give this aggregation a different name.',
+                    f'two columns would be named "{name}"; expected each name once. Give this '
+                    "summary another name.",
                     field=f"summaries.{at}.name",
                 )
             figures[name] = figure, f"summaries.{at}.column"

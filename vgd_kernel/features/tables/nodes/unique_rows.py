@@ -25,14 +25,11 @@ class UniqueRows(TableStep):
 
     spec = step_spec(
         "unique rows",
-        aliases=("unique and sample",),
+        label="unique and sample",
         icon="copy",
         tags=(
             *("distinct", "duplicates", "deduplicate", "dedupe", "sample", "random", "head"),
             *("tail", "limit", "first", "last", "shuffle"),
-            "remove duplicates",
-            "duplicate row filter",
-            "row sampler",
         ),
         labels=(
             Label("remove duplicates", {"action": ["unique"]}),
@@ -43,12 +40,12 @@ class UniqueRows(TableStep):
         form={
             "action": hint(
                 labels={
-                    "unique": "Unique rows",
-                    "duplicates": "Duplicates only",
-                    "first": "First rows",
-                    "last": "Last rows",
-                    "sample": "Random sample (row count)",
-                    "share": "Random sample (percentage)",
+                    "unique": "Each row once",
+                    "duplicates": "Only the duplicates",
+                    "first": "The first rows",
+                    "last": "The last rows",
+                    "sample": "A number of random rows",
+                    "share": "A share of random rows",
                 }
             ),
             "columns": hint(
@@ -65,15 +62,13 @@ class UniqueRows(TableStep):
     )
 
     action: Literal["unique", "duplicates", "first", "last", "sample", "share"] = Field(
-        default="unique", title="Keep"
+        default="unique", title="Take"
     )
     columns: ColumnNames = Field(default=[], title="Compare columns")
-    keep: Literal["first", "last", "none"] = Field(default="first", title="Duplicate to keep")
+    keep: Literal["first", "last", "none"] = Field(default="first", title="Of equal rows keep")
     count: int = Field(default=100, ge=0, title="Rows")
     percent: float = Field(default=10, ge=0, le=100, title="Percent")
-    seed: int = Field(
-        default=0, ge=0, lt=2**32, title="Seed", description="Change it to get a different sample."
-    )
+    seed: int = Field(default=0, ge=0, lt=2**32, title="Seed", description="Picks another sample.")
 
     def write(self, table: Table) -> Iterator[str]:
         """Yield the remaining rows."""

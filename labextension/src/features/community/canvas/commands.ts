@@ -13,7 +13,6 @@ export const COMMUNITY: readonly EditorCommand[] = [
     label: 'Community nodes …',
     group: 'Flow',
     icon: 'package',
-    menus: ['toolbar'],
     offered: ({ host }) => host.readOnly === undefined,
     run: ({ ui }) => {
       openPackages(ui);
@@ -24,8 +23,7 @@ export const COMMUNITY: readonly EditorCommand[] = [
     label: 'Open the dashboard',
     group: 'Run',
     icon: 'gauge',
-    button: { text: 'Dashboard' },
-    menus: ['toolbar'],
+    button: { text: 'Dashboard', priority: 80 },
     offered: ({ host, snapshot }) =>
       host.capabilities.inspect === true && pagesOf(snapshot.entries).length > 0,
     enabled: ({ live }) => live.state().running,

@@ -61,8 +61,6 @@ export class DeploymentHost implements Deployer {
   readonly readOnly?: string;
   /** Where the deployment is; empty: in the person's own space. */
   private space: string;
-  /** The name that the user gave the deployment; empty: the one that follows from the file. */
-  private chosenName = '';
   private mayLook = false;
   /** The server has said what the person may do. */
   isConnected = false;
@@ -72,26 +70,15 @@ export class DeploymentHost implements Deployer {
       if (this.options.visit) return { space: this.space, groups: [] };
       return { space: this.space, groups: await this.groups() };
     },
-    deploy: (placement, rollout, space = this.space, access = {}, name = '') => {
+    deploy: (placement, rollout, space = this.space, access = {}) => {
       if (space !== this.space) this.disconnect();
-      if (name || space !== this.space) this.chosenName = name;
       this.space = space;
       this.put({ placement, rollout, ...access });
     },
-    naming: async (space = this.space) => {
-      const name = space === this.space ? this.name : this.options.name();
-      if (this.options.visit) return { name, isDeployed: true, taken: [] };
-      const answer = await this.options.api.inSpace(space).request('GET', ['deployments']);
-      const taken = (answer as Rest.Responses['listDeployments']).deployments.map(
-        each => each.name
-      );
-      return { name, isDeployed: taken.includes(name), taken };
-    },
     endRollout: verb => {
       void this.carryOut(async () => {
-        await this.showChange(
-          this.api.request('POST', ['deployments', this.name, 'rollout', verb])
-        );
+        const { name } = this.options;
+        await this.showChange(this.api.request('POST', ['deployments', name(), 'rollout', verb]));
       });
     },
     labels: async () => {
@@ -132,14 +119,12 @@ export class DeploymentHost implements Deployer {
 
   /** Goes back to the group of the last deployment, if the person may still deploy there. */
   private async recallGroup(): Promise<void> {
-    const [group, name = ''] = this.options.visit ? [] : rememberedIds(this.groupKey);
-    if (group === undefined || !(await this.groups()).includes(group)) return;
-    this.space = group;
-    this.chosenName = name;
+    const [group] = this.options.visit ? [] : rememberedIds(this.groupKey);
+    if (group !== undefined && (await this.groups()).includes(group)) this.space = group;
   }
 
   get name(): string {
-    return this.chosenName || this.options.name();
+    return this.options.name();
   }
 
   get title(): string {
@@ -182,9 +167,9 @@ export class DeploymentHost implements Deployer {
 
   /** What the flow would reach if it were deployed to a space. */
   private reach({ space = this.space, ...access }: JsonObject): Promise<unknown> {
-    const { api } = this.options;
+    const { api, name } = this.options;
     const body = this.draft(textOf(space), access);
-    return api.inSpace(textOf(space)).request('POST', ['deployments', this.name, 'reach'], body);
+    return api.inSpace(textOf(space)).request('POST', ['deployments', name(), 'reach'], body);
   }
 
   private async reachOfImport(args: JsonObject): Promise<Json> {
@@ -203,17 +188,18 @@ export class DeploymentHost implements Deployer {
 
   private put(fields: JsonObject): void {
     void this.carryOut(async () => {
-      const { visit } = this.options;
-      const { space, groupKey, name } = this;
+      const { name, visit } = this.options;
+      const { space, groupKey } = this;
       const body = this.draft(space, fields);
-      await this.showChange(this.api.request('PUT', ['deployments', name], body), true);
-      if (!visit) rememberIds(groupKey, space ? [space, this.chosenName] : []);
+      await this.showChange(this.api.request('PUT', ['deployments', name()], body), true);
+      if (!visit) rememberIds(groupKey, space ? [space] : []);
     });
   }
 
   stop(): void {
     void this.carryOut(async () => {
-      await this.showChange(this.api.request('POST', ['deployments', this.name, 'stop']));
+      const { name } = this.options;
+      await this.showChange(this.api.request('POST', ['deployments', name(), 'stop']));
     });
   }
 
@@ -232,7 +218,7 @@ export class DeploymentHost implements Deployer {
   async ask(question: string, args: JsonObject = {}): Promise<Json> {
     const askServer = serverQuestion(question);
     if (askServer) return await askServer(this.options.api, question, args);
-    if (question === 'hosting.name') return this.name;
+    if (question === 'hosting.name') return this.options.name();
     if (question === 'hosting.reach') return (await this.reach(args)) as Json;
     if (question === 'editor.reach') return await this.reachOfImport(args);
     if (!question.startsWith(EDITOR)) return await this.asking.ask(question, args);
@@ -274,7 +260,7 @@ export class DeploymentHost implements Deployer {
   /** Shows the deployment as it is. */
   async refresh(): Promise<void> {
     if (!this.mayLook) return;
-    const { live } = this.options;
+    const { name, live } = this.options;
     const look = (this.looks.begun += 1);
     try {
       const { deployments } = (await this.api.request('GET', [
@@ -283,7 +269,7 @@ export class DeploymentHost implements Deployer {
       if (look < this.looks.answered) return; // it was overtaken
       this.looks.answered = look;
       if (!this.space) this.options.onList?.(deployments);
-      const own = deployments.find(deployment => deployment.name === this.name);
+      const own = deployments.find(deployment => deployment.name === name());
       if (own) this.show(own);
       else if (!this.options.isHidden()) live.take(stateFrame(false, 'Not deployed', []));
     } catch (error) {

@@ -1,4 +1,0 @@
-/** What other features may import. */
-
-export { FailureButton, MessageHistory, RunHistoryButtons } from './Buttons.js';
-export { NodeComparison } from './NodeComparison.js';

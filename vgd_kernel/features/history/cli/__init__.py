@@ -1,3 +1,0 @@
-"""Run history on the command line."""
-
-TASKS = {"monitor": ("history",)}
