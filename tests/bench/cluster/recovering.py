@@ -29,8 +29,8 @@ TICKS: list[dict[str, Any]] = [
 def recovering_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:
     """Measure from the signal to the first message of the flow on another worker."""
     for what, number, goal_s in (
-        ("kill -9", signal.SIGKILL, 1.0),
-        ("SIGSTOP", signal.SIGSTOP, 4.0),
+        ("kill -9", signal.SIGKILL, 0.5),
+        ("SIGSTOP", signal.SIGSTOP, 3.0),
     ):
         taken = [asyncio.run(_outage_s(number)) for _ in range(repetitions)]
         yield middle_of(f"recovery after {what} of a worker", "s", goal_s, taken)
