@@ -3,6 +3,7 @@
 import { useEffect, useRef, type RefObject } from 'react';
 import { useEditor } from './context.js';
 import type { Graph } from './graph.js';
+import { focusedElement } from './focusedElement.js';
 
 /** By these a person begins to work. */
 const WORK = ['pointerdown', 'keydown', 'click', 'wheel'] as const;
@@ -34,7 +35,7 @@ export function useFitting(stage: RefObject<HTMLElement>, graph: Graph, tab: str
 
   useEffect(() => {
     const editor = stage.current?.closest('.vgd-editor');
-    if (count === 0 || !tab || !editor || editor.contains(document.activeElement)) return;
+    if (count === 0 || !tab || !editor || editor.contains(focusedElement())) return;
     const frame = requestAnimationFrame(() => {
       view.open(tab);
     });

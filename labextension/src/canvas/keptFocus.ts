@@ -2,10 +2,11 @@
 
 import { useEffect, useRef, type RefObject } from 'react';
 import { flushSync } from 'react-dom';
+import { focusedElement } from './focusedElement.js';
 
 /** Moves the focus from a node to its editor, before the node goes; else the page would take it. */
 export function releaseNode(isLeaving: (id: string) => boolean = () => true): void {
-  const holder = document.activeElement?.closest<HTMLElement>('.react-flow__node');
+  const holder = focusedElement()?.closest<HTMLElement>('.react-flow__node');
   const id = holder?.dataset['id'];
   if (id === undefined || !isLeaving(id)) return;
   holder?.closest<HTMLElement>('.vgd-editor')?.focus({ preventScroll: true });
@@ -36,7 +37,7 @@ export function useKeptFocus(root: RefObject<HTMLElement>): void {
   }, [root]);
   // after every drawing: only then is it known what is gone
   useEffect(() => {
-    if (last.current?.isConnected !== false || document.activeElement !== document.body) return;
+    if (last.current?.isConnected !== false || focusedElement() !== document.body) return;
     last.current = null;
     root.current?.focus({ preventScroll: true });
   });

@@ -21,7 +21,10 @@ interface Widget {
   render(props: ViewProps): () => void;
 }
 
-type Create = () => Widget;
+interface Canvas {
+  readonly create: () => Widget;
+  readonly css: string;
+}
 
 /** A cell may keep the kernel busy for as long as it likes. */
 const PATIENCE_MS = 24 * 3_600_000;
@@ -30,11 +33,11 @@ const PATIENCE_MS = 24 * 3_600_000;
 const QUIET_MS = 1000;
 
 /** By build: kernels of one page may have several versions of the canvas. */
-const canvases: Map<string, Promise<Create>> = ((globalThis as Record<string, unknown>)[
+const canvases: Map<string, Promise<Canvas>> = ((globalThis as Record<string, unknown>)[
   'vgdCanvases'
-] ??= new Map()) as Map<string, Promise<Create>>;
+] ??= new Map()) as Map<string, Promise<Canvas>>;
 
-function canvasOf(model: WidgetModel): Promise<Create> {
+function canvasOf(model: WidgetModel): Promise<Canvas> {
   const build = textTrait(model, 'build');
   const loading =
     canvases.get(build) ??
@@ -46,23 +49,26 @@ function canvasOf(model: WidgetModel): Promise<Create> {
   return loading;
 }
 
-async function fetchCanvas(model: WidgetModel): Promise<Create> {
+async function fetchCanvas(model: WidgetModel): Promise<Canvas> {
   const style = await fetchAsset(model, 'widget.css', PATIENCE_MS);
   const code = await fetchAsset(model, 'widget.js', PATIENCE_MS);
-  document.head.append(
-    Object.assign(document.createElement('style'), { textContent: new TextDecoder().decode(style) })
-  );
+  const css = new TextDecoder().decode(style);
+  addStyle(document.head, css);
   const url = URL.createObjectURL(new Blob([new Uint8Array(code)], { type: 'text/javascript' }));
   try {
-    return ((await import(url)) as { default: Create }).default;
+    return { create: ((await import(url)) as { default: () => Widget }).default, css };
   } finally {
     URL.revokeObjectURL(url);
   }
 }
 
+function addStyle(parent: ParentNode, css: string): HTMLElement {
+  return parent.appendChild(Object.assign(document.createElement('style'), { textContent: css }));
+}
+
 async function startWidget(props: Props): Promise<Widget> {
   await keepDelivery(props.model);
-  const widget = (await canvasOf(props.model))();
+  const widget = (await canvasOf(props.model)).create();
   widget.initialize(props);
   return widget;
 }
@@ -95,7 +101,16 @@ export default (): {
       try {
         widget ??= startWidget(model ?? props);
         const canvas = await widget;
-        return props.signal.aborted ? undefined : canvas.render(props);
+        const { css } = await canvasOf(props.model);
+        if (props.signal.aborted) return undefined;
+        const root = props.el.getRootNode();
+        // The page's styles do not reach into a shadow root.
+        const style = root instanceof ShadowRoot ? addStyle(root, css) : null;
+        const remove = canvas.render(props);
+        return () => {
+          remove();
+          style?.remove();
+        };
       } catch (error) {
         widget = null; // the next view tries again
         throw error;

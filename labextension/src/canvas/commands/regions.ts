@@ -1,6 +1,7 @@
 /** Commands that move the focus from one part of the editor to the next, as F6 does in programs. */
 
 import type { EditorCommand, Scope } from './command.js';
+import { focusedElement } from '../focusedElement.js';
 
 /** The parts, in the order in which F6 goes through them. */
 const REGIONS = [
@@ -22,7 +23,7 @@ const FOCUSABLE = [
 ].join();
 
 function focusRegion({ root }: Scope, step: 1 | -1): void {
-  const focused = document.activeElement;
+  const focused = focusedElement();
   const regions = REGIONS.flatMap(selector => root?.querySelector(selector) ?? []).filter(region =>
     region.querySelector(FOCUSABLE)
   );

@@ -2,6 +2,7 @@
 
 import { useEffect, useRef, type JSX, type KeyboardEvent, type ReactNode } from 'react';
 import { Icon } from '../icons.js';
+import { focusedElement } from '../focusedElement.js';
 
 const FOCUSABLE = 'button:not(:disabled), input, select, textarea, summary, [tabindex="0"]';
 
@@ -15,7 +16,7 @@ export function Dialog(props: {
   const { title, testId, onClose, children, foot } = props;
   const box = useRef<HTMLDivElement>(null);
   useEffect(() => {
-    const before = document.activeElement;
+    const before = focusedElement();
     box.current?.querySelector<HTMLElement>('[data-autofocus], textarea, select')?.focus();
     return () => {
       if (before instanceof HTMLElement && before.isConnected) before.focus();
@@ -64,7 +65,7 @@ export function Dialog(props: {
 function keepInside(event: KeyboardEvent, box: HTMLElement | null): void {
   const all = [...(box?.querySelectorAll<HTMLElement>(FOCUSABLE) ?? [])];
   const edge = event.shiftKey ? all[0] : all.at(-1);
-  if (document.activeElement !== edge) return;
+  if (focusedElement() !== edge) return;
   event.preventDefault();
   (event.shiftKey ? all.at(-1) : all[0])?.focus();
 }

@@ -7,6 +7,7 @@ import { DifferenceList } from '../history/DifferenceList.js';
 import type { Compared } from '../history/picture.js';
 import { Icon } from '../icons.js';
 import { KeptButtons } from './KeptButtons.js';
+import { focusedElement } from '../focusedElement.js';
 
 export function KeptComparison(props: { compared: Compared; dark: boolean }): JSX.Element {
   const { compared, dark } = props;
@@ -14,7 +15,7 @@ export function KeptComparison(props: { compared: Compared; dark: boolean }): JS
   const box = useRef<HTMLElement>(null);
   const edits = live.kept()?.edits ?? compared.differences.length;
   useEffect(() => {
-    const before = document.activeElement;
+    const before = focusedElement();
     box.current?.focus({ preventScroll: true });
     return () => {
       if (before instanceof HTMLElement && before.isConnected)

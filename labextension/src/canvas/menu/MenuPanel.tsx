@@ -21,6 +21,7 @@ import {
 } from '../commands/command.js';
 import { isSubmenu, type MenuSection, type Submenu } from '../commands/menus.js';
 import { Icon } from '../icons.js';
+import { focusedElement } from '../focusedElement.js';
 
 /** Between the menu and the edge of the window, in CSS pixels. */
 const MARGIN = 4;
@@ -236,7 +237,7 @@ function moveFocus(
   leave: () => void
 ): boolean {
   const rows = rowsOf(menu);
-  const at = rows.indexOf(document.activeElement as HTMLElement);
+  const at = rows.indexOf(focusedElement() as HTMLElement);
   const to: Readonly<Record<string, number>> = {
     ArrowDown: (at + 1) % rows.length,
     ArrowUp: (Math.max(at, 0) - 1 + rows.length) % rows.length,
