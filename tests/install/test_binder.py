@@ -46,7 +46,7 @@ def test_repo2docker_understands_the_recipe(checkout: Path) -> None:
 def test_the_recipe_installs_extras_that_the_package_has() -> None:
     (extras,) = re.findall(r'pip install "\.\[(.*)\]"', (ROOT / "binder/postBuild").read_text())
     assert set(extras.split(",")) <= set(metadata("visualgriddev").get_all("Provides-Extra"))
-    assert call(ROOT / "binder/start", "printenv", "VGD_WORKERS", cwd=ROOT) == "1\n"
+    assert call(ROOT / "binder/start", "printenv", "VGD_WORKERS", cwd=ROOT) == "2\n"
 
 
 @pytest.fixture
